@@ -29,6 +29,8 @@ const quicklyFound: ReadonlySet<string> = new Set([
   'txn-offsets-lost-on-commit',
   'raft-acks-before-durable',
   'shr-accepted-is-available-again',
+  'shr-delivers-without-lease',
+  'shr-new-leader-ignores-lease',
   'que-retries-without-backoff',
   'que-no-deduplication',
   'que-late-cancel-succeeds',

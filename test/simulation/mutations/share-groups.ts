@@ -10,6 +10,7 @@ import { SharePartitionState } from '../../../packages/broker/src/share/core/sha
 import { SharePartition } from '../../../packages/broker/src/share/share-partition.ts'
 import { StateStore } from '../../../packages/broker/src/share/state-store.ts'
 import { PartitionLocks } from '../../../packages/client/src/share/core/partition-locks.ts'
+import { runReplacedLeader } from '../share/replaced-leader.ts'
 import { type Mutation, method, together, type Undo } from './mutation.ts'
 
 /** The share partitions acquire and acknowledge as if the group had these configs. */
@@ -29,6 +30,10 @@ export function withRules(change: (rules: ShareRules) => Partial<ShareRules>): U
       }
     }),
   )
+}
+
+async function replacedLeader(seed: number): Promise<Error | undefined> {
+  return (await runReplacedLeader(seed)).failure
 }
 
 export const shareGroupMutations: readonly Mutation[] = [
@@ -117,13 +122,13 @@ export const shareGroupMutations: readonly Mutation[] = [
   {
     name: 'shr-delivers-without-lease',
     what: 'a leader that was replaced delivers records until it notices',
-    needsLoad: 'queues',
+    hunt: replacedLeader,
     apply: () => method(StateStore.prototype, 'mayDeliver', () => () => true),
   },
   {
     name: 'shr-new-leader-ignores-lease',
     what: 'a new leader delivers records before the lease of the old leader has ended',
-    needsLoad: 'queues',
+    hunt: replacedLeader,
     apply: () =>
       method(CoordinatorPersister.prototype, 'load', original => {
         return async function (key, leaderEpoch) {

@@ -48,7 +48,7 @@ export class LockChecker {
   /** In the order in which they happened. */
   readonly events: LockEvent[] = []
   readonly #options: ShareOptions
-  readonly #stored: StoredStates
+  readonly #stored: Pick<StoredStates, 'of'>
   readonly #nowMs: () => number
   /** By offset, for each state that a leader has loaded. */
   readonly #locks = new WeakMap<object, Map<number, Lock>>()
@@ -56,7 +56,7 @@ export class LockChecker {
   readonly #deliveredAtMs = new WeakMap<object, number[]>()
   readonly #newestEpochs = new Map<string, number>()
 
-  constructor(options: ShareOptions, stored: StoredStates, nowMs: () => number) {
+  constructor(options: ShareOptions, stored: Pick<StoredStates, 'of'>, nowMs: () => number) {
     this.#options = options
     this.#stored = stored
     this.#nowMs = nowMs

@@ -61,7 +61,7 @@ export class StoredShareState {
   }
 }
 
-const neverStored = new StoredShareState(-1, 0, new Uint8Array(0))
+export const neverStored = new StoredShareState(-1, 0, new Uint8Array(0))
 
 /** The run has one share group, and its coordinator's topic has one partition. */
 export class StoredStates {
