@@ -100,6 +100,12 @@ test('a batch with an invalid record is rejected whole, with the reason', async 
     error: 'MESSAGE_TOO_LARGE',
     errorMessage: expect.stringContaining('of the target topic q'),
   })
+  const headers = Object.fromEntries(Array.from({ length: 1_000 }, (_, i) => [i, '']))
+  const jobs = Array.from({ length: 1_001 }, (_, i) => ({ id: `${i}`, headers }))
+  expect(await site.produce(jobs, { compression: 'gzip' })).toMatchObject({
+    error: 'MESSAGE_TOO_LARGE',
+    errorMessage: expect.stringContaining('at most 1000000 headers'),
+  })
   expect(site.leader(later)?.log.logEndOffset).toBe(0)
 })
 

@@ -123,6 +123,15 @@ test('a record that is too large or unreadable blocks no dead letter, and its ow
   expect([startOffset(), broker.shares.report()[0]?.events.incompleteDeadLetters]).toEqual([5, 3])
 })
 
+test('a record with too many headers gets a dead letter without them', async () => {
+  const headers = Array.from({ length: 100_001 }, () => ({ key: '', value: null }))
+  const { broker, a, written } = await started([batch({ headers })], deadLetters)
+  await a.take(1)
+  await a.acknowledge(ack('reject', 0))
+  await broker.pass(0)
+  expect(written()[0]?.headers['klamm.omitted']).toContain('it has 100001 headers')
+})
+
 test('the back-off doubles, survives a leader change, and holds up no other record', async () => {
   const { broker, a } = await started([jobs(2)], backoff)
   await a.take(1)

@@ -12,6 +12,7 @@ import {
   type JobSchedule,
   maxJobIdBytes,
   type NewRecord,
+  openRecords,
   parseJobSchedule,
   type RecordError,
   RecordsError,
@@ -24,7 +25,14 @@ import { BatchAdmission } from './core/batch-admission.ts'
 import type { ScheduleIndex } from './core/schedule-index.ts'
 import { ticksOf } from './cron.ts'
 import { readEntry } from './log-reads.ts'
-import { cronRecord, idOf, type KeyedRecord, movedJobOf } from './schedule-records.ts'
+import {
+  cronRecord,
+  idOf,
+  type KeyedRecord,
+  keyedRecordAt,
+  maxBatchHeaders,
+  movedJobOf,
+} from './schedule-records.ts'
 import { sizeRefusalOf, type Targets } from './targets.ts'
 
 /** These batches are decompressed and checked on the event loop, so they have their own limits. */
@@ -63,10 +71,14 @@ export function checkProducedBatch(
   const check = new BatchCheck(header, context)
   const recordErrors: (RecordError & Problem)[] = []
   let batchIndex = 0
+  let headerCount = 0
   try {
-    for (const record of readRecords(batch, header, batchLimits.openedBytes)) {
-      const { key } = record
-      const problem = key === null ? invalidId(0) : check.add({ ...record, key }, batchIndex)
+    const cursor = openRecords(batch, header, batchLimits.openedBytes)
+    while (cursor.next()) {
+      headerCount += cursor.headerCount
+      if (headerCount > maxBatchHeaders) return tooLarge(`${maxBatchHeaders} headers`)
+      const record = keyedRecordAt(cursor, header.baseOffset)
+      const problem = record === undefined ? invalidId(0) : check.add(record, batchIndex)
       if (problem !== undefined) recordErrors.push({ ...problem, batchIndex })
       if (recordErrors.length === maxRecordErrors) break
       if (check.cronCount > batchLimits.cronSchedules) {

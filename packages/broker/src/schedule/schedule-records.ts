@@ -68,10 +68,13 @@ export function idOf(key: Uint8Array): string {
   return Buffer.concat([bytes.subarray(0, maxIdLength - hash.length), hash]).toString('latin1')
 }
 
-/** The cursor's record; undefined if it has no key. */
+/** The limit for one batch of a schedule topic. A small compressed batch can hold many more. */
+export const maxBatchHeaders = 1_000_000
+
+/** The cursor's record; undefined if it has no key, or more headers than a batch may have. */
 export function keyedRecordAt(cursor: RecordCursor, baseOffset: number): KeyedRecord | undefined {
   const { key, value, timestamp, offsetDelta } = cursor
-  if (key === null) return undefined
+  if (key === null || cursor.headerCount > maxBatchHeaders) return undefined
   return { offset: baseOffset + offsetDelta, timestamp, key, value, headers: cursor.headers() }
 }
 

@@ -50,3 +50,9 @@ export const copyBatch = { records: 500, bytes: 512 * 1024 } as const
  * one partition takes up to about 1 ms.
  */
 export const maxDescribedSharePartitions = 1_000
+
+/**
+ * The broker decodes no more headers of one record than this, for a dead letter or a back-off. A
+ * small compressed batch can hold millions.
+ */
+export const maxDecodedHeaders = 100_000

@@ -3,12 +3,12 @@
 
 import { Backoff, murmur2, partitionOfHash } from '@klamm/base'
 import { LogThrottle } from '@klamm/base/env'
-import { type NewRecord, priorityTopicOf } from '@klamm/protocol'
+import { type NewRecord, priorityTopicOf, type RecordCursor } from '@klamm/protocol'
 import { shareBrokerConfig } from '../config/share-group-config.ts'
 import { topicConfig } from '../config/topic-config.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { SharePartitionState } from './core/share-partition-state.ts'
-import { copyBatch } from './limits.ts'
+import { copyBatch, maxDecodedHeaders } from './limits.ts'
 import {
   backoffJob,
   type DeadLetterContent,
@@ -111,10 +111,7 @@ export class RecordCopier {
       if (range.state !== rangeState || range.storage !== 'stored') continue
       for (let offset = range.first; offset < range.end && !isFull(); offset++) {
         const record = reader.record(offset)
-        const content =
-          'problem' in record
-            ? record.problem
-            : { key: record.key, value: record.value, headers: record.headers() }
+        const content = 'problem' in record ? record.problem : contentOf(record)
         records.push({ ...origin, offset, range, content })
         bytes += ('problem' in record ? 0 : record.sizeInBytes) + (range.error?.length ?? 0)
       }
@@ -250,4 +247,10 @@ export class RecordCopier {
 
 function spanOf({ offset }: FailedRecord) {
   return { first: offset, end: offset + 1 }
+}
+
+function contentOf(record: RecordCursor): FailedRecord['content'] {
+  const { key, value, headerCount } = record
+  if (headerCount <= maxDecodedHeaders) return { key, value, headers: record.headers() }
+  return `it has ${headerCount} headers, and the limit is ${maxDecodedHeaders}`
 }

@@ -11,7 +11,7 @@ import {
 import type { Partition } from '../partition/partition.ts'
 import type { PlannedBatch } from './core/acquisition-plan.ts'
 import { type LogBatch, noKey, noRecord, type ShareLog } from './core/share-inputs.ts'
-import { maxOpenedBytesPerStep, slicedBatchBytes } from './limits.ts'
+import { maxDecodedHeaders, maxOpenedBytesPerStep, slicedBatchBytes } from './limits.ts'
 import {
   OpenedBatch,
   type OpenedBatches,
@@ -62,7 +62,7 @@ export class ShareLogReader implements ShareLog {
 
   earlierAttempts(offset: number): number {
     const record = this.record(offset)
-    if ('problem' in record) return 0
+    if ('problem' in record || record.headerCount > maxDecodedHeaders) return 0
     return headerInteger(record.headers(), jobHeaders.attempts) || 0
   }
 
