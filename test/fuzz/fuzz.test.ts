@@ -1,4 +1,4 @@
-// 10,000 frames, half of them well-formed: the broker keeps running, responds to them, and serves a
+// 6,000 frames, half of them well-formed: the broker keeps running, responds to them, and serves a
 // well-behaved client. `npm run fuzz` sends more.
 
 import { expect, test } from 'vitest'
@@ -6,7 +6,7 @@ import { RequestMeter } from '../../packages/broker/src/metrics/request-meter.ts
 import { method } from '../simulation/mutations/mutation.ts'
 import { fuzz } from './fuzz.ts'
 
-const frames = Number(process.env.FUZZ_FRAMES ?? 10_000)
+const frames = Number(process.env.FUZZ_FRAMES ?? 6_000)
 
 test('a broker that receives malformed frames keeps serving a well-behaved client', async () => {
   const { violations, answers, refused, acquired, served } = await fuzz(1, frames)

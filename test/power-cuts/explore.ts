@@ -29,6 +29,8 @@ export interface ExploreOptions {
   readonly cutAfter?: DiskEvent['kind'] | undefined
   /** A module that every process with stores loads first. */
   readonly preload?: URL
+  /** In place of `preload`: a process that explorations share. By default each has its own. */
+  readonly judge?: Judge
   /** Ends when so many states were wrong. */
   readonly maxFindings?: number
   /** After each state, with what is wrong with it. */
@@ -54,8 +56,8 @@ export async function explore(options: ExploreOptions): Promise<readonly Finding
   // A file system in memory, where there is one: nothing here depends on a real disk.
   const parent = existsSync('/dev/shm') ? '/dev/shm' : tmpdir()
   const directory = mkdtempSync(join(parent, 'klamm-power-'))
-  const nodeOptions = options.preload === undefined ? [] : [`--import=${options.preload}`]
-  const judge = new Judge(nodeOptions)
+  using ownJudge = new Judge(options.preload)
+  const { judge = ownJudge } = options
   const findings: Finding[] = []
   try {
     const recorder = compileRecorder(directory)
@@ -64,7 +66,7 @@ export async function explore(options: ExploreOptions): Promise<readonly Finding
       const count = Math.min(statesPerRecording, states - done)
       const root = join(directory, `${seed}`)
       const { durability = 'fsync', bug = '' } = options
-      const writer = [...nodeOptions, writerPath, root, `${seed}`, '150', durability, bug]
+      const writer = [...judge.nodeOptions, writerPath, root, `${seed}`, '150', durability, bug]
       const events = await recorded(recorder, root, writer)
       for await (const finding of cuts(events, { ...options, seed, count }, judge, directory)) {
         done += 1
@@ -75,7 +77,6 @@ export async function explore(options: ExploreOptions): Promise<readonly Finding
     }
     return findings
   } finally {
-    judge.end()
     rmSync(directory, { recursive: true })
   }
 }
@@ -149,17 +150,18 @@ function lay(root: string, files: ReadonlyMap<string, Uint8Array | undefined>): 
   }
 }
 
-/** A process that is replaced when it dies of what it is asked. */
-class Judge {
-  readonly #nodeOptions: readonly string[]
+/** The process that opens and checks each state. It starts on demand, also after it has crashed. */
+export class Judge implements Disposable {
+  readonly nodeOptions: readonly string[]
   #process: ChildProcess | undefined
 
-  constructor(nodeOptions: readonly string[]) {
-    this.#nodeOptions = nodeOptions
+  /** `preload` is a module that this process and the writer load first. */
+  constructor(preload?: URL) {
+    this.nodeOptions = preload === undefined ? [] : [`--import=${preload}`]
   }
 
   async ask(question: Question): Promise<string | undefined> {
-    const execArgv = [...this.#nodeOptions]
+    const execArgv = [...this.nodeOptions]
     this.#process ??= fork(fileURLToPath(new URL('./judge.ts', import.meta.url)), { execArgv })
     const judge = this.#process
     const settled = new AbortController()
@@ -175,7 +177,7 @@ class Judge {
     return `whoever opened it ended with ${answer ?? by}`
   }
 
-  end(): void {
+  [Symbol.dispose](): void {
     this.#process?.kill('SIGKILL')
   }
 }

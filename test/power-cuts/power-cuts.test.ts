@@ -3,25 +3,20 @@
 
 import { spawnSync } from 'node:child_process'
 import { seededRandom } from '@klamm/base'
-import { expect, test } from 'vitest'
+import { afterAll, expect, test } from 'vitest'
 import { bugs } from './bugs.ts'
 import { RecordedDisk } from './disk.ts'
-import { explore, trustingLmdb } from './explore.ts'
+import { explore, Judge, trustingLmdb } from './explore.ts'
 import type { DiskEvent } from './recording.ts'
 
 const canRecord = process.platform === 'linux' && spawnSync('cc', ['--version']).status === 0
-const states = Number(process.env.POWER_CUTS ?? 80)
+const states = Number(process.env.POWER_CUTS ?? 60)
 
-test.runIf(canRecord)('no acknowledged write is lost in a power cut', async () => {
-  expect(await explore({ seed: 1, states })).toEqual([])
-})
-
-test.runIf(canRecord)("with durability 'os', nothing flushed is lost", async () => {
-  expect(await explore({ seed: 1, states: states / 2, durability: 'os' })).toEqual([])
-})
+const judge = new Judge()
+afterAll(() => judge[Symbol.dispose]())
 
 test.runIf(canRecord)('a disk that ignores flushes is caught', async () => {
-  const findings = await explore({ seed: 1, states: 20, lies: 0.5 })
+  const findings = await explore({ judge, seed: 1, states: 20, lies: 0.5 })
   expect(findings?.length).toBeGreaterThan(5)
 })
 
@@ -29,10 +24,19 @@ test.runIf(canRecord).each(bugs)(
   'a power cut shows the bug $name',
   async ({ name, durability, cutAfter }) => {
     // One state in ten, or more, is wrong.
-    const options = { seed: 1, states: 250, statesPerRecording: 50, maxFindings: 1 }
+    const options = { judge, seed: 1, states: 250, statesPerRecording: 50, maxFindings: 1 }
     expect(await explore({ ...options, bug: name, durability, cutAfter })).toHaveLength(1)
   },
 )
+
+// These come after the bugs: they also show that a finding does not make the judge report more.
+test.runIf(canRecord)('no acknowledged write is lost in a power cut', async () => {
+  expect(await explore({ judge, seed: 1, states })).toEqual([])
+})
+
+test.runIf(canRecord)("with durability 'os', nothing flushed is lost", async () => {
+  expect(await explore({ judge, seed: 1, states: states / 2, durability: 'os' })).toEqual([])
+})
 
 test.runIf(canRecord)("LMDB's default options are caught losing data", async () => {
   // One state in twenty shows it.

@@ -1,13 +1,11 @@
 import { expect, test } from 'vitest'
 import { scenarioOf } from './scenario.ts'
+import { shortRunFaultsMs, shortRunSeeds } from './short-run.ts'
 import { explain, simulate } from './simulation.ts'
 
-const seedCount = Number(process.env.SEEDS ?? 12)
-const durationMs = 15_000
-
-for (let seed = 1; seed <= seedCount; seed++) {
+for (const seed of shortRunSeeds) {
   test(`nothing acknowledged is lost, whatever happens to brokers and network (SEED=${seed})`, async () => {
-    const { failure, acked, shared, trace } = await explain(scenarioOf(seed, durationMs))
+    const { failure, acked, shared, trace } = await explain(scenarioOf(seed, shortRunFaultsMs))
     if (failure !== undefined) failure.message += `\n${trace.slice(-40).join('\n')}`
     expect(failure).toBeUndefined()
     expect(acked + shared).toBeGreaterThan(0)

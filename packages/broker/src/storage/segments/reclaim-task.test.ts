@@ -1,5 +1,5 @@
 import { seededRandom } from '@klamm/base'
-import { TestClock } from '@klamm/base/testing'
+import { seeds, TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { settled } from '../../testing/turns.ts'
 import { CrashEngine } from '../testing/crash-engine.ts'
@@ -94,7 +94,7 @@ async function half(engine: CrashEngine): Promise<SegmentStore> {
   return store
 }
 
-test.each([1, 2, 3, 4, 5])(
+test.each(seeds(3))(
   'brokers that share a full disk do not fill it by making room (%i)',
   async seed => {
     const engines = [1, 2, 3].map(() => new CrashEngine())

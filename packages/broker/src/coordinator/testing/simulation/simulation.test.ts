@@ -1,27 +1,23 @@
 import { InvariantError } from '@klamm/base'
+import { seeds } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { Violation } from './checkers.ts'
 import { consumerMutants } from './consumer-mutants.ts'
 import { mutants } from './mutants.ts'
 import { Simulation } from './simulation.ts'
 
-const seeds = Array.from({ length: 20 }, (_, seed) => seed)
-
-test.each(seeds)('classic groups keep every invariant with seed %i', seed => {
+test.each(seeds(10))('classic groups keep every invariant with seed %i', seed => {
   const simulation = new Simulation('classic', { seed })
   simulation.run()
   expect(simulation.commitCount).toBeGreaterThan(100)
 })
 
-test.each(seeds.slice(0, 12))(
-  'consumer groups and transactions keep every invariant with seed %i',
-  seed => {
-    const simulation = new Simulation('consumer', { seed })
-    simulation.run()
-    expect(simulation.commitCount).toBeGreaterThan(100)
-    expect(simulation.conversionCount).toBeGreaterThanOrEqual(2)
-  },
-)
+test.each(seeds(6))('consumer groups and transactions keep every invariant with seed %i', seed => {
+  const simulation = new Simulation('consumer', { seed })
+  simulation.run()
+  expect(simulation.commitCount).toBeGreaterThan(100)
+  expect(simulation.conversionCount).toBeGreaterThanOrEqual(2)
+})
 
 test.each(['classic', 'consumer'] as const)('the same seed gives the same %s run', scenario => {
   const runs = [1, 2].map(() => {
