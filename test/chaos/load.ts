@@ -30,6 +30,8 @@ export interface LoadOptions {
   /** Where the history is kept. */
   readonly directory: string
   readonly seed: number
+  /** After each send that is not in a transaction; 0 by default, which is full load. */
+  readonly sendPauseMs?: number
 }
 
 export interface Findings {
@@ -49,7 +51,7 @@ export class Load {
   readonly #transactions: TransactionalLoad
   readonly #meter: GapMeter
 
-  constructor({ bootstrapServers, partitionCount, directory, seed }: LoadOptions) {
+  constructor({ bootstrapServers, partitionCount, directory, seed, sendPauseMs = 0 }: LoadOptions) {
     this.#kafka = new Kafka({ brokers: bootstrapServers, clientId: 'chaos' })
     this.#partitionCount = partitionCount
     this.#file = new HistoryFile(join(directory, 'history.jsonl'))
@@ -60,6 +62,7 @@ export class Load {
       recorder: this.#recorder,
       bootstrapServers,
       maxLifeMs,
+      sendPauseMs,
       membersVanish: true,
     }
     this.#load = new MixedLoad({

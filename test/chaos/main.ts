@@ -26,6 +26,7 @@ interface Options {
   readonly network?: 'wires' | 'proxies'
   readonly pauseSeconds: number
   readonly partitions: number
+  readonly sendPauseMs: number
 }
 
 interface Outcome extends Gaps {
@@ -70,6 +71,7 @@ const program = new Command('chaos')
     30,
   )
   .option('--partitions <count>', 'that are written to', whole, 12)
+  .option('--send-pause-ms <ms>', 'how long producers wait after each send; 0: full load', whole, 0)
   .parse()
 const elsewhere = isOwnMachine ? undefined : await runInOwnMachine()
 // After a failure clients may wait for brokers that are no more.
@@ -89,8 +91,8 @@ async function main(options: Options): Promise<number> {
   const violations: string[] = []
   try {
     const { bootstrapServers } = brokers
-    const { partitions: partitionCount, seed } = options
-    const load = new Load({ bootstrapServers, partitionCount, directory, seed })
+    const { partitions: partitionCount, seed, sendPauseMs } = options
+    const load = new Load({ bootstrapServers, partitionCount, directory, seed, sendPauseMs })
     await load.start()
     const outcomes = await inflictAll(brokers, load, chosen, options)
     await load.stop()

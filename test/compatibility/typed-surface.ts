@@ -29,7 +29,7 @@ const maxDepth = 7
 export function typedSurface(released?: Surface): Surface {
   const api = new API({ cwd: repositoryRoot })
   try {
-    const config = join(repositoryRoot, 'tsconfig.json')
+    const config = join(repositoryRoot, 'tsconfig.packages.json')
     const project = api.updateSnapshot({ openProjects: [config] }).getProject(config)!
     const { checker, program } = project
     const modules = entryPoints().map(([name, path]) => {

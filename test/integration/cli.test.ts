@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import type { Cluster } from '@klamm/cluster'
-import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { eventually } from './eventually.ts'
 import { klamm as klammCommand } from './klamm-command.ts'
 import { bundledCommand } from './package/bundled.ts'
@@ -30,8 +30,6 @@ afterAll(async () => {
   await cluster?.close()
   rmSync(dataDirectory, { recursive: true })
 })
-
-afterEach(() => vi.restoreAllMocks())
 
 function klamm(...args: string[]) {
   return klammCommand('--brokers', cluster.bootstrapServers.join(','), ...args)
@@ -140,7 +138,7 @@ test('quotas are listed, set and deleted', async () => {
 
 test('cluster commands report state, and the exit code of cluster health reflects it', async () => {
   // The default health page may belong to any other program on this machine.
-  vi.spyOn(globalThis, 'fetch').mockRejectedValue(new Error('no health page'))
+  using healthPage = vi.spyOn(globalThis, 'fetch').mockRejectedValue(new Error('no health page'))
   const { clusterId, brokers } = await json('cluster', 'info')
   expect({ clusterId, brokers }).toEqual({ clusterId: cluster.clusterId, brokers: [1, 2, 3] })
   expect(await json('cluster', 'quorum')).toHaveLength(3)
@@ -162,7 +160,7 @@ test('cluster commands report state, and the exit code of cluster health reflect
   expect((await klamm('--format', 'table', 'topic', 'describe', 'lonely')).out).toContain('none')
   const broken = [{ brokerId: 3, trouble: 'its disk failed' }]
   const reasonsBy = async (clusterId: string): Promise<string> => {
-    vi.spyOn(globalThis, 'fetch').mockResolvedValue(Response.json({ clusterId, broken }))
+    healthPage.mockResolvedValue(Response.json({ clusterId, broken }))
     return (await klamm('cluster', 'health')).out
   }
   expect(await reasonsBy(cluster.clusterId)).toContain('broker 3 is offline: its disk failed')

@@ -3,6 +3,7 @@
 import { Kafka } from '@klamm/client'
 import { startCluster } from '@klamm/cluster'
 import { expect, test } from 'vitest'
+import { startInMode } from './test-cluster.ts'
 
 test.each(['none', 'zstd'] as const)(
   'close() loses no record: compression %s',
@@ -25,7 +26,7 @@ test.each(['none', 'zstd'] as const)(
 )
 
 test('send() waits while the broker does not read', async () => {
-  await using cluster = await startCluster({ mode: 'process', zones: 1 })
+  await using cluster = await startInMode({ mode: 'process', zones: 1 })
   await cluster.ready()
   const kafka = new Kafka({ brokers: cluster.bootstrapServers })
   await using producer = kafka.producer({ acks: 0 })

@@ -1,12 +1,11 @@
 // Clients in the process of their cluster: without sockets, inline and through worker threads.
 
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
-import { startCluster } from '@klamm/cluster'
 import { DescribeCluster } from '@klamm/protocol'
 import { Kafka, logLevel } from 'kafkajs'
 import { expect, test } from 'vitest'
 import { eventually } from './eventually.ts'
-import { testConfig } from './test-cluster.ts'
+import { startInMode, testConfig } from './test-cluster.ts'
 
 /** How many sockets are opened to others until it is disposed of. */
 function countSockets(): Disposable & { readonly count: number } {
@@ -32,7 +31,7 @@ const body = {
 test.each(['inline', 'worker'] as const)(
   '%s: a client reaches every broker without a socket, also after a restart',
   async mode => {
-    await using cluster = await startCluster({ mode, zones: 2, logLevel: 'error' })
+    await using cluster = await startInMode({ mode, zones: 2, logLevel: 'error' })
     await cluster.ready()
     using sockets = countSockets()
     await using core = cluster.client().core()
@@ -56,7 +55,7 @@ test.each(['inline', 'worker'] as const)(
 test.each(['inline', 'worker'] as const)(
   '%s: KafkaJS administers, produces and consumes in a group without a socket',
   async mode => {
-    await using cluster = await startCluster({ mode, logLevel: 'error', config: testConfig })
+    await using cluster = await startInMode({ mode, logLevel: 'error', config: testConfig })
     await cluster.ready()
     using sockets = countSockets()
     const kafka = new Kafka({

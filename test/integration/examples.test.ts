@@ -163,7 +163,7 @@ test('background tasks: service and workers are killed while busy, and nothing i
 })
 
 test('one topic, three readers: it prints what its README says', async () => {
-  const program = new Program('one-topic-three-readers')
+  const program = new Program(bundled('one-topic-three-readers'))
   expect([await program.ended, program.err]).toEqual([0, ''])
   const file = '../../examples/one-topic-three-readers/README.md'
   const readme = readFileSync(new URL(file, import.meta.url), 'utf8')

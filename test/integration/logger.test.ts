@@ -3,6 +3,7 @@
 import { startCluster } from '@klamm/cluster'
 import { pino } from 'pino'
 import { expect, test } from 'vitest'
+import { startInMode } from './test-cluster.ts'
 
 function recorded(level: string) {
   const entries: Record<string, unknown>[] = []
@@ -14,7 +15,7 @@ test.each(['inline', 'worker', 'process'] as const)(
   "brokers in mode %s log at the logger's level, with its bindings",
   async mode => {
     const { entries, logger } = recorded('info')
-    await using cluster = await startCluster({ mode, zones: 1, logger })
+    await using cluster = await startInMode({ mode, zones: 1, logger })
     await cluster.ready()
     expect(entries.find(({ msg }) => msg === 'registered')).toEqual({
       level: 30,

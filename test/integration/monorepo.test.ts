@@ -9,10 +9,10 @@ import { basename, join } from 'node:path'
 import { promisify } from 'node:util'
 import { json, Kafka } from '@klamm/client'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { readFile, repositoryRoot } from '../../scripts/repository.ts'
+import { repositoryRoot } from '../../scripts/repository.ts'
 import { eventually } from './eventually.ts'
 import { freePorts } from './free-ports.ts'
-import { buildTimeoutMs, builtPackages } from './package/installed.ts'
+import { buildTimeoutMs, builtPackages, pnpmCommand } from './package/installed.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'klamm-monorepo-'))
 const workspace = join(root, 'examples', 'monorepo')
@@ -29,9 +29,8 @@ beforeAll(async () => {
   cpSync(klamm, join(root, 'dist', basename(klamm)))
   const filter = (path: string) => !/^(?:node_modules|data|pnpm-lock\.yaml)$/.test(basename(path))
   cpSync(join(repositoryRoot, 'examples', 'monorepo'), workspace, { recursive: true, filter })
-  const pnpm = ['-y', '--prefer-offline', JSON.parse(readFile('package.json')).packageManager]
   const install = ['install', '--prefer-offline', '--no-frozen-lockfile']
-  await promisify(execFile)('npx', [...pnpm, ...install], { cwd: workspace })
+  await promisify(execFile)(await pnpmCommand(), install, { cwd: workspace })
   firstPort = await freePorts(10)
 }, buildTimeoutMs)
 

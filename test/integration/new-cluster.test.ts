@@ -2,6 +2,7 @@
 
 import { startCluster } from '@klamm/cluster'
 import { expect, test } from 'vitest'
+import { startInMode } from './test-cluster.ts'
 
 const config = { 'offsets.topic.num.partitions': 2 }
 
@@ -44,7 +45,7 @@ test('invalid changes to the brokers are rejected', async () => {
 })
 
 test('faults can be set while a broker is paused, and apply when it resumes', async () => {
-  await using cluster = await startCluster({ mode: 'worker', zones: 1 })
+  await using cluster = await startInMode({ mode: 'worker', zones: 1 })
   cluster.pause(1)
   await cluster.faults.answer({ api: 'ListGroups', error: 'CLUSTER_AUTHORIZATION_FAILED' })
   cluster.resume(1)

@@ -4,11 +4,15 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Kafka } from '@klamm/client'
-import { ProvisionedCluster, type ProvisionStatus, parseProvision } from '@klamm/cluster/provision'
+import type * as Provision from '@klamm/cluster/provision'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { eventually } from './eventually.ts'
 import { freePorts } from './free-ports.ts'
 import { klamm } from './klamm-command.ts'
+import { finished, startKlamm } from './klamm-process.ts'
+import { requireBundled } from './package/bundled.ts'
+
+const { ProvisionedCluster, parseProvision } = requireBundled('klamm/provision') as typeof Provision
 
 let home: string
 let port: number
@@ -38,12 +42,14 @@ function read(): string {
   return readFileSync(join(home, 'cluster.yaml'), 'utf8')
 }
 
-function provision(verb: string, ...options: string[]) {
+async function provision(verb: string, ...options: string[]) {
   const file = join(home, 'cluster.yaml')
-  return klamm('provision', verb, '--format', 'json', '--home', home, '-f', file, ...options)
+  const args = ['provision', verb, '--format', 'json', '--home', home, '-f', file, ...options]
+  const { out, ...rest } = await finished(startKlamm(args))
+  return { ...rest, out: `${out}` }
 }
 
-async function status(): Promise<ProvisionStatus> {
+async function status(): Promise<Provision.ProvisionStatus> {
   return JSON.parse((await provision('status')).out)
 }
 
@@ -68,8 +74,9 @@ test('a cluster is made as the file says, and goes on after its processes were k
 
   // Killed while a broker restarts, which it would never hear of once it has started.
   write(`topics: [{ name: orders, partitions: 8 }]\nconfig: { connections.max.reauth.ms: 60000 }`)
-  const cut = new ProvisionedCluster(home, 'lab').apply(parseProvision(read()))
-  const isRolling = async () => ((await status()).state === 'REBOOTING_BROKER' ? true : undefined)
+  const cluster = new ProvisionedCluster(home, 'lab')
+  const cut = cluster.apply(parseProvision(read()))
+  const isRolling = async () => (await cluster.status())?.state === 'REBOOTING_BROKER' || undefined
   await eventually(isRolling, 'a broker that restarts')
   process.kill(made.pid ?? 0, 'SIGKILL')
   await expect(cut).rejects.toThrow('apply again')
@@ -83,9 +90,7 @@ test('a cluster is made as the file says, and goes on after its processes were k
   })
   expect(JSON.parse((await provision('plan')).out)).toEqual(['the brokers start'])
   const moved = parseProvision(read().replace('127.0.3.0', '127.0.4.0'))
-  await expect(new ProvisionedCluster(home, 'lab').plan(moved)).rejects.toThrow(
-    'subnets cannot be changed',
-  )
+  await expect(cluster.plan(moved)).rejects.toThrow('subnets cannot be changed')
   expect(await provision('apply')).toMatchObject({ code: 0 })
   expect(await provision('plan')).toMatchObject({ out: '[]\n' })
   expect(await status()).toMatchObject({ state: 'ACTIVE', clusterId: made.clusterId })

@@ -21,11 +21,10 @@ export const testConfig = {
 }
 
 export async function testCluster(spec: ClusterSpec = {}): Promise<Cluster> {
-  const start = (spec.mode ?? 'inline') === 'inline' ? startCluster : await bundledStart()
-  const cluster = await start({
-    mode: 'inline',
+  const cluster = await startInMode({
     logLevel: 'error',
     ...spec,
+    mode: spec.mode ?? 'inline',
     config: { ...testConfig, ...spec.config },
   })
   try {
@@ -37,7 +36,9 @@ export async function testCluster(spec: ClusterSpec = {}): Promise<Cluster> {
   }
 }
 
-async function bundledStart(): Promise<typeof startCluster> {
+/** `startCluster` without the test config, and without waiting until the cluster is ready. */
+export async function startInMode(spec: ClusterSpec): Promise<Cluster> {
+  if (spec.mode === 'inline') return await startCluster(spec)
   const { requireBundled } = await import('./package/bundled.ts')
-  return (requireBundled('klamm') as { startCluster: typeof startCluster }).startCluster
+  return await (requireBundled('klamm') as { startCluster: typeof startCluster }).startCluster(spec)
 }

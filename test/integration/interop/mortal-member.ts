@@ -1,11 +1,17 @@
 // A member of a group in a process of its own, so that it can be killed:
 // `node mortal-member.ts CLIENT BROKERS GROUP TOPIC ASSIGNOR`. Leaves in order when it is told to.
 
-import { clients } from './clients.ts'
 import type { MemberReport } from './mortal.ts'
 
+/** Each client is loaded on demand: loading all of them takes longer than the member's work. */
+const loaders = new Map([
+  ['klamm', async () => (await import('./klamm.ts')).openKlamm],
+  ['kafkajs', async () => (await import('./kafkajs.ts')).openKafkaJs],
+  ['platformatic', async () => (await import('./platformatic.ts')).openPlatformatic],
+])
+
 const [name = '', brokers = '', groupId = '', topic = '', assignor = ''] = process.argv.slice(2)
-const open = clients.get(name)
+const open = await loaders.get(name)?.()
 if (open === undefined) throw new Error(`no client is called ${name}`)
 const member = await open(brokers.split(',')).join(groupId, topic, assignor)
 process.once('SIGTERM', () => void member.leave().then(() => process.exit()))

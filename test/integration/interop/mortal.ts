@@ -13,7 +13,7 @@ export interface MemberReport {
   readonly seen: readonly Seen[]
 }
 
-/** Joins a group as `client.join` does, with the client of that name in `clients.ts`. */
+/** Joins a group as `client.join` does, with the client of that name in `mortal-member.ts`. */
 export function joinElsewhere(
   client: string,
   brokers: readonly string[],

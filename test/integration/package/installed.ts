@@ -52,8 +52,17 @@ export async function tool(name: string, version: string): Promise<string> {
 /** pnpm unpacks large packages with a fraction of the CPU time that npm needs. */
 async function pnpmAdd(cwd: string, name: string): Promise<void> {
   writeFileSync(join(cwd, 'package.json'), '{ "private": true }\n')
-  const pnpm = ['-y', '--prefer-offline', `${manifestIn('.').packageManager}`]
-  await execute('npx', [...pnpm, 'add', name, '--prefer-offline', '--ignore-scripts'], { cwd })
+  const args = ['add', name, '--prefer-offline', '--ignore-scripts']
+  await execute(await pnpmCommand(), args, { cwd })
+}
+
+let pnpmPath: string | undefined
+
+/** The path of the project's pnpm. It is looked up once, because npx is slower than pnpm itself. */
+export async function pnpmCommand(): Promise<string> {
+  const args = ['-y', '--prefer-offline', '-p', `${manifestIn('.').packageManager}`]
+  pnpmPath ??= (await execute('npx', [...args, '-c', 'command -v pnpm'])).stdout.trim()
+  return pnpmPath
 }
 
 export async function npmInstall(directory: string, packages: readonly string[]): Promise<void> {

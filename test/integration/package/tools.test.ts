@@ -11,7 +11,7 @@ import {
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
-import { client, klamm, manifestIn } from '../../../scripts/package/entries.ts'
+import { client, klamm } from '../../../scripts/package/entries.ts'
 import { repositoryRoot } from '../../../scripts/repository.ts'
 import {
   buildTimeoutMs,
@@ -19,6 +19,7 @@ import {
   installedApplication,
   installedCommand,
   npmInstall,
+  pnpmCommand,
   tool,
 } from './installed.ts'
 import {
@@ -144,10 +145,10 @@ test('a service of a pnpm monorepo after pnpm deploy --prod', async () => {
     packages: ['services/*'],
     allowBuilds: { lmdb: false, 'msgpackr-extract': false },
   })
-  const pnpm = ['npx', '-y', '--prefer-offline', `${manifestIn('.').packageManager}`] as const
-  expect(await run(workspace, ...pnpm, 'install', '--prefer-offline')).toMatchObject({ status: 0 })
+  const pnpm = await pnpmCommand()
+  expect(await run(workspace, pnpm, 'install', '--prefer-offline')).toMatchObject({ status: 0 })
   const deploy = ['--filter', 'orders', 'deploy', '--prod', deployed]
-  expect(await run(workspace, ...pnpm, ...deploy)).toMatchObject({ status: 0 })
+  expect(await run(workspace, pnpm, ...deploy)).toMatchObject({ status: 0 })
   rmSync(workspace, { recursive: true })
   expect(await run(deployed, node, 'service.cjs')).toEqual(printed('before,after\n'))
 })
