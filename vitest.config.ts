@@ -16,7 +16,18 @@ const computing = {
   maxWorkers: availableParallelism() + 1,
   sequence: { groupOrder: 2 },
   isolate: false,
-  execArgv: ['--min-semi-space-size=128', '--max-semi-space-size=128', '--single-threaded-gc'],
+  execArgv: [
+    '--min-semi-space-size=128',
+    '--max-semi-space-size=128',
+    '--single-threaded-gc',
+    // Full collections are rare, and keep the compiled code.
+    '--initial-old-space-size=512',
+    '--external-memory-accounted-in-global-limit',
+    '--no-memory-reducer',
+    '--no-flush-bytecode',
+    // The costliest compiler is for the hottest functions only.
+    '--invocation-count-for-turbofan=20000',
+  ],
 }
 
 /** Integration tests spend much of their time waiting. */
@@ -32,11 +43,8 @@ const integration = filesBelow(['test/integration', 'test/compatibility'], ['.te
 const observesProcess =
   /(?<!using \w+ = )vi\.spyOn|diagnostics_channel|memoryUsage|getActiveResources/
 
-/** When these tests fail, they leave dozens of clients that keep reconnecting. */
-const runsManyClients = /interop\/table|mixed-load/
-
 function needsOwnProcess(path: string): boolean {
-  return [observesProcess, runsManyClients].some(pattern => pattern.test(readFile(path)))
+  return observesProcess.test(readFile(path))
 }
 
 export default defineConfig({
@@ -45,6 +53,7 @@ export default defineConfig({
     experimental: { viteModuleRunner: false, nodeLoader: false },
     // Inherited by every process and thread that a test starts.
     env: { NODE_COMPILE_CACHE: join(import.meta.dirname, 'node_modules/.cache/compile-cache') },
+    setupFiles: ['./scripts/test-imports.ts'],
     sequence: { sequencer: LongestFirst },
     // Timeouts only end tests that hang: how long a test takes on a busy machine says nothing.
     expect: { poll: { timeout: 60_000 } },
