@@ -79,7 +79,7 @@ test('when reads are expensive, only jobs without a key pass earlier ones', asyn
 test('a batch with an invalid record is rejected whole, with the reason', async () => {
   const site = await ScheduleCluster.start({ configs: { 'max.message.bytes': '5000000' } })
   const cases: [Job, string][] = [
-    [{ id: 'x', headers: { 'klamm.at': 'tomorrow' } }, 'klamm.at must be a time'],
+    [{ id: 'x', headers: { 'klamm.at': 'tomorrow' } }, 'klamm.at must be a decimal number'],
     [{ id: 'x', headers: { 'klamm.cron': '61 * * * *' } }, 'klamm.cron must be a cron pattern'],
     [{ id: 'x', headers: { 'klamm.cron': '0 0 30 2 *' } }, 'must match a future time'],
     [{ id: 'x', headers: { 'klamm.cron': '@daily', 'klamm.tz': 'Mars' } }, 'got "Mars"'],
