@@ -7,7 +7,7 @@ export class InvariantError extends Error {
 }
 
 /**
- * Throws unless `condition` holds. `invariant` describes the condition; `detail` is called only on
+ * Throws unless `condition` holds. `invariant` is the error message; `detail` is called only on
  * failure.
  */
 export function assert(

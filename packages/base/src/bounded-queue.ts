@@ -41,8 +41,8 @@ export class BoundedQueue<T> {
   }
 
   /**
-   * Whether one more item of `bytes` would be accepted. An empty queue accepts an item of any size;
-   * otherwise an item larger than the bound could never be queued.
+   * Whether the queue would accept one more item of size `bytes`. An empty queue accepts an item of
+   * any size; otherwise an item larger than the byte limit could never be queued.
    */
   accepts(bytes = 0): boolean {
     if (this.isEmpty) return true
@@ -51,7 +51,7 @@ export class BoundedQueue<T> {
 
   /** Returns false, and does nothing, when the queue is full. */
   push(value: T, bytes = 0): boolean {
-    assert(bytes >= 0, 'an item size must not be negative')
+    assert(bytes >= 0, 'cannot queue an item with a negative size')
     if (!this.accepts(bytes)) return false
     this.#items.push({ value, bytes })
     this.#bytes += bytes

@@ -48,8 +48,8 @@ export class ByteBudget {
   }
 
   /**
-   * Acquires the bytes immediately and returns undefined, or else returns a waiter. In that case a
-   * later `release` or `cancel` calls `granted` once the bytes are acquired.
+   * Acquires the bytes immediately and returns undefined if they are available. Otherwise returns a
+   * waiter; a later `release` or `cancel` then calls `granted` once the bytes are acquired.
    */
   acquire(bytes: number, granted: () => void): BudgetWaiter | undefined {
     if (this.tryAcquire(bytes)) return undefined

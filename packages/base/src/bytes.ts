@@ -28,7 +28,7 @@ export function totalBytes(parts: readonly Uint8Array[]): number {
 /** Concatenates the parts, always into a new buffer. */
 export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   const [first] = parts
-  // Not `slice`: on a Buffer it returns a view, not a copy.
+  // Do not use `slice`: on a Buffer it returns a view, not a copy.
   if (parts.length === 1 && first !== undefined) return new Uint8Array(first)
   const joined = new Uint8Array(totalBytes(parts))
   let offset = 0
@@ -89,8 +89,8 @@ export function fromHex(text: string): Uint8Array {
 }
 
 /**
- * Formats bytes as one line of ASCII, escaping other bytes (`\x00`). Beyond `maxBytes` it truncates
- * and appends the full length. For logs, traces and test output.
+ * Formats bytes as one line of ASCII, escaping other bytes (`\x00`). Input longer than `maxBytes`
+ * is truncated, and its full length is appended. Used in logs, traces and test output.
  */
 export function readableBytes(bytes: Uint8Array, maxBytes = 64): string {
   let text = ''

@@ -11,7 +11,9 @@ const units: readonly (readonly [RegExp, number])[] = [
   [/^(?:w|weeks?)$/i, 604_800_000],
 ]
 
-/** Rejects `1.500s`, which is one and a half seconds in some countries and 25 minutes in others. */
+/**
+ * Rejects `1.500s`, which reads as 1.5 seconds in some countries and as 1,500 seconds in others.
+ */
 const term = /(\d{1,12}(?:\.\d{1,2})?)\s*([a-z]+)\s*/giy
 
 /**

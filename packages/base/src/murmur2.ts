@@ -4,7 +4,7 @@
 const seed = 0x9747b28c
 const multiplier = 0x5bd1e995
 
-/** As Java's client computes it: a signed 32-bit integer. */
+/** Computes the hash as Kafka's Java client does, as a signed 32-bit integer. */
 export function murmur2(bytes: Uint8Array): number {
   const { length } = bytes
   const tailAt = length & ~3

@@ -11,7 +11,7 @@ interface Deadline<K> {
 /** One deadline per key. Expired keys are returned by deadline, then in the order they were set. */
 export class Timers<K = string> {
   readonly #byKey = new Map<K, Deadline<K>>()
-  /** May contain cancelled or replaced deadlines, recognized by their absence from `#byKey`. */
+  /** May contain cancelled or replaced deadlines; such stale entries are not in `#byKey`. */
   readonly #heap = new Heap<Deadline<K>>()
 
   get size(): number {

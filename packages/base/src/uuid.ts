@@ -30,7 +30,7 @@ const cache = {
 
 /**
  * Converts the 16 bytes at `offset` to text. Requests repeat the same topic ids, so the strings are
- * cached, which also lets Map lookups reuse their hash.
+ * cached. Caching also lets Map lookups reuse a string's hash.
  */
 export function uuidFromBytes(bytes: Uint8Array, offset = 0): Uuid {
   assert(bytes.length >= offset + 16, 'a UUID must be 16 bytes')

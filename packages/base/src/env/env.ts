@@ -10,7 +10,9 @@ import type { StorageEngine } from './storage.ts'
 
 export interface Env {
   readonly clock: Clock
-  /** For jitter, election timeouts and ids. Seeded by the simulator, or otherwise by the OS. */
+  /**
+   * Used for jitter, election timeouts and ids. Seeded by the simulator, or otherwise by the OS.
+   */
   readonly random: Random
   /** Cryptographic primitives for authentication. */
   readonly secrets: Secrets

@@ -104,7 +104,7 @@ export class LocalStream implements ByteStream {
   }
 
   get #far(): LocalStream {
-    return present(this.#other, 'the two ends of a connection must be joined')
+    return present(this.#other, 'the local stream is not connected to its other end')
   }
 
   #receive(chunk: Uint8Array): void {

@@ -1,5 +1,5 @@
-// Rate-limits a log message, so that a client causing it a thousand times a second cannot fill the
-// disk.
+// Rate-limits a log message, so that a client that triggers the message a thousand times a second
+// cannot fill the disk.
 
 import type { Clock } from './clock.ts'
 

@@ -1,4 +1,4 @@
-// Coalesces the requests made in one event loop iteration into a single run in the next.
+// Coalesces all calls made in one event loop iteration into a single run in the next iteration.
 
 import type { Clock } from './clock.ts'
 

@@ -21,8 +21,8 @@ export interface EnvironmentOptions {
    */
   readonly appendOnly?: boolean
   /**
-   * Set if the caller can rebuild the data. A file that might have been truncated is then reported
-   * as corrupt.
+   * Set if the caller can rebuild the data. The engine then reports a file that might have been
+   * truncated as corrupt.
    */
   readonly isDerived?: boolean
 }
@@ -74,8 +74,8 @@ export type Durability =
   /**
    * Survives a process crash: the data is in the page cache. Applies to append-only environments;
    * others are flushed as with 'fsync'. After a power cut, everything covered by `sync` remains,
-   * plus a prefix of the later commits. In that order, all commits to an environment come before
-   * those to an environment with a later name.
+   * plus a prefix of the later commits. For this prefix, commits are ordered by environment name
+   * first, and then by commit order within each environment.
    */
   | 'os'
   /** No durability: the data is kept in memory or in temporary files. */
@@ -95,7 +95,10 @@ export interface StorageEngine {
   open(name: string, options?: EnvironmentOptions): Environment
   /** Deletes a closed environment and frees its space. */
   drop(name: string): Promise<void>
-  /** Whether to keep the files of dropped environments for reuse, if the engine does that. */
+  /**
+   * Sets whether to keep the files of dropped environments for reuse, if the engine can reuse
+   * files.
+   */
   keepSpareFiles?(keeps: boolean): void
   /** Free space on the device that is available to this process. Cheap enough to call often. */
   freeBytes(): number

@@ -1,5 +1,5 @@
-// Detects and reports a connection on which only one side uses TLS. Closing it silently would look
-// like an ordinary lost connection, which clients retry.
+// Detects and reports a connection on which only one side uses TLS. If such a connection were
+// closed silently, the client would see an ordinary lost connection and retry.
 
 /**
  * A fatal `unexpected_message` alert (RFC 8446, section 6). Even a plaintext peer can recognize it.

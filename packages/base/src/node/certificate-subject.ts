@@ -45,8 +45,8 @@ export function subjectNames({ raw, subject }: X509Certificate): SubjectNames | 
     .reverse()
     .join(',')
   const alias = subject.split('\n').reverse().join(',')
-  // Drop the OpenSSL form if it contains a NUL: it could equal Kafka's form of another subject that
-  // has a BMPString value.
+  // Drop the OpenSSL form if it contains a NUL, because that text could equal Kafka's form of
+  // another subject that has a BMPString value.
   return { name, alias: alias === name || /(?<!\\)(?:\\\\)*\\00/.test(alias) ? undefined : alias }
 }
 

@@ -6,11 +6,11 @@ import { type Clock, sleepOn, type Timer } from '../env/index.ts'
 const maxDelayMs = 2 ** 31 - 1
 
 /**
- * Node keeps one internal timer list per delay in whole ms. It discards a list when its last timer
- * is cleared, unless that timer is unreferenced: then the list stays until its delay has passed.
- * For delays up to this limit, we unreference a timer before clearing it, so that the next request
- * can reuse the list. Clients choose the timeouts of requests, so without a limit each request
- * could leave a list behind for weeks.
+ * Node keeps one internal timer list per delay in whole ms. Node discards a list when its last
+ * timer is cleared, unless that timer is unreferenced: then the list stays until its delay has
+ * passed. For delays up to this limit, we unreference a timer before clearing it, so that the next
+ * request can reuse the list. Clients choose the timeouts of requests, so without a limit each
+ * request could leave a list behind for weeks.
  */
 const maxKeptDelayMs = 60_000
 

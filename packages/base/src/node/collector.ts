@@ -1,12 +1,12 @@
 // Garbage collector tuning. A broker has a heap of about 15 MB, but allocates gigabytes of
 // short-lived external memory for records. By default V8 runs a full collection for every 10 MB of
-// that, which accounts for half the cost of producing.
+// external memory, and those collections account for half the cost of producing.
 
 import { setFlagsFromString } from 'node:v8'
 
 /**
- * How much memory may grow after a full collection before the next, in percent. V8's own heuristic
- * allows a broker about 35 MB, and collects more than twice as often.
+ * How much memory may grow between two full collections, in percent. V8's own heuristic allows a
+ * broker about 35 MB, and so collects more than twice as often as with this setting.
  */
 const growthPercent = 200
 
@@ -19,16 +19,18 @@ const growthPercent = 200
 const largestBlockBytes = 31 * 1024 * 1024
 
 /**
- * The size in MB that controls young-generation collections: V8 runs one after twice this much
- * memory was allocated for buffers. A small value lets new records reuse the memory of old ones,
- * long before glibc would return that memory to the OS.
+ * The size in MB that controls young-generation collections: V8 runs such a collection whenever
+ * twice this much memory has been allocated for buffers. A small value lets new records reuse the
+ * memory of old records, long before glibc would return that memory to the OS.
  */
 const youngMb = { usual: 32, ours: 4 }
 
 /** Other V8 versions may lack these flags, and would print errors to stderr. */
 const hasFlags = process.versions.v8.startsWith('13.')
 
-/** Whether this thread has changed V8's flags. That happens only in a process that Klamm owns. */
+/**
+ * Whether this thread has changed V8's flags. Klamm changes them only in a process that it owns.
+ */
 let isTuned = false
 
 /**
@@ -52,9 +54,9 @@ export function collectByAllMemory(): void {
  */
 const startMs = 2_000
 /**
- * The flags that let V8 collect garbage before the heap is full; they are off during startup. The
- * compilers stay enabled, because code that runs while they are off stays interpreted for thousands
- * of calls, which would affect every request.
+ * The flags that let V8 collect garbage before the heap is full; these flags are off during
+ * startup. The compilers stay enabled, because code that runs while the compilers are off stays
+ * interpreted for thousands of calls, which would affect every request.
  */
 const deferredGcFlags = ['incremental-marking', 'minor-gc-task'] as const
 /**
@@ -83,7 +85,9 @@ function endStartupTuning(): void {
   for (const name of deferredGcFlags) setFlagsFromString(`--${name}`)
 }
 
-/** Runs `work` with the flags that this thread has changed temporarily reset to V8's defaults. */
+/**
+ * Temporarily resets the V8 flags that this thread has changed to their defaults, and runs `work`.
+ */
 export function withDefaultV8Flags(work: () => void): void {
   if (!isTuned) {
     work()

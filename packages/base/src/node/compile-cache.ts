@@ -1,5 +1,5 @@
-// Chooses the directory of Node's compile cache, which cuts the time of a start from source to a
-// third.
+// Chooses the directory of Node's compile cache. With that cache, starting from source takes a
+// third of the time.
 //
 // V8 executes the cached code. Node's default is a shared temporary directory that any local user
 // could have populated, so Klamm uses a directory owned by the current user.

@@ -56,8 +56,8 @@ const [head, foot] = ['(function(exports,require,module,__filename,__dirname){',
 const readBufferBytes = 2 * 1024 * 1024
 
 /**
- * The number of program runs that add code to the cache. One is not enough, because a broker does
- * not execute the controller and leader code in every run.
+ * The number of program runs that add code to the cache. A single run is not enough, because a
+ * broker does not execute the controller and leader code in every run.
  */
 export const learningRuns = 5
 
@@ -125,7 +125,8 @@ export class CompiledFiles {
     const directory = dirname(path)
     const others = this.#requires.get(directory) ?? createRequire(path)
     this.#requires.set(directory, others)
-    // Use Node's module cache, so a file that Node also loads (as a library or thread) loads once.
+    // Use Node's module cache, so that a file that Node also loads (as a library or for a thread)
+    // is loaded only once.
     const known = others.cache[path]
     if (known !== undefined) return known.exports
     const { script, sourceCrc } = this.#compile(path)
@@ -164,7 +165,7 @@ export class CompiledFiles {
 
   /**
    * Returns the file's source wrapped in a function, in a buffer that is valid until the next call.
-   * A string would be copied three times.
+   * Using a string instead of a buffer would copy the source three times.
    */
   #wrapped(path: string): Buffer {
     const file = openSync(path, 'r')
@@ -185,7 +186,7 @@ export class CompiledFiles {
     }
   }
 
-  /** Saves the code cache. Files loaded after this are recompiled at every start. */
+  /** Saves the code cache. Files that are loaded after the save are recompiled at every start. */
   keep(isWhole: boolean): void {
     if (this.#cachePath === undefined) return
     if (!this.#hasNew && (this.#cache.wholeRuns >= learningRuns || !isWhole)) return
@@ -227,7 +228,7 @@ function readCache(cachePath: string): CodeCache | undefined {
   const bytes = ignoringSystemErrors(() => readFileSync(cachePath))
   if (bytes === undefined || bytes.length < crcBytes) return undefined
   const content = bytes.subarray(crcBytes)
-  // V8 would execute corrupt code without checking it.
+  // Verify the checksum here, because V8 would execute corrupt code without checking it.
   if (crc32(content) !== bytes.readUInt32LE()) return undefined
   return deserialize(content) as CodeCache
 }

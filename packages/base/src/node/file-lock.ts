@@ -25,8 +25,8 @@ export function tryLockExclusive(directory: string): Disposable | undefined {
 }
 
 /**
- * Takes a shared lock for readers, which conflicts only with `tryLockExclusive`. It creates no
- * file, so a directory that was never locked stays unlocked.
+ * Takes a shared lock for readers, which conflicts only with `tryLockExclusive`. This function does
+ * not create the lock file, so if the directory was never locked, no lock is taken.
  */
 export function tryLockShared(directory: string): Disposable | undefined {
   const file = join(directory, fileName)

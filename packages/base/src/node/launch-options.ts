@@ -22,8 +22,9 @@ interface Flag {
 }
 
 /**
- * Flags to remove from a child process's NODE_OPTIONS. With them, the child would reject its entry
- * file, wait for a debugger, compete for the host's inspector port, or become a file watcher.
+ * Flags to remove from a child process's NODE_OPTIONS. A child that inherited these flags would
+ * reject its entry file, wait for a debugger, compete for the host's inspector port, or become a
+ * file watcher.
  */
 const hostOnly = /^--(input-type|entry-url|debug-port|inspect(-.+)?|watch(-.+)?)$/
 
@@ -41,9 +42,9 @@ const perThread = [
 ]
 
 /**
- * A thread inherits the host's flags, except for `--input-type`, with which Node.js refuses to load
- * an entry file. A process gets none of the host's command-line flags, and NODE_OPTIONS without the
- * flags that concern only the host.
+ * A thread inherits the host's flags, except for `--input-type`, which makes Node.js refuse to load
+ * an entry file. A process inherits none of the host's command-line flags. It inherits
+ * NODE_OPTIONS, minus the flags that concern only the host.
  */
 export function launchOptions(kind: 'thread' | 'process', host: Host = process): LaunchOptions {
   const inEnvironment = flagsIn(splitOptions(host.env.NODE_OPTIONS ?? ''))

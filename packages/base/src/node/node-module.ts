@@ -9,8 +9,8 @@ interface Late {
 }
 
 /**
- * Loads the module on first use. `import` would load it at startup, and for `node:http` would also
- * load the fetch and WebSocket clients, which take longer than all the rest.
+ * Loads the module on first use. `import` would load it at startup. For `node:http`, `import` would
+ * also load the fetch and WebSocket clients, which take longer to load than all the rest.
  */
 export function nodeModule<Name extends keyof Late>(name: Name): Late[Name] {
   return process.getBuiltinModule(`node:${name}`) as Late[Name]

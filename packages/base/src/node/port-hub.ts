@@ -3,7 +3,7 @@
 
 import { MessageChannel, type MessagePort } from 'node:worker_threads'
 
-/** A request from a thread to the hub. Each gets one response with the same request number. */
+/** A request from a thread to the hub. The hub sends one response, with the same request number. */
 export type HubRequest =
   | { readonly kind: 'listen'; readonly request: number; readonly brokerId: number }
   | { readonly kind: 'unlisten'; readonly request: number; readonly brokerId: number }

@@ -21,7 +21,10 @@ interface Pending {
 
 type OnStream = (stream: ByteStream) => void
 
-/** Supports only `peer` addresses. If its thread exits, the other ends of its streams close. */
+/**
+ * Supports only `peer` addresses. If the thread that owns this network exits, the other ends of the
+ * network's streams close.
+ */
 export class PortNetwork implements Network, AsyncDisposable {
   readonly #control: MessagePort
   readonly #pending = new Map<number, Pending>()
@@ -130,7 +133,8 @@ function brokerOf(address: Address): number {
 }
 
 /**
- * Resolves to the port unless the signal aborts first. A port that arrives after that is closed.
+ * Resolves to the port unless the signal aborts first. A port that arrives after the abort is
+ * closed.
  */
 function unlessAborted(
   response: Promise<MessagePort | undefined>,

@@ -136,7 +136,7 @@ export class PortStream implements ByteStream {
     let wholeChunks = 0
     while (filled < count) {
       const chunk = this.#outbox[wholeChunks]
-      assert(chunk !== undefined, 'the outbox must match its byte count')
+      assert(chunk !== undefined, 'the outbox holds fewer bytes than its byte counter reports')
       const part = chunk.subarray(this.#sentOfFirst, this.#sentOfFirst + count - filled)
       data.set(part, filled)
       filled += part.length

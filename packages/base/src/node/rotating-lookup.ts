@@ -11,8 +11,8 @@ type Resolve = (
 ) => void
 
 /**
- * Creates a lookup function for `net.connect`. That tries the addresses in order, so an unreachable
- * address costs little.
+ * Creates a `net.connect` lookup function that rotates the host's addresses on each call.
+ * `net.connect` tries the addresses in order, so an unreachable address costs little.
  */
 export function rotatingLookup(resolve: Resolve = lookup): LookupFunction {
   const turns = new Map<string, number>()

@@ -31,8 +31,8 @@ import { tcpListenOptions } from './tcp-listen-options.ts'
 import { createTlsListener, type TlsSource } from './tls-listener.ts'
 
 /**
- * The high-water mark of accepted sockets. It is small because it also bounds how much Node reads
- * ahead on a paused TLS socket, and thousands of connections can be paused at once.
+ * The high-water mark of accepted sockets. The value is small because it also bounds how much Node
+ * reads ahead on a paused TLS socket, and thousands of connections can be paused at the same time.
  */
 const acceptedMarkBytes = 16 * 1024
 
@@ -50,7 +50,7 @@ export interface SocketNetworkOptions {
    * writable.
    */
   readonly openSocket?: OpenSocket
-  /** Resolves host names, again for each connection. Default: the system's resolver. */
+  /** Resolves host names; called again for each connection. Default: the system's resolver. */
   readonly lookup?: LookupFunction | undefined
 }
 

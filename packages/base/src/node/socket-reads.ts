@@ -7,8 +7,9 @@ import { assert } from '../assert.ts'
 import type { StreamHandlers } from '../env/index.ts'
 
 /**
- * The read buffer used when the receiver offers none. All sockets of the thread share it, so idle
- * ones need no buffer. This is safe because Node reports each read before it starts the next.
+ * The read buffer used when the receiver offers none. All sockets of the thread share this buffer,
+ * so idle sockets need no buffer of their own. Sharing is safe because Node reports each read
+ * before it starts the next.
  */
 const sharedBuffer = Buffer.allocUnsafeSlow(64 * 1024)
 /**
@@ -26,7 +27,7 @@ export class SocketReads {
   readonly options: OnReadOpts = {
     buffer: () => this.#nextBuffer(),
     callback: (byteLength, room) => {
-      assert(this.#held === undefined, 'the socket must not be read while a chunk is held')
+      assert(this.#held === undefined, 'the socket was read while a chunk was still held back')
       const filled = room.subarray(0, byteLength)
       this.#wasDirectRead = room !== sharedBuffer && room !== peekBuffer
       const chunk = this.#wasDirectRead ? filled : copyOf(filled)
@@ -35,13 +36,13 @@ export class SocketReads {
       return this.#held === undefined
     },
   }
-  /** While undefined, incoming data is discarded. */
+  /** While there is no receiver, incoming data is discarded. */
   receiver: StreamHandlers | undefined
   #socket: Socket | undefined
   /** Whether the last read went into the receiver's buffer. */
   #wasDirectRead = false
   #isPaused = true
-  /** A chunk received while paused. The socket is not read while it is set. */
+  /** A chunk received while paused. The socket is not read while this field is set. */
   #held: Uint8Array | undefined
 
   /** Attaches the socket that was created with `options`. Delivery starts paused. */
@@ -89,7 +90,8 @@ export class SocketReads {
     try {
       this.receiver?.onData(chunk)
     } catch (error) {
-      // Otherwise Node would read into the same buffer again, overwriting the receiver's data.
+      // Destroy the socket, or Node would read into the same buffer again and overwrite the
+      // receiver's data.
       this.#socket?.destroy()
       throw error
     }

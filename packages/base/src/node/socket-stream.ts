@@ -53,7 +53,7 @@ export class SocketStream implements ByteStream {
       this.#error ??= networkError(error, `connection with ${remoteAddress}`, 'closed')
     })
     // When the peer ends the connection, Node closes the socket once queued data is written, but
-    // with TLS it may wait forever. A disconnected peer would not read that data anyway.
+    // with TLS, Node may wait forever. A disconnected peer would not read that data anyway.
     if ('encrypted' in socket) socket.on('end', () => socket.destroy())
     socket.on('close', () => {
       clearTimeout(this.#linger)
@@ -112,7 +112,7 @@ export class SocketStream implements ByteStream {
     if (this.#reads !== undefined) this.#reads.receiver = undefined
     this.#uncork()
     this.#socket.end()
-    // Further input is discarded, but must be read to see the peer close.
+    // Further input is discarded, but must still be read in order to detect that the peer closes.
     this.#source.resume()
     this.#linger = setTimeout(() => this.#socket.destroy(), lingerMs)
     this.#linger.unref()

@@ -28,7 +28,7 @@ export interface DetectedEncoding {
   readonly bomBytes: number
 }
 
-/** The UTF-32 mark begins with the UTF-16 one, so it comes first. */
+/** The UTF-32 byte order mark begins with the UTF-16 mark, so UTF-32 is checked first. */
 const byteOrderMarks: readonly (readonly [DetectedEncoding['encoding'], readonly number[]])[] = [
   ['utf-32', [0xff, 0xfe, 0x00, 0x00]],
   ['utf-32', [0x00, 0x00, 0xfe, 0xff]],
@@ -103,7 +103,7 @@ export function decodeText(bytes: Uint8Array, options: DecodeOptions): string {
   return text.replaceAll(/\r\n?/g, '\n').replaceAll(/(?<=^|\n)\uFEFF+/g, '')
 }
 
-/** Looks at the first bytes only, so it also works on the first chunk of a stream. */
+/** Checks only the first bytes, so this function also works on the first chunk of a stream. */
 export function detectEncoding(bytes: Uint8Array): DetectedEncoding {
   for (const [encoding, mark] of byteOrderMarks) {
     if (mark.every((byte, i) => bytes[i] === byte)) return { encoding, bomBytes: mark.length }

@@ -28,8 +28,9 @@ const handshakeTimeoutMs = 10_000
 export const maxHandshakes = 200
 
 /**
- * The rotation interval of the session ticket keys, in ms. It bounds the traffic exposed by a
- * stolen key, and how long a certificate that is no longer trusted can resume its session.
+ * The rotation interval of the session ticket keys, in ms. The interval bounds the traffic exposed
+ * by a stolen key, and how long a client whose certificate is no longer trusted can resume its
+ * session.
  */
 export const ticketKeysMs = 3_600_000
 
@@ -76,8 +77,7 @@ export function createTlsListener(
   })
   server.on('secureConnection', (socket: TLSSocket) => {
     handshakes.delete(peerOf(socket))
-    // With optional client authentication, a missing certificate is accepted but an invalid one is
-    // not.
+    // With optional client authentication, accept a missing certificate but reject an invalid one.
     const isWrong = !socket.authorized && socket.getPeerX509Certificate() !== undefined
     if (isWrong) socket.destroy()
     else onSocket(socket)

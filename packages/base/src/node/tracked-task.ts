@@ -8,9 +8,9 @@ export interface TrackedTask {
   run<T>(work: () => Promise<T>): Promise<T>
   /**
    * Makes the rest of the running async function part of this task. Timers and promises that the
-   * task created earlier no longer belong to it. Costs about as much as two awaits. Before Node.js
-   * 24, `callee` is required: a function that the async function called directly and that is still
-   * running.
+   * task created earlier no longer belong to the task. A call costs about as much as two awaits.
+   * Before Node.js 24, `callee` is required: it must be a function that the async function called
+   * directly and that is still running.
    */
   enter(callee?: () => unknown): void
   readonly isCurrent: boolean

@@ -1,6 +1,6 @@
 // AlterPartition (56, KIP-497): a partition leader proposes new ISRs to the active controller.
-// Inter-broker only. v3 adds the members' broker epochs (KIP-903); without them, v2 cannot expand
-// an ISR.
+// Inter-broker only. v3 adds the broker epochs of the ISR members (KIP-903); a v2 request lacks
+// those epochs and therefore cannot expand an ISR.
 
 import {
   AlterPartition,

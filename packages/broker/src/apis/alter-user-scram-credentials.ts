@@ -1,5 +1,6 @@
 // AlterUserScramCredentials (51, KIP-554): sets and deletes SCRAM credentials. Runs on the active
-// controller. Only the verifier is stored, because the salted password suffices to authenticate.
+// controller. Only the verifier is stored, because anyone who obtained the salted password could
+// use it to authenticate.
 
 import {
   AlterUserScramCredentials,

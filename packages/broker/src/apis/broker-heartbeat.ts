@@ -27,7 +27,7 @@ export const brokerHeartbeat = handler({
     const { error, isCaughtUp, isFenced, shouldShutDown } = await controller.run(
       (active, { nowMs }) => active.heartbeat(request, nowMs),
     )
-    // The broker treats this response as proof that it still leads its partitions, so confirm that
+    // The sender treats this response as proof that it still leads its partitions, so confirm that
     // this node is still the active controller.
     if (isCaughtUp && !isFenced) await controller.confirm()
     return { throttleTimeMs: 0, errorCode: errorCodes[error], isCaughtUp, isFenced, shouldShutDown }

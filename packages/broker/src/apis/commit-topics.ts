@@ -10,7 +10,7 @@ import type { MetadataImage, TopicImage } from '../metadata/index.ts'
 type RequestedTopics = OffsetCommitRequest['topics']
 
 /**
- * Calls `commit` with the requested partitions that exist; skips the call if none of them does.
+ * Calls `commit` with the requested partitions that exist; skips the call if none of them exists.
  * Returns a result for every requested partition.
  */
 export async function commitTopics(

@@ -6,7 +6,7 @@ export function once<T>(asked: readonly T[], keyOf: (item: T) => string | number
   return [...new Map(asked.map(item => [keyOf(item), item])).values()]
 }
 
-/** Returns a function that is true the first time it is called for a partition. */
+/** Returns a function that returns true only the first time it is called for each partition. */
 export function firstTime(): (topic: string, partitionIndex: number) => boolean {
   const seen = new Map<string, Set<number>>()
   return (topic, partitionIndex) => {

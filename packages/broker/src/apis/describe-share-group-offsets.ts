@@ -30,7 +30,7 @@ export const describeShareGroupOffsets = handler({
   ): Promise<DescribeShareGroupOffsetsResponse> {
     const seen = new Set<string>()
     const groups: GroupResponse[] = []
-    // One group at a time, because each sends requests to other brokers.
+    // Process one group at a time, because describing a group sends requests to other brokers.
     for (const group of request.groups) {
       const { groupId } = group
       const failure =
@@ -53,7 +53,10 @@ export const describeShareGroupOffsets = handler({
   }),
 })
 
-/** Topics that the client may not describe get an error if requested, and are omitted otherwise. */
+/**
+ * A topic that the client may not describe gets an error if the request names it, and is omitted
+ * otherwise.
+ */
 async function topicsOf(
   { shareGroups, logOffsets, metadata: { image } }: Needs,
   { access, signal }: RequestContext,

@@ -57,7 +57,7 @@ export const fetch: Handler<Needs, typeof Fetch> = handler({
   async handle(needs: Needs, context, request) {
     const { clock, metadata, fetchSessions, parkedFetches } = needs
     const follower = followerOf(request, context)
-    // An empty fetch from a follower makes that follower's waiting fetch return immediately.
+    // When a follower sends an empty fetch, that follower's waiting fetch returns immediately.
     if (follower !== undefined && isEmpty(request)) parkedFetches.release(follower.replicaId)
     const usesTopicIds = context.apiVersion >= 13
     const session = fetchSessions.begin(
@@ -185,7 +185,9 @@ function longestWait({ requestBytes }: RequestContext): number {
   return requestBytes > freeRequestBytesPerConnection ? longestWaitOfLargeMs : longestWaitMs
 }
 
-/** Caps the response at the remaining quota; more would only get the client throttled. */
+/**
+ * Caps the response at the remaining quota; a larger response would only get the client throttled.
+ */
 function maxBytesOf(
   { maxBytes }: FetchRequest,
   { account }: RequestContext,
@@ -237,7 +239,10 @@ function stateOf(data: FetchedData) {
   }
 }
 
-/** Only adjacent partitions of a topic share an entry, which preserves the session's order. */
+/**
+ * Groups partitions by topic. Only adjacent partitions of a topic share a topic entry, so that the
+ * response preserves the session's partition order.
+ */
 function byTopic(
   partitions: readonly FetchPartition[],
   data: readonly FetchedData[],

@@ -29,7 +29,8 @@ export const initProducerId: Handler<Needs, typeof InitProducerId> = handler({
       )
       return answer(fencedCode(reply.error, apiVersion >= 4), reply.producerId, reply.producerEpoch)
     }
-    // Always a new id: without a transactional id, ownership of an existing one cannot be verified.
+    // Always assign a new producer id: without a transactional id, the broker cannot verify that
+    // the client owns an existing id.
     return answer(errorCodes.NONE, await producerIds.next(signal), 0)
   },
   refuse: (_request, errorCode) => answer(errorCode),

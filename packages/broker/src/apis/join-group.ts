@@ -31,13 +31,13 @@ export const joinGroup = handler({
         memberId: request.memberId,
         groupInstanceId: request.groupInstanceId ?? undefined,
         protocolType: request.protocolType,
-        // Copied because the group retains them after the request frame is released.
+        // Copy the metadata, because the group retains it after the request frame is released.
         protocols: request.protocols.map(({ name, metadata }) => ({
           name,
           metadata: new Uint8Array(metadata),
         })),
         clientId: context.clientId ?? '',
-        // The format that Kafka reports in DescribeGroups.
+        // Kafka's DescribeGroups reports the host with a leading slash.
         clientHost: `/${hostOf(context.remoteAddress)}`,
         // Only the in-process listener grants this principal; no request or login can claim it.
         isInProcess: context.principal === owner,

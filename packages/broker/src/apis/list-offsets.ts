@@ -75,9 +75,9 @@ export const listOffsets: Handler<Needs, typeof ListOffsets> = handler({
       }
     }
     return responseFor(request, question => {
-      const found = present(answers.get(question), 'every partition must have a result')
+      const found = present(answers.get(question), 'no ListOffsets result for a partition')
       if (found.error !== 'OFFSET_NOT_AVAILABLE') return found
-      // This error makes the client refresh its metadata instead of retrying on this broker.
+      // NOT_LEADER_OR_FOLLOWER makes the client refresh its metadata instead of retrying here.
       if (isInDoubt) return failed('NOT_LEADER_OR_FOLLOWER')
       return apiVersion < 5 ? failed('LEADER_NOT_AVAILABLE') : found
     })

@@ -95,7 +95,8 @@ function groupError(error: ErrorName): ErrorName {
 }
 
 /**
- * Undefined for an unknown topic id. An unknown name is accepted, since it may still have offsets.
+ * Returns undefined for an unknown topic id. An unknown topic name is accepted, because the group
+ * may still have offsets under that name.
  */
 function namedTopic(
   image: MetadataImage,
@@ -129,7 +130,7 @@ function allTopics(
 ): readonly TopicResponse[] {
   return reply.topics.flatMap(({ topic: name, topicId: committedFor, partitions }) => {
     const topicId = image.topics.byName(name)?.id
-    // Skip offsets of a deleted topic, whose name may have been reused.
+    // Skip the offsets of a deleted topic, because a new topic may have reused the name.
     const isGone = topicId === undefined ? isById : (committedFor ?? topicId) !== topicId
     if (isGone) return []
     return [{ name, topicId: topicId ?? zeroUuid, partitions: partitions.map(fetchedPartition) }]

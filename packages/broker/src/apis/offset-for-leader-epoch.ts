@@ -40,8 +40,8 @@ function answer(
   if (currentLeaderEpoch > leader.leaderEpoch) {
     return without(index, errorCodes.UNKNOWN_LEADER_EPOCH)
   }
-  // If the request has no leader epoch, return no offset: the client could mistake an offset for a
-  // sign of log truncation.
+  // If the request has no leader epoch, return no offset: the client could mistake any returned
+  // offset for a sign of log truncation.
   const end = leaderEpoch < 0 ? undefined : partition.endOfEpoch(leaderEpoch)
   if (end === undefined) return without(index, errorCodes.NONE)
   return { errorCode: errorCodes.NONE, partition: index, ...end }

@@ -28,7 +28,10 @@ export class PendingResponses {
     this.#cancellers.push(giveUp)
   }
 
-  /** Resolves when all are settled, at the latest after `timeoutMs` or when the signal aborts. */
+  /**
+   * Resolves when all partitions are settled, at the latest after `timeoutMs` or when the signal
+   * aborts.
+   */
   async settled(clock: Clock, timeoutMs: number, signal: AbortSignal): Promise<void> {
     if (this.#waiting.size === 0) return
     const { promise, resolve } = Promise.withResolvers<void>()

@@ -48,7 +48,7 @@ export interface BrokerServices {
   readonly partitions: PartitionLookup
   readonly schedules: Pick<Schedules, 'replicaOf'>
   /**
-   * Confirms that this broker has not lost leadership without noticing. If it returns false, a
+   * Confirms that this broker has not lost leadership without noticing. If the result is false, a
    * handler must not report that data does not exist.
    */
   readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>
@@ -64,8 +64,8 @@ export interface BrokerServices {
   readonly responseMemory: ResponseMemory
   readonly producerIds: ProducerIdSource
   /**
-   * The key from which fake salts for unknown users are derived. Each broker generates one, and the
-   * cluster keeps the first that is stored; see `UsersImage`.
+   * The key from which fake salts for unknown users are derived. Each broker generates its own key,
+   * and the cluster keeps the first key that is stored; see `UsersImage`.
    */
   readonly decoyKey: string
   readonly topicsOnDemand: TopicsOnDemand

@@ -19,8 +19,8 @@ type Needs = ShareNeeds & Pick<BrokerServices, 'clock' | 'maxFetchBytes' | 'resp
 const longestWaitMs = 5 * 60_000
 
 /**
- * The maximum wait, in ms, before responding to a rejected request, or to a large request, which
- * holds scarce memory while it waits.
+ * The maximum wait, in ms, before responding to a rejected request or to a large request. A large
+ * request holds scarce memory while it waits.
  */
 const shortWaitMs = 500
 
@@ -79,7 +79,7 @@ interface PartitionResults {
   fetched?: DeliveredRecords | PartitionError
 }
 
-/** Lists the request's partitions, and those of the session that have records or an error. */
+/** Lists the requested partitions, plus the session's partitions that have records or an error. */
 function responsesOf(asked: readonly TopicPartition[], { acknowledged, fetched }: ShareResult) {
   const all = new Map<string, PartitionResults>()
   const resultsOf = (partition: TopicPartition): PartitionResults => {
@@ -88,7 +88,7 @@ function responsesOf(asked: readonly TopicPartition[], { acknowledged, fetched }
     all.set(key, results)
     return results
   }
-  // Clients process the response in order, so higher priorities come first.
+  // Clients process the response in order, so partitions with a higher priority come first.
   for (const { partition, result } of fetched) resultsOf(partition).fetched = result
   asked.forEach((partition, index) => {
     const results = resultsOf(partition)

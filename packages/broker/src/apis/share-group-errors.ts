@@ -25,7 +25,7 @@ export function groupIdFailure(groupId: string): Failure | undefined {
   return { error: 'INVALID_GROUP_ID', message: 'The group id must not be empty.' }
 }
 
-/** Converts a KafkaError, and rethrows any other error. */
+/** Converts a KafkaError to a `Failure`, and rethrows any other error. */
 export function failureOf(error: unknown): Failure {
   if (error instanceof KafkaError) return { error: error.errorName, message: error.message }
   throw error

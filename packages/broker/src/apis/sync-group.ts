@@ -29,7 +29,7 @@ export const syncGroup = handler({
         groupInstanceId: request.groupInstanceId ?? undefined,
         protocolType: protocolType ?? undefined,
         protocolName: protocolName ?? undefined,
-        // Copied because the group retains them after the request frame is released.
+        // Copy the assignments, because the group retains them after the request frame is released.
         assignments: request.assignments.map(({ memberId, assignment }) => ({
           memberId,
           assignment: new Uint8Array(assignment),

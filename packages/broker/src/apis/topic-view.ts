@@ -59,8 +59,9 @@ export function partitionView(
 }
 
 /**
- * The controller id to report; any broker works, since all forward requests. Falls back to this
- * broker if the active controller is unknown or fenced.
+ * The controller id to report to clients. Any broker's id works, because every broker forwards
+ * requests to the active controller. Falls back to this broker if the active controller is unknown
+ * or fenced.
  */
 export function controllerFor(
   image: MetadataImage,

@@ -50,7 +50,8 @@ export const txnOffsetCommit = handler({
       metadata.image.topics.byId(topicId) !== undefined
     const unchecked = request.topics.filter(topic => !isKnown(topic))
     const verified = await transactionVerifier.verify(partition, claim)
-    // Do not await before the append: offsets appended after the marker would stay pending.
+    // Do not await between here and the append: offsets that land after the transaction marker
+    // would stay pending.
     const isOutdated = !verified.holds() || unchecked.some(isKnown)
     const error = verified.error === 'NONE' && isOutdated ? retriable : verified.error
     if (error !== 'NONE') {

@@ -75,7 +75,8 @@ function write(
   if (topicName === transactionsTopic) done('INVALID_TOPIC_EXCEPTION')
   else if (partition === undefined) done(error)
   else if (topicName === offsetsTopic) {
-    // The response must wait until OffsetFetch sees the result (KAFKA-17507).
+    // The response must wait until the transaction's outcome is visible to OffsetFetch
+    // (KAFKA-17507).
     groups.appendMarker(partitionIndex, marker, signal).then(
       () => done('NONE'),
       cause => {

@@ -1,5 +1,6 @@
-// One thread that runs the exported functions of a module. It starts with the first task and exits
-// after a while without tasks; most brokers never need it, so piscina is loaded only then.
+// One thread that runs the exported functions of a module. The thread starts with the first task
+// and exits after being idle for a while. Most brokers never need the thread, so piscina is loaded
+// only when the thread starts.
 
 import { launchOptions } from '@klamm/base/node'
 import type { Piscina } from 'piscina'
@@ -38,7 +39,7 @@ async function openPool(module: URL): Promise<Piscina> {
     minThreads: 0,
     maxThreads: 1,
     idleTimeout: idleTimeoutMs,
-    // Atomics would block the thread's event loop, which frees the buffers of native codecs.
+    // Atomics would block the thread's event loop, which must run to free native codecs' buffers.
     atomics: 'disabled',
   })
 }

@@ -113,8 +113,9 @@ export function clean(task: CleanTask): readonly Cleaned[] {
 }
 
 /**
- * Tracks, over one pass, the producers whose current transaction still has a batch in the log. Even
- * an empty batch needs its marker: a replay would otherwise find the transaction open forever.
+ * Tracks, during one compaction pass, the producers whose current transaction still has a batch in
+ * the log. Even an empty batch needs its transaction marker: without the marker, a replay of the
+ * log would treat the transaction as open forever.
  */
 export function noteCleaned(
   withBatches: Set<number>,

@@ -70,7 +70,8 @@ export class CompactionTask implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    // Stop both concurrently, so that shutdown does not wait for a long-running cleaner task.
+    // Stop the scope and the cleaner concurrently, so that shutdown does not wait for a
+    // long-running cleaner task.
     const { cleaner } = this.#options
     await Promise.all([this.#scope[Symbol.asyncDispose](), cleaner[Symbol.asyncDispose]()])
   }
@@ -84,9 +85,9 @@ export class CompactionTask implements AsyncDisposable {
   }
 
   /**
-   * Runs one round of compaction. It ranks all logs by dirty ratio, and then re-ranks only the logs
-   * that it has compacted, which may need further passes. A long round ranks all logs again every
-   * log.cleaner.backoff.ms, so that a busy log cannot starve the others.
+   * Runs one round of compaction. The round ranks all logs by dirty ratio, and then re-ranks only
+   * the logs that it has compacted, because those may need further passes. A long round ranks all
+   * logs again every log.cleaner.backoff.ms, so that a busy log cannot starve the others.
    */
   async #round(signal: AbortSignal): Promise<void> {
     const { clock, partitions, settings } = this.#options
@@ -98,7 +99,7 @@ export class CompactionTask implements AsyncDisposable {
       const due = await this.#ranked(ranksAll ? partitions : compacted, signal)
       compacted = []
       for (const partition of due) {
-        // Plan again, because the log may have changed while others were compacted.
+        // Plan again, because this log may have changed while other logs were compacted.
         const plan = await this.#plan(partition, signal)
         if (plan !== undefined && (await this.#compact(plan, signal))) compacted.push(partition)
       }
@@ -149,8 +150,8 @@ export class CompactionTask implements AsyncDisposable {
   }
 
   /**
-   * Returns false if the log was truncated or removed meanwhile, or compaction was disabled. The
-   * finished part stays valid and the rest is abandoned.
+   * Compacts one log. Returns false if the log was truncated or removed meanwhile, or compaction
+   * was disabled. In that case the part already compacted stays valid, and the rest is abandoned.
    */
   async #compact(
     { partition, truncationCount, dirtyOffset, endOffset, recordCount }: Planned,
@@ -265,12 +266,12 @@ async function replaceBy(
 ): Promise<boolean> {
   const first = cleaned.findIndex(outcome => outcome !== 'same')
   if (first < 0) return true
-  // Also rewrite the batch after a removed one: a replaced range must keep its end offset.
+  // Also rewrite the batch that follows a removed batch: a replaced range must keep its end offset.
   let end = cleaned.findLastIndex(outcome => outcome !== 'same') + 1
   if (cleaned[end - 1] === 'gone') end += 1
   const kept = cleaned.slice(first, end).flatMap((outcome, i): StoredBatch[] => {
     const [header, bytes] = [infos[first + i], batches[first + i]]
-    assert(header !== undefined && bytes !== undefined, 'each result must match a batch')
+    assert(header !== undefined && bytes !== undefined, 'more cleaner results than batches')
     if (outcome === 'gone') return []
     if (outcome === 'same') return [{ header, bytes }]
     // If no remaining record has a timestamp, the batch's age stays unchanged.

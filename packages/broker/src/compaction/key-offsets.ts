@@ -66,7 +66,7 @@ export class KeyOffsets {
       }
       slot = slot + 1 === this.#slotCount ? 0 : slot + 1
     }
-    assert(false, 'the key table must have a free slot')
+    assert(false, 'the compaction key table is full')
     return 0
   }
 

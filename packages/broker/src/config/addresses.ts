@@ -43,7 +43,7 @@ export function allowedSource(pair: string): AllowedSource | undefined {
 
 /**
  * Returns an error message for an invalid entry of allowed.connections. Such an entry could lock
- * out all clients, including the one that would revert it.
+ * out all clients, including the client that would revert the change.
  */
 export function problemWithSource(pair: string): string | undefined {
   return allowedSource(pair) === undefined

@@ -1,5 +1,5 @@
-// The definition of a config: its type, default, valid values and update mode. The tables in this
-// folder consist of these.
+// The definition of a config: its type, default, valid values and update mode. The config tables in
+// this folder consist of such definitions.
 
 export type ConfigType =
   | 'boolean'
@@ -13,16 +13,19 @@ export type ConfigType =
   | 'password'
 
 /**
- * How a broker config can be set at run time. Absent: it can only be set at start.
- * - `clusterWide`: for one broker or as the default of all, and it applies immediately.
+ * How a broker config can be set at run time. A config without a mode can only be set at start.
+ * - `clusterWide`: for one broker or as the cluster default; a new value applies immediately.
  * - `clusterOnly`: the same, but only as the default, because all brokers must agree on it.
- * - `storedOnly`: Kafka can change it. The value is stored and described, and has no effect.
- * - `unchangedOnly`: Kafka can change it, but a listener reads it at start. A value is stored only
- *   if no listener would have to change for it.
+ * - `storedOnly`: dynamic in Kafka. Klamm stores and describes the value, but it has no effect.
+ * - `unchangedOnly`: dynamic in Kafka, but Klamm's listeners read it at start. A value is stored
+ *   only if it would not change any running listener.
  */
 export type UpdateMode = 'clusterWide' | 'clusterOnly' | 'storedOnly' | 'unchangedOnly'
 
-/** Why a config is rejected. Some of its values may still be accepted, but they have no effect. */
+/**
+ * Why a config is rejected. Some values of a rejected config may still be accepted, but those
+ * values have no effect.
+ */
 export interface Rejection {
   /** The reason and what to use instead, for the error message. */
   readonly instead: string

@@ -53,7 +53,7 @@ export interface ConfigEntry {
 /** DescribeConfigs starts a config's documentation with this if the value has no effect. */
 export const noEffectNote = 'No effect in Klamm'
 
-/** Broker configs that use a unit other than ms, with that unit in ms. */
+/** The broker configs whose unit is not ms, each with the length of its unit in ms. */
 const unitsMs: ReadonlyMap<string, number> = new Map([
   ['log.roll.hours', 3_600_000],
   ['log.roll.jitter.hours', 3_600_000],
@@ -112,7 +112,7 @@ export function topicEntries(
   layers: BrokerLayers,
 ): ConfigEntry[] {
   return [...topicDefinitions.keys()].sort().map(name => {
-    const definition = present(topicDefinitions.get(name), 'every config must have a definition')
+    const definition = present(topicDefinitions.get(name), 'a topic config has no definition')
     const synonyms: ConfigSynonym[] = []
     const own = values.get(name)
     if (own !== undefined) synonyms.push({ name, value: own, source: 'dynamicTopic' })
@@ -147,7 +147,7 @@ export function groupEntries(
   layers: BrokerLayers,
 ): ConfigEntry[] {
   return [...groupDefinitions.keys()].sort().map(name => {
-    const definition = present(groupDefinitions.get(name), 'every config must have a definition')
+    const definition = present(groupDefinitions.get(name), 'a group config has no definition')
     const synonyms: ConfigSynonym[] = []
     const own = values.get(name)
     if (own !== undefined) synonyms.push({ name, value: own, source: 'group' })
@@ -173,8 +173,8 @@ export function brokerDefaultEntries(brokerDefault: ReadonlyMap<string, string>)
 }
 
 /**
- * Whether to describe a config as read-only. Tools assume that any other config accepts every valid
- * value.
+ * Whether to describe a config as read-only. Tools assume that a config that is not read-only
+ * accepts every valid value.
  */
 function isReadOnly({ update, rejected }: ConfigDefinition): boolean {
   return update === undefined || update === 'unchangedOnly' || rejected !== undefined

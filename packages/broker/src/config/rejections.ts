@@ -1,5 +1,6 @@
-// Why some of Kafka's configs are rejected, and what to use instead (decision 27). Ignoring one of
-// these would leave its user relying on a protection or a location that does not exist.
+// Why some of Kafka's configs are rejected, and what to use instead (decision 27). If Klamm
+// silently ignored such a config, the user would rely on a protection or a location that does not
+// exist.
 
 import type { Rejection } from './definition.ts'
 
@@ -71,7 +72,8 @@ export const rejections = {
   jaas: {
     instead:
       'users and login modules are not read from JAAS. Create users with the users option, the --users flag or "klamm user create"',
-    // Kafka requires a JAAS entry with its built-in login module per mechanism, so accept that.
+    // Kafka requires each mechanism to have a JAAS entry that names Kafka's built-in login module,
+    // so accept such an entry.
     onlyIf:
       /\buser_|\bunsecuredValidator|(?:^|;)\s*(?!org\.apache\.kafka\.common\.security\.)[^\s;]/,
   },

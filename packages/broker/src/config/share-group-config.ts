@@ -95,7 +95,10 @@ export function shareBrokerConfig(layers: BrokerLayers): ShareBrokerConfig {
   }
 }
 
-/** The group configs that have a range, with the broker configs of its default and its bounds. */
+/**
+ * Maps each group config that has a range to the names of three broker configs: those that set its
+ * default, its minimum and its maximum.
+ */
 export const shareRanges: ReadonlyMap<string, readonly [string, string, string]> = new Map([
   [
     'share.delivery.count.limit',
@@ -139,7 +142,10 @@ export const shareRanges: ReadonlyMap<string, readonly [string, string, string]>
   ],
 ])
 
-/** An override is clamped, because the broker's range may have changed since it was set. */
+/**
+ * Clamp the group's override, because the broker's range may have changed since the override was
+ * set.
+ */
 function rangedValue(
   name: string,
   values: ReadonlyMap<string, string>,

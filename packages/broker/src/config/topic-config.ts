@@ -41,7 +41,7 @@ export interface TopicConfig {
   readonly acceptsDeadLetters: boolean
   /** The leader deletes records once this share group has finished processing them. */
   readonly queueGroup: string | undefined
-  /** Set for a schedule topic: the topic that its records move to when they are due. */
+  /** Set for a schedule topic: the target topic to which records move when they are due. */
   readonly scheduleTarget: string | undefined
 }
 
@@ -55,7 +55,7 @@ export function topicConfig(
   layers: BrokerLayers,
 ): TopicConfig {
   const text = (name: TopicConfigName) =>
-    present(topicValue(name, values, layers), 'these configs must have defaults')
+    present(topicValue(name, values, layers), 'a topic config has neither a value nor a default')
   const number = (name: TopicConfigName) => numberOf(text(name))
   const policies = listOf(text('cleanup.policy'))
   const compression = text('compression.type')

@@ -48,13 +48,13 @@ export interface CompactableBatch {
 }
 
 export interface CompactionPlan {
-  /** The first offset whose records may supersede older ones. */
+  /** The first dirty offset: records from here on may supersede older records with the same key. */
   readonly dirtyOffset: number
   /** Exclusive: records at or after this offset are left unchanged. */
   readonly endOffset: number
   /** Number of records from `dirtyOffset` on. */
   readonly recordCount: number
-  /** The fraction of the bytes before the plan's end offset that were never compacted. */
+  /** The fraction of bytes that were never compacted, among all bytes before `endOffset`. */
   readonly dirtyRatio: number
 }
 
@@ -91,7 +91,7 @@ export function* compactionPlan(
     if (isYoung && bytesFromHere <= limits.segmentBytes) break
     const isProtected = limits.minCompactionLagMs > 0 && ageMs < limits.minCompactionLagMs
     if (isProtected || lastOffset >= log.lastStableOffset) break
-    // Keep the last batch: followers and consumers learn the log's end from it.
+    // Exclude the last batch from compaction: followers and consumers learn the log's end from it.
     if (bytesFromHere <= sizeInBytes) break
     // The record count sizes the key table. A batch with an impossible count has no readable keys.
     const keyCount = batch.recordCount <= maxRecordCountOf(batch) ? batch.recordCount : 0

@@ -134,7 +134,7 @@ function loadedMember(stored: StoredMember): MemberMetadata {
     assignor: stored.serverAssignor ?? undefined,
     classic: classic && {
       sessionTimeoutMs: classic.sessionTimeoutMs,
-      // Copied, so that the group does not keep the whole batch in memory.
+      // Copy the metadata, so that the group does not keep the whole batch in memory.
       protocols: classic.supportedProtocols.map(({ name, metadata }) => {
         return { name, metadata: new Uint8Array(metadata) }
       }),

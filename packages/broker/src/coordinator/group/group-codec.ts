@@ -110,7 +110,8 @@ function encodeOffset(value: CommittedOffset): Uint8Array {
     topicId: topicId ?? zeroUuid,
     taggedExpireTimestamp: expireWallMs ?? -1,
   }
-  // Use the oldest version that fits: only v4 has a topic id, and v3 has no expiry time.
+  // Use the oldest version that can hold the value: only v4 has a topic id, and v3 has no expiry
+  // time.
   if (topicId !== undefined) return encodeOffsetCommitValue(message, 4)
   return encodeOffsetCommitValue(message, expireWallMs === undefined ? 3 : 1)
 }
@@ -150,7 +151,7 @@ function encodeGroup(record: GroupMetadataRecord): Uint8Array {
       runId: member.runId ?? '',
     })),
   }
-  // Use the oldest version that fits: only v4 has tagged fields.
+  // Use the oldest version that can hold the value: only v4 has tagged fields.
   const isSimple = message.members.every(({ protocols, runId }) => {
     return protocols.length === 0 && runId === ''
   })

@@ -84,7 +84,8 @@ export function internalTopicSpecs(
   const audit: TopicSpec = {
     partitionCount: 1,
     replicationFactor: 3,
-    // Set explicitly, so that changing cluster defaults cannot block or shorten the audit log.
+    // Set these configs explicitly, so that changed cluster defaults cannot block writes to the
+    // audit log or shorten its retention.
     configs: new Map([
       ['retention.ms', `${auditRetentionMs}`],
       ['retention.bytes', '-1'],

@@ -19,7 +19,7 @@ export class ImageContext implements GroupContext {
 
   /**
    * A counter that increases when a metadata change may affect subscriptions. Leader and ISR
-   * changes, which are the most frequent, do not increase it.
+   * changes, which are the most frequent changes, do not increase the counter.
    */
   metadataVersion(): number {
     const image = this.#image()

@@ -46,7 +46,7 @@ import { PatternResolver } from './pattern-resolver.ts'
 export interface GroupServiceOptions extends CoordinatorContext {
   /** The initial configuration; see `configure`. */
   readonly config: GroupConfig
-  /** See `BrokerOptions`. */
+  /** Identifies one run of the process; see `BrokerOptions`. */
   readonly runId?: string | undefined
 }
 

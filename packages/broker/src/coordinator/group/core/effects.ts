@@ -94,7 +94,10 @@ export class Effects {
     this.#answers.push(refusal(replyTo, error))
   }
 
-  /** Delays the responses until all appended records are committed, as they may depend on them. */
+  /**
+   * Delays the responses until all appended records are committed, because the responses may depend
+   * on those records.
+   */
   waitForAppended(): void {
     this.#waitsForAppended = true
   }

@@ -192,20 +192,20 @@ export class GroupTable {
       group.check()
       bytes += group.bytes
     }
-    assert(this.#bytes === bytes, 'the byte count must match the groups')
+    assert(this.#bytes === bytes, "the group table's byte count does not match its groups")
     let retainedBytes = 0
     for (const groupId of [...this.#consumer.keys(), ...this.#share.keys()]) {
       retainedBytes += retainedGroupBytes(groupId)
     }
     for (const [groupId, group] of this.#classic) {
       retainedBytes += retainedGroupBytes(groupId, group.protocolType)
-      assert(this.#logged.has(groupId) || !isUnused(group), 'an unused group must be removed')
+      assert(this.#logged.has(groupId) || !isUnused(group), 'an unused group was not removed')
     }
-    assert(this.#retainedBytes === retainedBytes, 'the retained bytes must match the groups')
+    assert(this.#retainedBytes === retainedBytes, "the group table's retained byte count is wrong")
     const groupIds = this.groupIds()
-    assert(new Set(groupIds).size === groupIds.length, 'a group must have one type')
+    assert(new Set(groupIds).size === groupIds.length, 'a group id has more than one group type')
     for (const groupId of this.#logged.keys()) {
-      assert(this.#classic.has(groupId), 'a group in the log must be in memory')
+      assert(this.#classic.has(groupId), 'a classic group is in the log but not in memory')
     }
   }
 

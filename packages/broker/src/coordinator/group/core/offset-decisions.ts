@@ -67,9 +67,10 @@ export function commit(offsets: Offsets, operation: CommitOperation, effects: Ef
 }
 
 /**
- * Handles OffsetFetch; never responds with uncommitted records. With `requireStable`, the response
- * waits for the replication of commits to the requested partitions, and withholds the offsets that
- * an open transaction may still change (KIP-447).
+ * Handles OffsetFetch. A response never contains an offset whose record is still above the high
+ * watermark. With `requireStable`, the response waits for the replication of commits to the
+ * requested partitions, and withholds the offsets that an open transaction may still change
+ * (KIP-447).
  */
 export function fetch(
   offsets: Offsets,
@@ -197,7 +198,8 @@ export function missedDeletions(
       const currentId = topicIdOf(topic)
       for (const value of values) {
         if (currentId !== undefined && isOfTopic(value, currentId)) continue
-        // The topic may be recreated before the operation runs; the zero id protects its offsets.
+        // If the topic is recreated before this operation runs, the zero id protects its new
+        // offsets.
         const topicId = value.topicId ?? zeroUuid
         const operation = { kind: 'topicDeleted', topic, topicId } as const
         missed.set(topicKey(operation), operation)

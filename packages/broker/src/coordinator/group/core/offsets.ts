@@ -25,7 +25,9 @@ interface OpenOffset {
   readonly sequence: number
 }
 
-/** Approximate memory used by an offset of an open transaction, without its metadata. */
+/**
+ * Approximate memory used by one offset in an open transaction, excluding the offset's metadata.
+ */
 export const openOffsetBytes = 512
 
 type Key = Omit<OffsetTombstoneRecord, 'kind'>
@@ -40,8 +42,8 @@ export type View = 'appended' | 'committed'
  * same code. Of two offsets for a partition, the one whose record is later in the log wins,
  * whatever the order of their markers: that is the one that compaction keeps.
  *
- * Invariants: without pending records both views of a cell are equal; a cell that is empty in both
- * and in no transaction is removed.
+ * Invariants: without pending records, both views of a `Cell` are equal; a `Cell` that is empty in
+ * both views and belongs to no transaction is removed.
  */
 export class Offsets {
   readonly #groups = new Map<string, Topics>()
@@ -116,7 +118,7 @@ export class Offsets {
     return this.#groups.get(groupId)?.get(topic)?.get(partition)?.[view]
   }
 
-  /** Whether a record of the partition is in the log but not committed. */
+  /** Whether an offset record for this partition has been appended but not yet committed. */
   isPending(groupId: string, topic: string, partition: number): boolean {
     const cell = this.#groups.get(groupId)?.get(topic)?.get(partition)
     return cell !== undefined && cell.pendingCount > 0

@@ -197,7 +197,9 @@ export interface OffsetFetchRequest {
 
 export interface OffsetFetchTopic {
   readonly topic: string
-  /** If set, offsets committed for another topic id with this name are ignored. */
+  /**
+   * If set, offsets that were committed for a topic with the same name but another id are ignored.
+   */
   readonly topicId: string | undefined
   readonly partitions: readonly number[]
 }
@@ -275,6 +277,9 @@ export interface ListGroupsRequest {
 export interface DeletedGroup {
   readonly groupId: string
   readonly error: ErrorName
-  /** Set, with an error, for a share group: `ShareGroups.delete` must delete it instead. */
+  /**
+   * Set, along with an error, if the group is a share group. `ShareGroups.delete` must delete such
+   * a group instead.
+   */
   readonly isShareGroup?: true
 }

@@ -1,10 +1,10 @@
 // Members that a new coordinator must not wait for: those that left or were removed after the last
 // assignment was stored, and in-process members of an earlier run of the cluster.
 //
-// A departure is stored as the last group record with the member's session timeout set to zero.
-// Any coordinator that reads Kafka's format, including older releases, expires such a member as
-// soon as it has loaded the group, and rebalances. A record without the member would load as a
-// stable group in which its partitions have no owner.
+// A departure is stored as a copy of the last group record, with the member's session timeout set
+// to zero. Any coordinator that reads Kafka's format, including older releases, expires such a
+// member as soon as the group is loaded, and rebalances. A record without the member would load as
+// a stable group in which the departed member's partitions have no owner.
 
 import type { Effects } from '../effects.ts'
 import type { GroupMetadataMember, GroupMetadataRecord } from '../records.ts'
@@ -30,9 +30,9 @@ export function departureRecord(
 }
 
 /**
- * Restores a group on a new coordinator. Remaining members get a fresh session. A static member
- * from before the embedded cluster restarted keeps its partitions for its restarted instance
- * (KIP-345), until a rebalance starts.
+ * Restores a group on a new coordinator. Remaining members get a fresh session. If the embedded
+ * cluster has restarted, the partitions of an in-process static member stay reserved for that
+ * member's restarted instance (KIP-345) until a rebalance starts.
  */
 export function loadGroup(record: GroupMetadataRecord, effects: Effects): ClassicGroup {
   const { runId } = effects.context

@@ -185,17 +185,17 @@ export class ClassicGroup {
   }
 
   addPendingJoin(memberId: string): void {
-    assert(!this.#members.has(memberId), 'a pending member must not already be a member')
+    assert(!this.#members.has(memberId), 'a group member was added again as a pending member')
     this.#pendingJoins.add(memberId)
   }
 
   add(member: Member, protocolType: string): void {
-    assert(!this.#members.has(member.memberId), 'a member must not be added twice')
+    assert(!this.#members.has(member.memberId), 'a member was added to its group twice')
     if (this.#members.size === 0) this.#protocolType = protocolType
-    assert(this.#protocolType === protocolType, 'members must have the same protocol type')
+    assert(this.#protocolType === protocolType, 'protocol type differs between group members')
     const { memberId, groupInstanceId } = member
     if (groupInstanceId !== undefined) {
-      assert(!this.#staticMembers.has(groupInstanceId), 'an instance id must have only one member')
+      assert(!this.#staticMembers.has(groupInstanceId), 'group instance id is already in use')
       this.#staticMembers.set(groupInstanceId, memberId)
     }
     this.#members.set(memberId, member)
@@ -205,17 +205,17 @@ export class ClassicGroup {
 
   /** Replaces an existing member's state. */
   update(member: Member): void {
-    assert(this.#members.has(member.memberId), 'an updated member must be in the group')
+    assert(this.#members.has(member.memberId), 'cannot update a member that is not in the group')
     this.#members.set(member.memberId, member)
   }
 
   /** Gives a restarted static member a new member id and preserves its other state. */
   replaceStatic(old: Member, newMemberId: string): Member {
     const { groupInstanceId } = old
-    assert(groupInstanceId !== undefined, 'only a static member may get a new member id')
+    assert(groupInstanceId !== undefined, 'cannot replace the id of a non-static member')
     const members = [...this.#members]
     const next = { ...old, memberId: newMemberId }
-    // Keep its position: member order decides leader election and protocol ties.
+    // Keep the member's position: member order decides leader election and protocol ties.
     this.#members = new Map(
       members.map(([id, member]) => (id === old.memberId ? [newMemberId, next] : [id, member])),
     )
@@ -258,7 +258,7 @@ export class ClassicGroup {
   }
 
   expectSync(memberId: string): void {
-    assert(this.#members.has(memberId), 'a pending SyncGroup must belong to a member')
+    assert(this.#members.has(memberId), 'cannot await SyncGroup from a non-member')
     this.#pendingSyncs.add(memberId)
   }
 
@@ -271,7 +271,7 @@ export class ClassicGroup {
   }
 
   assignmentAppended(): void {
-    assert(this.#state === 'completingRebalance', 'the state must be completingRebalance')
+    assert(this.#state === 'completingRebalance', 'assignment appended outside completingRebalance')
     this.#isAssignmentAppended = true
   }
 
@@ -280,7 +280,7 @@ export class ClassicGroup {
   }
 
   transition(to: GroupState, wallMs: number): void {
-    assert(mayFollow(this.#state, to), 'a group state transition must be valid', () => {
+    assert(mayFollow(this.#state, to), 'invalid group state transition', () => {
       return `${this.groupId}: ${this.#state} to ${to}`
     })
     this.#state = to
@@ -317,31 +317,31 @@ export class ClassicGroup {
     const { size } = this.#members
     assert(
       (this.#leaderId === undefined) === (size === 0),
-      'a group must have a leader exactly when it has members',
+      'the group has members but no leader, or a leader but no members',
     )
     if (this.#leaderId !== undefined) {
-      assert(this.#members.has(this.#leaderId), 'the leader must be a member')
-      assert(commonProtocols(this.#members.values()).size > 0, 'members must share a protocol')
+      assert(this.#members.has(this.#leaderId), 'the group leader is not a member of the group')
+      assert(commonProtocols(this.#members.values()).size > 0, 'members have no common protocol')
     }
     for (const [instanceId, memberId] of this.#staticMembers) {
       const member = this.#members.get(memberId)
-      assert(member?.groupInstanceId === instanceId, 'an instance id must have only one member')
+      assert(member?.groupInstanceId === instanceId, 'instance id maps to the wrong member')
     }
     for (const member of this.#members.values()) {
       const { awaitingJoin, awaitingSync } = member
       if (awaitingJoin !== undefined) {
         assert(
           this.#state === 'preparingRebalance',
-          'JoinGroup may be pending only in preparingRebalance',
+          'a JoinGroup request is parked, but the group is not in preparingRebalance',
         )
       }
       if (awaitingSync !== undefined) {
         assert(
           this.#state === 'completingRebalance',
-          'SyncGroup may be pending only in completingRebalance',
+          'a SyncGroup request is parked, but the group is not in completingRebalance',
         )
       }
     }
-    assert((this.#state === 'empty') <= (size === 0), 'an empty group must have no members')
+    assert((this.#state === 'empty') <= (size === 0), 'a group in the empty state has members')
   }
 }

@@ -65,8 +65,8 @@ export class ClassicGroupHandle implements GroupHandle {
         break
       case 'leave':
         effects.answer(operation.replyTo, leave(group, operation.request, effects))
-        // Wait until the removal is durable: a retry gets UNKNOWN_MEMBER_ID, which clients treat as
-        // success.
+        // Respond only once the removal is durable, because a retried LeaveGroup gets
+        // UNKNOWN_MEMBER_ID, which clients treat as success.
         effects.waitForAppended()
         break
       case 'sessionExpired':
@@ -128,7 +128,7 @@ export class ClassicGroupHandle implements GroupHandle {
       effects.change({ kind: 'groupRemoved', groupId: group.groupId })
       return
     }
-    // If the operation appended records, they already include the group's current members.
+    // If the operation appended records, those records already list the group's current members.
     if (this.#logged !== undefined && !effects.hasRecords) {
       const departure = departureRecord(this.#logged, group)
       if (departure !== undefined) effects.append(departure)
@@ -137,7 +137,7 @@ export class ClassicGroupHandle implements GroupHandle {
   }
 }
 
-/** Whether the group has never had members and has no pending ones. */
+/** Whether the group has never had members and has no pending members. */
 export function isUnused(group: ClassicGroup): boolean {
   return group.state === 'empty' && group.generationId === 0 && group.pendingJoins.size === 0
 }

@@ -133,7 +133,7 @@ function joinKnown(group: ClassicGroup, operation: JoinOperation, effects: Effec
 
 function mustRebalance(group: ClassicGroup, member: Member, request: JoinRequest): boolean {
   if (group.state === 'preparingRebalance') return true
-  // The leader rejoins on changes that only it sees, such as new partitions of a topic.
+  // The leader rejoins when it sees a change that others do not, such as new partitions of a topic.
   if (group.state === 'stable' && group.leaderId === member.memberId) return true
   return !hasSameProtocols(member, request.protocols)
 }
@@ -166,8 +166,8 @@ function awaitJoin(
 }
 
 /**
- * Handles a restarted static member, which has its instance id but no member id (KIP-345). It gets
- * a new member id, which fences the old process.
+ * Handles a restarted static member, which has its instance id but no member id (KIP-345). The
+ * member gets a new member id, and that change fences the old process.
  */
 function rejoinStatic(
   group: ClassicGroup,
@@ -195,14 +195,16 @@ function rejoinStatic(
     return
   }
   group.update({ ...member, awaitingJoin: replyTo })
-  // In completingRebalance the leader may be assigning to the old id, so rebalance again.
+  // In completingRebalance the leader may be assigning partitions to the old member id, so
+  // rebalance again.
   if (group.state === 'preparingRebalance') maybeCompleteJoin(group, effects)
   else prepareRebalance(group, effects)
 }
 
 /**
- * Whether the current assignment is still valid. Compares subscribed topics, not raw metadata,
- * because a consumer's metadata also lists its owned partitions, which a restart loses.
+ * Whether the current assignment is still valid. Compares subscribed topics, not raw metadata: a
+ * consumer's metadata also lists its owned partitions, and that list is lost when the consumer
+ * restarts.
  */
 function isUnchanged(group: ClassicGroup, old: Member, member: Member): boolean {
   const { protocolType, protocolName } = group
@@ -216,9 +218,9 @@ function isUnchanged(group: ClassicGroup, old: Member, member: Member): boolean 
 }
 
 /**
- * A leader that supports SkipAssignment (KIP-814) receives the members, so that it can monitor
- * their subscriptions. An older client would compute an assignment if it saw itself as the leader,
- * so it receives the previous leader id.
+ * A leader that supports SkipAssignment (KIP-814) receives the member list, so that it can monitor
+ * the members' subscriptions. An older client would compute an assignment if it saw itself as the
+ * leader, so the response to such a client names the previous leader id.
  */
 function staticRejoinReply(
   group: ClassicGroup,

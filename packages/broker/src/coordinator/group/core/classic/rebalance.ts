@@ -103,7 +103,9 @@ export function answerWaiting(member: Member, error: ErrorName, effects: Effects
   }
 }
 
-/** Makes the group stable and sends out the leader's assignment, once that is committed. */
+/**
+ * Makes the group stable and sends out the leader's assignment, once the assignment is committed.
+ */
 export function assignmentCommitted(
   group: ClassicGroup,
   assignments: ReadonlyMap<string, Uint8Array>,
@@ -178,7 +180,7 @@ function completeJoin(group: ClassicGroup, effects: Effects): void {
     if (isMissing) removeMember(group, member.memberId, effects)
   }
   if (group.members.size > 0 && !group.electWaitingLeader()) {
-    // Only static members are left and none has rejoined. Wait until they do or expire.
+    // Only static members are left and none has rejoined. Wait until they rejoin or expire.
     effects.startJoinTimer(groupId, group.rebalanceTimeoutMs)
     return
   }

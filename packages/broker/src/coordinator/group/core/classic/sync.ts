@@ -31,8 +31,8 @@ function validateSync(group: ClassicGroup, request: SyncRequest): ErrorName {
   const error = validateMember(group, request)
   if (error !== 'NONE') return error
   if (request.generationId !== group.generationId) return 'ILLEGAL_GENERATION'
-  // Check this before the protocol: a member may have joined while this was a consumer group, where
-  // each member has its own protocol, and INCONSISTENT_GROUP_PROTOCOL is fatal to a client.
+  // Check the state before the protocol: a member may have joined while this was a consumer group,
+  // where each member has its own protocol, and INCONSISTENT_GROUP_PROTOCOL is fatal to a client.
   if (group.state === 'preparingRebalance') return 'REBALANCE_IN_PROGRESS'
   const { protocolType, protocolName } = request
   const isConsistent =
@@ -63,8 +63,8 @@ function awaitAssignment(
   }
   group.update({ ...member, awaitingSync: replyTo })
   group.synced(member.memberId)
-  // Accept one assignment per generation: a retry by the leader could carry a different one, and
-  // give a partition to two members.
+  // Accept only one assignment per generation: a retry by the leader could carry a different
+  // assignment, and so give a partition to two members.
   if (group.leaderId !== member.memberId || group.isAssignmentAppended) return
   const assignments = new Map<string, Uint8Array>()
   for (const { memberId } of group.members.values()) assignments.set(memberId, noBytes)

@@ -84,7 +84,8 @@ export function classicSync(draft: Draft, request: SyncRequest): SyncReply {
   if (!isConsistent) return failedSync('INCONSISTENT_GROUP_PROTOCOL')
   const { epoch, state, assigned } = group.assignmentOf(memberId)
   extendSession(group, memberId, effects)
-  // A member that must revoke partitions keeps its epoch, and this response tells it which ones.
+  // A member that must revoke partitions keeps its epoch, and learns from this response which
+  // partitions to revoke.
   if (epoch !== group.targetEpoch.epoch && state !== 'unrevoked') {
     startRebalanceTimer(group, memberId, effects)
     return failedSync('REBALANCE_IN_PROGRESS')
@@ -156,7 +157,7 @@ function validateJoiner(
     return validateClassic(group, request)
   }
   // Member ids returned with MEMBER_ID_REQUIRED are not stored. But a sender that owns partitions
-  // is not new: it was removed, and must learn that others may now own its partitions (GRP-2).
+  // is a removed member, not a new one, and must learn that others may now own them (GRP-2).
   return owned.some(({ partitions }) => partitions.length > 0) ? 'UNKNOWN_MEMBER_ID' : 'NONE'
 }
 

@@ -105,7 +105,7 @@ export class ConsumerGroup {
     return size === 0 && this.#epoch === undefined && this.#targetEpoch === undefined
   }
 
-  /** Computing the state visits every member, so heartbeat handling must not read it. */
+  /** Computing the state visits every member, so heartbeat handling must not use this getter. */
   get state(): ConsumerGroupState {
     if (this.#members.size === 0) return 'Empty'
     const { epoch } = this.targetEpoch
@@ -212,25 +212,25 @@ export class ConsumerGroup {
 
   /** Throws InvariantError if an invariant is violated. */
   check(): void {
-    assert(this.#epoch !== undefined, 'a consumer group must have an epoch')
+    assert(this.#epoch !== undefined, 'the consumer group has no epoch')
     for (const [memberId, { instanceId }] of this.#members) {
-      assert(this.#assignments.has(memberId), 'a member must have an assignment')
+      assert(this.#assignments.has(memberId), 'a group member has no assignment')
       const holder = instanceId === undefined ? memberId : this.#staticMembers.get(instanceId)
-      assert(holder === memberId, 'an instance id must have only one member')
+      assert(holder === memberId, 'an instance id maps to the wrong member')
     }
     for (const keyed of [this.#assignments, this.#targets, this.#rebalanceTimers]) {
       for (const memberId of keyed.keys()) {
-        assert(this.#members.has(memberId), 'the state of a removed member must be deleted')
+        assert(this.#members.has(memberId), 'the group still holds state of a removed member')
       }
     }
     for (const pattern of [...this.#patterns.keys(), ...this.#patternVersions.keys()]) {
-      assert(this.isPatternUsed(pattern), 'an unused pattern must be deleted')
+      assert(this.isPatternUsed(pattern), 'the group still holds a pattern that no member uses')
     }
     for (const { state, revoking } of this.#assignments.values()) {
       const isRevoking = revoking.size > 0
       assert(
         (state === 'unrevoked') === isRevoking,
-        'a member must have partitions to revoke exactly when its state is unrevoked',
+        "a member's partitions to revoke do not match its state (unrevoked or not)",
       )
     }
   }

@@ -58,7 +58,7 @@ function stay(
   if (failure !== undefined) return failedHeartbeat(failure)
   const isResubscribed = admission !== undefined && admit(draft, admission)
   if (isResubscribed) advanceEpoch(draft)
-  const { pattern } = present(group.members.get(memberId), 'an admitted member must exist')
+  const { pattern } = present(group.members.get(memberId), 'the admitted member is missing')
   const isResolving =
     pattern !== undefined && refreshPattern(draft, { groupId, pattern, mayDescribe })
   updateTarget(draft, memberId)

@@ -82,8 +82,8 @@ export const noMemory = {
 
 /**
  * For members that subscribe to both a pattern and topic names, the assignor builds one topic list
- * for each distinct combination. This limits the total number of matched topics in those lists; at
- * the limit, the work takes about 0.1 s.
+ * for each distinct combination. This constant limits the total number of matched topics in those
+ * lists; at the limit, the work takes about 0.1 s.
  */
 const maxCombinedTopics = 200_000
 
@@ -108,7 +108,9 @@ export function validateCombinations(
   return { error: 'GROUP_MAX_SIZE_REACHED', message }
 }
 
-/** The additional memory needed to assign those of the given topics that are new to the group. */
+/**
+ * The additional memory needed to assign the given topics, counting only topics new to the group.
+ */
 export function addedTopicsBytes(
   group: ConsumerGroup,
   names: ReadonlySet<string>,
@@ -203,8 +205,9 @@ export function stopRebalanceTimer(group: ConsumerGroup, memberId: string, effec
 }
 
 /**
- * Starts the timers on a new coordinator. A static member from before the embedded cluster
- * restarted keeps its partitions for its restarted instance, until the next target assignment.
+ * Starts the timers on a new coordinator. If the embedded cluster has restarted, the partitions of
+ * an in-process static member stay reserved for that member's restarted instance until the next
+ * target assignment.
  */
 export function startTimers(group: ConsumerGroup, effects: Effects): void {
   for (const [memberId, member] of group.members) {

@@ -67,8 +67,8 @@ export function upgrade(draft: Draft, classic: ClassicGroup): Failure | undefine
 }
 
 /**
- * Converts the group to a classic group if it is ready for that, or else advances the group epoch.
- * Call this after members have left or were fenced.
+ * Converts the group to a classic group if it is ready for conversion; otherwise advances the group
+ * epoch. Call this after members have left or were fenced.
  */
 export function afterRemoval(draft: Draft): void {
   if (!downgradeIfReady(draft)) advanceEpoch(draft)
@@ -92,8 +92,8 @@ export function downgradeIfReady(draft: Draft): boolean {
   const [first] = members
   if (first === undefined) return false
   const [protocolName] = commonProtocols(members)
-  // Add a placeholder for a member that has left. It triggers a rebalance, even on a coordinator
-  // that loads this record later.
+  // Add a placeholder for a departed member. The placeholder triggers a rebalance, even on a
+  // coordinator that loads this record later.
   const departed = { memberId: '', groupInstanceId: undefined, sessionTimeoutMs: 0 }
   const record: GroupMetadataRecord = {
     ...emptyRecord(group),
@@ -150,7 +150,7 @@ function convertedMembers(classic: ClassicGroup, effects: Effects): ConvertedMem
   if (classic.members.size >= maxSize) return `it has reached group.consumer.max.size (${maxSize})`
   const members: ConvertedMember[] = []
   for (const member of classic.members.values()) {
-    // A member that still awaits its first generation owns nothing, and joins again.
+    // A member that still awaits its first generation owns no partitions, and will join again.
     if (member.isNew) continue
     const converted = convertedMember(member, classic, effects)
     if (typeof converted === 'string') return converted

@@ -7,8 +7,8 @@ import { validateIdentity } from './members.ts'
 
 /**
  * An older member epoch is accepted for partitions that the member has held since that epoch.
- * Otherwise, a commit would fail whenever a heartbeat overtook it, and the commit's transaction
- * would be aborted.
+ * Otherwise, a commit would fail whenever a heartbeat advanced the member's epoch while the commit
+ * was in flight, and the commit's transaction would be aborted.
  */
 export function validateCommit(group: ConsumerGroup, request: OffsetCommitRequest): ErrorName {
   const { memberId, groupInstanceId, generationId, knowsGroupIdNotFound, producer } = request

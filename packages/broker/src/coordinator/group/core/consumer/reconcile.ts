@@ -19,7 +19,7 @@ import type { MemberAssignment } from './records.ts'
 /** The epoch and the partitions that a member reports in its request. */
 export interface Report {
   readonly epoch: number
-  /** Undefined if the member did not report its partitions, in which case it has revoked none. */
+  /** Undefined if the member did not report its partitions; no partition then counts as revoked. */
   readonly owned: PartitionSet | undefined
 }
 
@@ -40,8 +40,8 @@ export function reconcile(
       addAt(has(target, topicId, partition) ? assigned : revoking, topicId, partition, epoch)
     }
   }
-  // Wait for a revocation only if the member may own the partitions: it may have missed the
-  // response that assigned them.
+  // Wait for a revocation only if the member may own the partitions. The member may not own them,
+  // if it missed the response that assigned them.
   if (mayOwn(owned, revoking)) {
     return { epoch: current.epoch, previousEpoch, state: 'unrevoked', assigned, revoking }
   }
@@ -82,8 +82,8 @@ function isHeldByOthers(
 }
 
 /**
- * The member's target assignment without topics that were deleted, or that the member unsubscribed
- * from, since the target was computed.
+ * The member's target assignment, excluding topics that were deleted or unsubscribed from after the
+ * target was computed.
  */
 function wantedTarget(group: ConsumerGroup, memberId: string, context: GroupContext): PartitionSet {
   const member = group.members.get(memberId)

@@ -51,7 +51,10 @@ export const memberStates = ['stable', 'unrevoked', 'unreleased'] as const
 
 export interface MemberAssignment {
   readonly epoch: number
-  /** The epoch that the member still has if it missed the response with `epoch`. */
+  /**
+   * The member's previous epoch, which it still uses if it missed the response that carried
+   * `epoch`.
+   */
   readonly previousEpoch: number
   readonly state: (typeof memberStates)[number]
   readonly assigned: PartitionEpochs

@@ -29,7 +29,10 @@ export function settingsOf(groupId: string, { config, context }: Effects): Group
   }
 }
 
-/** An override is clamped, because the broker's range may have changed since it was set. */
+/**
+ * Clamp the group's override, because the broker's range may have changed since the override was
+ * set.
+ */
 function effective(override: string | undefined, { value, min, max }: Overridable): number {
   return override === undefined ? value : Math.min(Math.max(Number(override), min), max)
 }

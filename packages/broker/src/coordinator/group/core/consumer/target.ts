@@ -50,7 +50,7 @@ export function assignorOf(group: ConsumerGroup, config: ConsumerGroupConfig): A
   })
 }
 
-/** A 52-bit hash of the subscribed topics that does not depend on their order. */
+/** A 52-bit hash of the subscribed topics. The order of the topics does not affect the hash. */
 export function hashTopics(group: ConsumerGroup, context: GroupContext): number {
   let high = 0
   let low = 0
@@ -74,8 +74,8 @@ function hashText(text: string, multiplier: number): number {
 }
 
 /**
- * Removes in-process members from before the embedded cluster restarted, so that no rebalance waits
- * for them.
+ * Removes the in-process members that joined before the embedded cluster restarted, so that no
+ * rebalance waits for them.
  */
 function removeOrphans(draft: Draft, requesterId: string): void {
   const orphans = [...draft.group.members].filter(([memberId, member]) => {

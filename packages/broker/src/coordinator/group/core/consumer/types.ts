@@ -5,7 +5,8 @@ import type { AssignorName } from './assignors/index.ts'
 import type { TopicPartitions } from './partitions.ts'
 
 /**
- * Special member epochs: to join, and to leave temporarily for a restart. -1 leaves permanently.
+ * Special member epochs: a member sends 0 to join, and a static member sends -2 to leave
+ * temporarily for a restart. A member that leaves permanently sends -1.
  */
 export const joinEpoch = 0
 export const staticLeaveEpoch = -2
@@ -62,7 +63,7 @@ export interface ConsumerHeartbeatRequest {
    * start.
    */
   readonly runId: string | undefined
-  /** Whether the client may describe a topic. Limits the topics that its pattern matches. */
+  /** Whether the client may describe a topic. The client's pattern matches only such topics. */
   readonly mayDescribe: (topic: string) => boolean
 }
 

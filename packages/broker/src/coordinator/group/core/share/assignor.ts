@@ -8,9 +8,10 @@
 export const maxPairsPerTopic = 4_096
 
 /**
- * The partitions of the member at `position` among `memberCount`, ascending. Beyond the limit, each
- * member gets a window of consecutive partitions. The windows overlap, so that every partition has
- * a second member while a failed one is still in the group.
+ * The partitions of the member at `position` among `memberCount` members, in ascending order.
+ * Beyond `maxPairsPerTopic`, each member gets a window of consecutive partitions. The windows
+ * overlap, so that every partition still has a consumer while one failed member remains in the
+ * group.
  */
 export function sharedPartitions(
   partitionCount: number,

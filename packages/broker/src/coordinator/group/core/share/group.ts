@@ -1,5 +1,5 @@
 // The state of one share group. Assignments are not stored: they are a function of the members and
-// of the topics recorded with the group epoch, so every coordinator computes the same ones.
+// of the topics recorded with the group epoch, so every coordinator computes the same assignments.
 
 import { assert } from '@klamm/base'
 import { namesBytes } from '../consumer/group.ts'
@@ -13,7 +13,9 @@ const overheadBytes = 512
 
 const noEpoch: ShareGroupEpoch = { epoch: 0, wallMs: 0, topics: new Map() }
 
-/** Records of different keys may be replayed in any order, because compaction removes some. */
+/**
+ * Records of different keys may be replayed in any order, because compaction removes some records.
+ */
 export class ShareGroup {
   readonly groupId: string
   readonly #members = new Map<string, ShareMember>()
@@ -101,7 +103,7 @@ export class ShareGroup {
     const { topics } = this.#epoch
     const names = [...this.subscribers().keys()]
     const isComplete = names.length === topics.size && names.every(name => topics.has(name))
-    assert(isComplete, 'the group epoch must list exactly the subscribed topics')
+    assert(isComplete, 'the topics recorded with the group epoch differ from the subscribed topics')
   }
 }
 

@@ -1,5 +1,6 @@
 // Handles ShareGroupHeartbeat. Partitions are shared, so nothing is revoked: a member's epoch only
-// says which assignment it has, and a member that is behind the group epoch gets the current one.
+// identifies the assignment that the member has. A member that is behind the group epoch gets the
+// current assignment.
 
 import { isSameSet, unknownMember, validateGrowth } from '../consumer/members.ts'
 import { type Failure, failedHeartbeat, joinEpoch } from '../consumer/types.ts'
@@ -23,7 +24,10 @@ const leaveEpoch = -1
  */
 const maxTopicsPerGroup = 10_000
 
-/** The longest valid topic name. Enforced because every join and leave rewrites all the names. */
+/**
+ * The maximum length of a topic name. The limit is enforced here because every join and leave
+ * rewrites all the subscribed topic names.
+ */
 const maxTopicNameLength = 249
 
 /** The shortest heartbeat interval of a member that subscribes to a missing topic. */

@@ -66,9 +66,9 @@ type Family = readonly [SubscribedTopic, ...SubscribedTopic[]]
 
 /**
  * The members that can get a partition, in order, each with the partition numbers that it
- * previously owned. They are the previous owners plus the first N members, where N is the partition
- * count. Visiting all subscribers for every set of co-assigned topics would take time proportional
- * to members times topics.
+ * previously owned. These candidates are the previous owners plus the first N members, where N is
+ * the partition count. Visiting all subscribers for every set of co-assigned topics would take time
+ * proportional to members times topics.
  */
 function candidates(family: Family, owners: ReadonlyMap<string, readonly Ranked[]>) {
   const [{ partitionCount, cohorts }] = family
@@ -102,7 +102,8 @@ function split(family: Family, owners: ReadonlyMap<string, readonly Ranked[]>): 
     for (const number of numbers) taken.add(number)
     return { memberId, numbers: numbers.sort((a, b) => a - b), quota }
   })
-  // The remainder goes first to members that would otherwise lose a partition.
+  // When the split is uneven, the extra partitions go first to members that would otherwise lose a
+  // partition.
   const above = shares.filter(({ numbers }) => numbers.length > quota)
   const others = shares.filter(({ numbers }) => numbers.length <= quota)
   for (const share of [...above, ...others].slice(0, partitionCount % memberCount)) {

@@ -1,5 +1,5 @@
-// The input of an assignor, and its grouping by subscription. Most groups have one or a few
-// distinct subscriptions, so assignors work on those rather than on single members.
+// The input of an assignor, with members grouped by subscription. Most groups have one or a few
+// distinct subscriptions, so assignors work on subscriptions rather than on single members.
 
 import type { Topic } from '../../context.ts'
 import type { PartitionSet } from '../partitions.ts'

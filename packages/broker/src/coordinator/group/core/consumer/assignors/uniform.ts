@@ -14,7 +14,7 @@ import {
   subscriberCount,
 } from './subscribers.ts'
 
-/** How many of a member's topics are compared when choosing a partition to move away from it. */
+/** The maximum number of topics to compare when choosing a partition to take from a member. */
 const maxCandidates = 16
 
 /**
@@ -52,7 +52,7 @@ export function assignUniformly(
   )
 }
 
-/** A member and the partitions that it has so far. */
+/** A member and the partitions assigned to it so far. */
 class Holder {
   readonly subscriber: Subscriber
   readonly partitions = new Map<string, number[]>()
@@ -75,7 +75,7 @@ class Holder {
   /** Removes the most recently assigned partition, and moves its topic to the end of the order. */
   take(topicId: string): number {
     const list = this.partitions.get(topicId) ?? []
-    const partition = present(list.pop(), 'a member must own the partition that is moved')
+    const partition = present(list.pop(), 'the member has no partition of this topic to move')
     this.partitions.delete(topicId)
     if (list.length > 0) this.partitions.set(topicId, list)
     this.load -= 1
@@ -101,7 +101,7 @@ class Pool {
     for (;;) {
       const { holder, load } = present(
         this.#byLoad.peek(),
-        'a set of equal subscriptions must have members',
+        'a set of members with the same subscription is empty',
       )
       if (holder.load === load) return holder
       this.#byLoad.pop()
@@ -140,10 +140,10 @@ function giveFree(topic: SubscribedTopic, taken: PartitionSet, pools: readonly P
   if (taken.get(topic.id)?.size === topic.partitionCount) return
   const eligible = new Heap<Holder>()
   const offer = ({ poorest }: Pool) => eligible.push(poorest.load, poorest)
-  for (const { index } of topic.cohorts) offer(present(pools[index], 'a cohort must have a pool'))
+  for (const { index } of topic.cohorts) offer(present(pools[index], 'no pool for this cohort'))
   for (let partition = 0; partition < topic.partitionCount; partition++) {
     if (has(taken, topic.id, partition)) continue
-    const poorest = present(eligible.pop(), 'a subscribed topic must have a subscriber')
+    const poorest = present(eligible.pop(), 'no subscriber is available for a subscribed topic')
     poorest.give(topic.id, partition)
     offer(poorest.pool)
   }
@@ -174,8 +174,8 @@ function balance(holders: readonly Holder[], pools: readonly Pool[], budget: Bud
 }
 
 /**
- * Prefers the topic that is spread least evenly between the two members, because topics differ in
- * traffic.
+ * Chooses the topic from which to move a partition. Prefers the topic that is spread least evenly
+ * between the two members, because topics differ in traffic.
  */
 function topicToMove(donor: Holder, recipient: Holder, budget: Budget): string | undefined {
   let best: string | undefined
