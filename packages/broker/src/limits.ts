@@ -62,7 +62,7 @@ export const maxPeerRequestBytesInFlight = 256 * 1024 * 1024
 
 /**
  * Response bytes that may be queued for one slow reader, or behind a pending request. Beyond this,
- * the connection's requests are not read until it has received its responses.
+ * the broker stops reading the connection's requests until the client has received its responses.
  */
 export const maxResponseBytesQueuedPerConnection = 32 * 1024 * 1024
 
@@ -79,8 +79,8 @@ export const firstRequestTimeoutMs = 30_000
 export const loginTimeoutMs = 10_000
 
 /**
- * How long a client may leave responses unread while others wait for memory, in ms. A consumer that
- * is busy for longer has to reconnect.
+ * How long a client may leave responses unread while other clients wait for memory, in ms. A
+ * consumer that is busy for longer has to reconnect.
  */
 export const stalledReaderMs = 10_000
 
@@ -91,9 +91,9 @@ export const maxPeerRequestsInFlight = 10_000
 export const maxPeerBytesQueued = 256 * 1024 * 1024
 
 /**
- * How long another broker may send no data while a request to it is pending, in ms: before it is
- * pinged (first value), and before it is considered dead (second value). A broken network link
- * would otherwise go unnoticed for minutes.
+ * How long another broker may send no data while a request to it is pending, in ms. The broker is
+ * pinged after `peerSilenceMs` and considered dead after `peerDeadMs`. A broken network link would
+ * otherwise go unnoticed for minutes.
  */
 export const peerSilenceMs = 3_000
 export const peerDeadMs = 10_000
@@ -116,7 +116,10 @@ export const maxBytesWaitingForDisk = 256 * 1024 * 1024
 export const inlineRecordBytes = {
   perTask: 4 * 1024 * 1024,
   perIteration: 8 * 1024 * 1024,
-  /** When less than this remains of `perIteration`, a timer resets it for the next iteration. */
+  /**
+   * When less than this remains of the `perIteration` budget, a timer resets the budget for the
+   * next iteration.
+   */
   refillBelow: 7 * 1024 * 1024,
 } as const
 
@@ -133,8 +136,8 @@ export const maxDecompressedBytesPerRequest = 256 * 1024 * 1024
 export const decompressionCredit = { perRequestByte: 32, perPartition: 1024 * 1024 } as const
 
 /**
- * Time limit for decompressing, validating or searching the records of one request, in ms. After
- * it, no further batch is started, and the client retries the remaining partitions.
+ * Time limit for decompressing, validating or searching the records of one request, in ms. Once the
+ * limit is reached, no further batch is started, and the client retries the remaining partitions.
  */
 export const maxRecordWorkMs = 30_000
 
@@ -156,8 +159,8 @@ export const verificationTimeoutMs = 5_000
 export const maxPendingVerifications = 8_000
 
 /**
- * Maximum producers for which one broker remembers a batch that failed transaction verification.
- * Each takes 150 bytes.
+ * Maximum number of producers for which one broker remembers a batch that failed transaction
+ * verification. Each entry uses 150 bytes.
  */
 export const maxRejectedSequences = 10_000
 
@@ -191,8 +194,9 @@ export const maxRetainedGroupsBytes = 512 * 1024 * 1024
 export const maxShareStateBytes = 256 * 1024 * 1024
 
 /**
- * Characters in the regular expression of a subscription, with counted repetitions expanded. It is
- * compiled on the event loop, and matching a name takes time in proportion to this size.
+ * Maximum characters in the regular expression of a subscription, with counted repetitions
+ * expanded. The expression is compiled on the event loop, and matching a name takes time in
+ * proportion to this size.
  */
 export const maxPatternSize = 4_096
 
@@ -206,7 +210,7 @@ export const maxFetchSessionPartitions = 500_000
 export const maxDescribedGroups = 1_000
 
 /**
- * The maxBytes that a follower with a full disk requests, which signals to the leader that it
- * cannot catch up. The leader still returns one batch.
+ * The maxBytes that a follower with a full disk requests. This value signals to the leader that the
+ * follower cannot catch up. The leader still returns one batch.
  */
 export const diskFullFetchBytes = 1

@@ -42,7 +42,10 @@ export interface FollowerId {
 
 /** The memory budget shared by all responses; implemented by ResponseMemory. */
 export interface ReadMemory {
-  /** Bytes available for another response. 0 allows one batch; undefined allows nothing for now. */
+  /**
+   * Bytes available for another response. If 0, the response may hold one batch; if undefined,
+   * nothing may be read for now.
+   */
   readonly availableBytes: number | undefined
   /** Accounts for bytes read for a response that is about to be sent. */
   read(bytes: number): void
@@ -145,7 +148,10 @@ export class FetchReader {
     return isCertain === undefined ? 'in doubt' : this.#counted(data.map(withoutStaleError))
   }
 
-  /** Only for consumers: followers send the leader epoch and detect a stale leader themselves. */
+  /**
+   * Whether this broker must confirm its leadership before returning OFFSET_OUT_OF_RANGE. Only
+   * consumers need this: followers send the leader epoch and detect a stale leader themselves.
+   */
   #needsLeaderConfirmation(data: readonly FetchedData[]): boolean {
     return this.#options.follower === undefined && data.some(isOutOfRange)
   }
@@ -267,8 +273,9 @@ export class FetchReader {
   }
 
   /**
-   * Redirects via the preferred read replica (KIP-392), which clients obey. After an error many
-   * would keep fetching from this broker for minutes, and KafkaJS would reset its offset.
+   * Redirects the client to the leader through the preferred read replica field (KIP-392), which
+   * clients obey. If they received an error instead, many clients would keep fetching from this
+   * broker for minutes, and KafkaJS would reset its offset.
    */
   #sentToLeader({ topicId, topicName, partitionIndex }: FetchPartition, partition: Partition) {
     // The leader may have changed since the fetch arrived.
@@ -367,7 +374,10 @@ function withoutStaleError(data: FetchedData): FetchedData {
   return { ...data, error: 'NOT_LEADER_OR_FOLLOWER', located }
 }
 
-/** Also lowers minBytes: a fetch could never collect more than the available memory. */
+/**
+ * Lowers maxBytes to the available memory. Also lowers minBytes, because a fetch could never
+ * collect more than the available memory.
+ */
 function smaller(limits: ReadPlanOptions, availableBytes: number): ReadPlanOptions {
   return {
     ...limits,
@@ -399,7 +409,10 @@ function emptyResult(located: Located, error: ErrorName, end?: EpochEnd): Fetche
   }
 }
 
-/** Reveals nothing about the partition, not even that it is on another broker. */
+/**
+ * Builds an error result that reveals nothing about the partition, not even that it is on another
+ * broker.
+ */
 function refused(located: Located, error: ErrorName): FetchedData {
   return { ...emptyResult(located, error), logStartOffset: -1 }
 }

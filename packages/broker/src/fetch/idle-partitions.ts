@@ -38,7 +38,8 @@ export function watchIfIdle(
   const progress = leader?.followers.get(follower.replicaId)
   if (progress === undefined || !leader?.isFollowerIdle(follower.replicaId)) return undefined
   // The progress that the leader has stored for this follower may come from a different fetch by
-  // the same broker. Repeating this fetch would then change it, so the partition is not idle.
+  // the same broker. Repeating this fetch would then change the stored progress, so the partition
+  // is not idle.
   if (progress.brokerEpoch !== follower.brokerEpoch || !follower.hasDiskSpace) return undefined
   if (request.logStartOffset !== log.logStartOffset) return undefined
   idleFetches.addFollower(fetch, progress)

@@ -16,7 +16,10 @@ export interface DirectoryReport {
   readonly problems: readonly DirectoryProblem[]
 }
 
-/** Names a partition if the problem concerns one. Offsets are inclusive, and absent if unknown. */
+/**
+ * A problem found in the directory. `topic` and `partition` are set if the problem concerns a
+ * partition. Offsets are inclusive, and absent if unknown.
+ */
 export interface DirectoryProblem {
   readonly topic?: string
   readonly partition?: number

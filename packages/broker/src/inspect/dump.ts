@@ -20,7 +20,7 @@ export interface DumpOptions {
   /** The topic's name, or its id if the metadata is unreadable. Default: all topics. */
   readonly topic?: string | undefined
   readonly partition?: number | undefined
-  /** Starts with the batch that contains this offset. */
+  /** The dump starts with the batch that contains this offset. */
   readonly offset?: number | undefined
   readonly withRecords?: boolean | undefined
 }
@@ -35,7 +35,7 @@ export interface DumpedBatch {
   readonly sizeInBytes: number
   readonly maxTimestamp: number
   readonly leaderEpoch: number
-  /** -1 without idempotence, like `baseSequence`. */
+  /** -1 if the producer is not idempotent; `baseSequence` is then -1 too. */
   readonly producerId: number
   readonly producerEpoch: number
   readonly baseSequence: number

@@ -116,7 +116,7 @@ export class DerivedProducers {
 
   #replay(batch: BatchInfo, wallMs: number): void {
     // Clear the aborted flag, because the abort marker may have been truncated. If the marker still
-    // exists, replaying it sets the flag again.
+    // exists, replaying the marker sets the flag again.
     if (batch.isAborted === true) this.#log.setAborted(batch.baseOffset, false)
     this.apply(batch, wallMs)
   }

@@ -37,11 +37,17 @@ interface Snapshot {
 const defaultStepBatches = 20_000
 
 export class ReplicaLog {
-  /** When the log was opened, in wall-clock time. The batches that it held then are no newer. */
+  /**
+   * When the log was opened, in wall-clock time. All batches that were in the log at that point
+   * were appended at or before this time.
+   */
   readonly openedMs: number
   readonly #log: PartitionLog
   readonly #clock: Clock
-  /** One object for the life of the log, because the state machines keep a reference to it. */
+  /**
+   * The same cache object is used for the life of the log, because the state machines keep a
+   * reference to it.
+   */
   readonly #epochs: EpochCache
   #derived: DerivedProducers
   #onDurable: (durableEndOffset: number) => void = () => undefined
@@ -130,7 +136,10 @@ export class ReplicaLog {
     this.#onDurable = listener
   }
 
-  /** Appends a whole batch that has its offset and epoch already. Its bytes must not change. */
+  /**
+   * Appends a whole batch whose offset and leader epoch are already set. The caller must not modify
+   * the batch's bytes afterwards.
+   */
   append(batch: Uint8Array, header: BatchHeader): void {
     const wallMs = this.#clock.wallMs()
     const indexed = isControlBatch(header) ? withMarker(batch, header) : header
@@ -287,8 +296,8 @@ export class ReplicaLog {
   }
 
   /**
-   * Undefined if the snapshot is below the log start offset: replaying the whole log is then less
-   * work.
+   * The saved snapshot. Undefined if its offset is below the log start offset, because replaying
+   * the whole log is then less work.
    */
   get #snapshot(): Snapshot | undefined {
     const snapshot = this.#log.snapshot as Snapshot | undefined

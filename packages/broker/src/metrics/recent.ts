@@ -1,5 +1,5 @@
 // A sliding window for metrics that show recent values rather than totals since startup. It keeps
-// two intervals: the current one and the last complete one. Pure.
+// two intervals: the current one and the last complete one. It does no I/O.
 
 export interface Recent<T> {
   /** One or two intervals, the older one first. */

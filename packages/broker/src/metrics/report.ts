@@ -30,7 +30,9 @@ export interface BrokerReport {
   readonly replicas: readonly ReplicaReport[]
   /** The groups that this broker coordinates. */
   readonly groups: readonly GroupReport[]
-  /** The schedule partitions that this broker leads. Absent if it runs an earlier release. */
+  /**
+   * The schedule partitions that this broker leads. Absent if the broker runs an earlier release.
+   */
   readonly schedules?: readonly ScheduleReport[]
   /** The share partitions in memory. Absent if the broker runs an earlier release. */
   readonly sharePartitions?: readonly SharePartitionReport[]
@@ -112,8 +114,8 @@ export interface SharePartitionReport {
   readonly records: Readonly<Record<'waiting' | 'active' | 'backingOff' | 'deadLettering', number>>
   readonly oldestWaitingMs: number
   /**
-   * For each event, such as `delivered`, the number of records that it has happened to since the
-   * share partition was loaded.
+   * For each kind of event, such as `delivered`, the number of records affected since the share
+   * partition was loaded.
    */
   readonly events: Readonly<Record<ShareEvent | 'incompleteDeadLetters', number>>
 }

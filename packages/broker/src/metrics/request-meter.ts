@@ -16,8 +16,8 @@ export interface RequestTimes {
   readonly isToken: boolean
   readonly requestBytes: number
   /**
-   * When the request's last byte arrived. The timestamp may be later than that if the request sat
-   * in the buffer of a busy connection while more data arrived.
+   * When the request's last byte arrived. The timestamp may be later than the actual arrival if the
+   * request sat in the buffer of a busy connection while more data arrived.
    */
   readonly receivedMs: number
   readonly begunMs: number
@@ -120,8 +120,9 @@ export class RequestMeter {
   }
 
   /**
-   * Called when the response is ready. Time after this does not count as slow: it is spent waiting
-   * for earlier responses, whose requests are logged themselves if they are slow.
+   * Called when the response is ready. Time after this call does not count as slow, because the
+   * response is then only waiting for earlier responses. Those earlier requests are logged
+   * themselves if they are slow.
    */
   answered(times: RequestTimes, frame: Uint8Array): void {
     times.answeredMs = this.#options.clock.monotonicMs()

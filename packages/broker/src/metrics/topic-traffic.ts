@@ -3,7 +3,10 @@
 
 import type { ErrorName } from '@klamm/protocol/errors'
 
-/** The traffic counters of one topic. As in Kafka, a request counts once per partition in it. */
+/**
+ * The traffic counters of one topic. As in Kafka, a request counts once for each partition that it
+ * contains.
+ */
 export interface TopicCounts {
   /** Records appended by clients and coordinators, excluding duplicate batches. */
   readonly messagesIn: number
@@ -52,8 +55,8 @@ export class TopicTraffic implements TopicCounts {
 }
 
 /**
- * Counters by topic id. They outlive replicas, so that moving a replica away and back does not
- * reset them.
+ * Counters by topic id. The counters outlive replicas, so moving a replica away and back does not
+ * reset the counters.
  */
 export class TopicTraffics {
   readonly #byTopic = new Map<string, TopicTraffic>()

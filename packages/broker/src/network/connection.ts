@@ -41,7 +41,10 @@ export interface ConnectionOptions {
   readonly id: number
   readonly stream: ByteStream
   readonly listener: ListenerKind
-  /** The listener whose endpoints responses advertise; undefined if any listener's may be used. */
+  /**
+   * Responses advertise the endpoints of this listener. If undefined, the endpoints of any listener
+   * may be used.
+   */
   readonly listenerName: string | undefined
   /** A fixed identity, or the SASL session that will establish it. */
   readonly identity: Identity
@@ -78,8 +81,9 @@ export interface IdleLimits {
 }
 
 /**
- * Shared abort reason. Fetch sessions retain the signal and thus its reason, and a new Error would
- * retain the connection, its socket and its read buffer through the captured stack.
+ * One abort reason shared by all connections. Fetch sessions retain the signal and thus its reason.
+ * A new Error for each connection would retain the connection, its socket and its read buffer
+ * through the captured stack.
  */
 const connectionClosed = new Error('the connection closed')
 

@@ -36,7 +36,7 @@ export interface ControllerChannelOptions {
 /** Timeout of a forwarded request, in ms; equal to the clients' default request timeout. */
 const forwardTimeoutMs = 30_000
 
-/** Backoff between attempts. It ends early when a controller is discovered. */
+/** Backoff between attempts. The backoff ends early when a controller is discovered. */
 const retryBackoff = { initialMs: 20, maxMs: 500 }
 
 export class ControllerChannel {
@@ -72,9 +72,10 @@ export class ControllerChannel {
 
   /**
    * Sends a request to the active controller. `errorOf` extracts the response's error code, to
-   * detect NOT_CONTROLLER. The request may be sent several times, so it must be idempotent; with
-   * `isRepeatable: false` it instead rejects with KafkaError REQUEST_TIMED_OUT if the connection is
-   * lost after sending. Rejects with TimeoutError after `timeoutMs`, or with `signal.reason`.
+   * detect NOT_CONTROLLER. The request may be sent several times, so it must be idempotent. With
+   * `isRepeatable: false`, the call instead rejects with KafkaError REQUEST_TIMED_OUT if the
+   * connection is lost after sending. Rejects with TimeoutError after `timeoutMs`, or with
+   * `signal.reason`.
    */
   async request<S extends ApiSchema>(
     schema: S,
@@ -191,17 +192,19 @@ function acquired(budget: ByteBudget, bytes: number, signal: AbortSignal): Promi
   })
 }
 
-/** A lost connection, or a controller that resigned during the request. */
+/**
+ * Whether the error is a network error, or means that the controller resigned during the request.
+ */
 function isRetriable(error: unknown): boolean {
   if (error instanceof NetworkError) return true
   return error instanceof KafkaError && error.errorName === 'NOT_CONTROLLER'
 }
 
 /**
- * Whether the controller may have received the request. Only a closed connection leaves that open;
- * all other network errors occur before the request is sent. Kafka's brokers resend in either case
- * (NodeToControllerChannelManager), so in Kafka CreateTopics can fail because of the topic that it
- * just created.
+ * Whether the controller may have received the request. That is possible only if the connection was
+ * closed; all other network errors occur before the request is sent. Kafka's brokers resend the
+ * request in either case (NodeToControllerChannelManager), so in Kafka a resent CreateTopics
+ * request can fail because its first attempt already created the topic.
  */
 function mayHaveArrived(error: unknown): boolean {
   return error instanceof NetworkError && error.code === 'closed'

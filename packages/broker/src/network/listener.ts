@@ -19,7 +19,10 @@ import type { ListenerKind } from './listener-kind.ts'
 
 export interface BrokerListenerOptions {
   readonly kind: ListenerKind
-  /** The listener whose endpoints responses advertise; undefined if any listener's may be used. */
+  /**
+   * Responses advertise the endpoints of this listener. If undefined, the endpoints of any listener
+   * may be used.
+   */
   readonly name: string | undefined
   readonly network: Network
   readonly address: Address
@@ -49,8 +52,8 @@ export interface BrokerListenerOptions {
 export const refusalDelayMs = 1_000
 
 /**
- * The fraction of max.connections that may be rate-limited connections waiting to be closed.
- * Further rate-limited connections are closed immediately.
+ * Rate-limited connections that are waiting to be closed may use at most this fraction of
+ * max.connections. Further rate-limited connections are closed immediately.
  */
 const shareToDelay = 0.1
 

@@ -49,7 +49,8 @@ export class PeerChannel implements AsyncDisposable {
   #connecting: Promise<ByteStream> | undefined
   #lastCorrelationId = 0
   /**
-   * Since when the peer has sent no data while a request is pending; undefined if none is pending.
+   * The time since which the peer has sent no data although a request is pending; undefined if no
+   * request is pending.
    */
   #silentSinceMs: number | undefined
   #isPinged = false

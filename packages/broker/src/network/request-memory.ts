@@ -33,9 +33,9 @@ interface Turn {
   bytes: number
   checks: number
   /**
-   * Whether the connection that may read despite exhausted memory has received its whole frame. If
-   * so, that permission passes to the next connection once one of this connection's requests
-   * finishes.
+   * One connection at a time may keep reading while the memory is exhausted. This is true once that
+   * connection has received its whole frame. The permission then passes to the next connection when
+   * one of the current connection's requests finishes.
    */
   isComplete: boolean
 }
@@ -55,8 +55,8 @@ const checkMs = 2_000
 const minTurnBytes = 512 * 1024
 
 /**
- * How many checks a connection may go on reading despite exhausted memory: 30 s for one request and
- * its response.
+ * The maximum number of checks for which a connection may keep reading despite exhausted memory.
+ * This allows 30 s for one request and its response.
  */
 const maxTurnChecks = 15
 
@@ -75,10 +75,11 @@ const stalledMs = 10_000
  * Liveness: requests in progress finish or time out, but partial frames could deadlock by filling
  * the memory. So the first queued connection with a partial frame gets the *turn*: it is read
  * despite the exhaustion until its frame is complete and a request finishes (the F above). If the
- * holder sends less than 256 KiB/s or takes more than 30 s, slow senders are holding the memory. It
- * is closed, along with the oldest large partial frames until they hold at most half of the memory;
- * closing hundreds one at a time would take minutes. An unpaused large partial frame without
- * progress for 10 s is closed as soon as any connection waits.
+ * connection with the turn sends less than 256 KiB/s or takes more than 30 s, slow senders are
+ * holding the memory. That connection is then closed. So are the connections with the oldest large
+ * partial frames, until such frames hold at most half of the memory; closing hundreds one at a time
+ * would take minutes. An unpaused connection whose large partial frame makes no progress for 10 s
+ * is closed as soon as any connection waits.
  *
  * Fairness: the queue is first come, first served.
  */

@@ -6,9 +6,9 @@ import { type Clock, NextTurn } from '@klamm/base/env'
 import { clientTurnMs } from '../limits.ts'
 
 /**
- * Each request gets 1 ms of uncounted processing time per this many bytes, because other
- * connections are served while those bytes arrive. Appending records takes only a fraction of that
- * time, so producers never use up the time limit of an event loop iteration.
+ * Each request gets 1 ms of uncounted processing time for every this many bytes of its size,
+ * because other connections are served while those bytes arrive. Appending records takes only a
+ * fraction of that time, so producers never use up the time limit of an event loop iteration.
  */
 const paidBytesPerMs = 100 * 1024
 
@@ -43,7 +43,8 @@ export class RequestTurns {
 
   /**
    * Whether the connection may start another request. If not, `goOn` is called in a later event
-   * loop iteration and must call this method again. Each callback is queued at most once.
+   * loop iteration, and `goOn` must then call this method again. Each callback is queued at most
+   * once.
    */
   mayBegin(goOn: () => void): boolean {
     if (this.#called === goOn) {
@@ -67,7 +68,8 @@ export class RequestTurns {
 
   #turn(): void {
     this.#workedMs = 0
-    // A connection with more requests rejoins the end of the queue, so this loop reaches it again.
+    // A connection with more requests rejoins the end of the queue, so this loop reaches that
+    // connection again.
     for (const goOn of this.#line) {
       if (this.#isOver) break
       this.#line.delete(goOn)

@@ -40,7 +40,10 @@ export class ResponseMemory {
     return this.takenBytes >= this.#limitBytes
   }
 
-  /** Bytes available for the next response. 0 allows one batch; undefined means wait. */
+  /**
+   * Bytes available for the next response. If 0, the response may hold one batch; if undefined, the
+   * fetch must wait.
+   */
   get availableBytes(): number | undefined {
     const { takenBytes } = this
     if (takenBytes >= 2 * this.#limitBytes) return undefined

@@ -11,7 +11,10 @@ export interface ResponseSlot<Request> {
 }
 
 export interface ResponseQueueOptions<Request> {
-  /** False between brokers, where a response is sent as soon as it is ready. */
+  /**
+   * Whether responses are sent in request order. False between brokers, where a response is sent as
+   * soon as it is ready.
+   */
   readonly ordered: boolean
   readonly send: (chunks: readonly Uint8Array[]) => void
   /**

@@ -43,7 +43,10 @@ export class ChangedReplicas {
   }
 }
 
-/** An ISR member that has all records never counts as lagging, even if it stops fetching. */
+/**
+ * Whether the leader needs periodic lag checks. It needs none if all followers are idle: an ISR
+ * member that has all records never counts as lagging, even if it stops fetching.
+ */
 function dependsOnTime(leader: PartitionLeader | undefined): boolean {
   if (leader === undefined) return false
   for (const brokerId of leader.followers.keys()) {

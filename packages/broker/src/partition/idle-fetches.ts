@@ -1,5 +1,5 @@
-// The fetch sessions that currently skip one replica because it is idle. Each session is woken
-// once, by the next change that its client has to see.
+// The fetch sessions that currently skip one replica because the replica is idle. Each session is
+// woken once, by the next change that the session's client has to see.
 
 import type { TopicTraffic } from '../metrics/topic-traffic.ts'
 import type { FollowerProgress } from './core/follower-progress.ts'

@@ -64,7 +64,10 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   #image: MetadataImage | undefined
   #brokers: BrokersView = { brokerEpoch: -1, eligible: new Map() }
   #isRegistered = false
-  /** Another process has registered with this broker's id. Reset when this one registers again. */
+  /**
+   * Set when another process has registered with this broker's id. Reset when this process
+   * registers again.
+   */
   #isReplaced = false
   #isSettled = false
   #timer: Timer | undefined
@@ -124,8 +127,8 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     this.#deletedTopics.update(latest)
     const me = latest.after.cluster.broker(brokerId)
     // Ignore metadata about an earlier incarnation: this incarnation may have lost the tail of a
-    // log that the earlier one led. A broker that is unregistered while running still applies
-    // updates, so that it stops leading.
+    // log that the earlier incarnation led. A broker that is unregistered while running still
+    // applies updates, so that it stops leading.
     const isMine = me === undefined ? this.#isRegistered : me.incarnationId === incarnationId
     if (!isMine) {
       if (this.#isRegistered) this.#replaced()
@@ -165,7 +168,10 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     }
   }
 
-  /** Another process has taken this broker's id, so the metadata no longer refers to this one. */
+  /**
+   * Called when another process has taken this broker's id, so that the metadata no longer refers
+   * to this process.
+   */
   #replaced(): void {
     if (this.#isReplaced) return
     this.#isReplaced = true

@@ -37,7 +37,7 @@ export interface PartitionOptions {
   readonly replicaLagTimeMaxMs: number
   /** Shared by all local partitions of the topic. */
   readonly traffic: TopicTraffic
-  /** Returns the client's error message if the disk is too full or too slow; else undefined. */
+  /** Returns an error message for clients if the disk is too full or too slow; else undefined. */
   readonly diskRejection: DiskMonitor['rejection']
   /** Sends an AlterPartition request and passes the response to `leader`. */
   readonly propose: (partition: Partition, leader: PartitionLeader, proposal: IsrProposal) => void
@@ -70,7 +70,8 @@ export interface BatchRejection {
 /** The hooks through which a schedule topic's index affects produce requests and compaction. */
 export interface ScheduleHooks {
   /**
-   * Compaction must stop here: the stored schedule index needs all later records and tombstones.
+   * Compaction must stop at this offset: the stored schedule index needs all later records and
+   * tombstones.
    */
   readonly compactableEndOffset: number
   /**
@@ -362,7 +363,7 @@ export class Partition {
         return
       }
       const result = leader.commitResult(endOffset)
-      assert(result !== 'waiting', 'an acknowledged offset must be committed')
+      assert(result !== 'waiting', 'commit wait ended before the records were committed')
       answer(result)
     }
     if (leader === undefined) settle('NOT_LEADER_OR_FOLLOWER')
@@ -448,7 +449,8 @@ export class Partition {
     const nowMs = this.#options.clock.monotonicMs()
     if (this.idleFetches.wakeConsumers()) this.#consumedMs = nowMs
     const unreadMs = nowMs - this.#consumedMs
-    // The ISR has these records, so they can leave the cache; lagging replicas read them from disk.
+    // All ISR members have these records, so the cache can drop them; lagging replicas read from
+    // disk.
     if (!expectsConsumers(this.#consumersWaiting?.size ?? 0, unreadMs))
       this.log.uncache(highWatermark)
     this.#committed.reached(highWatermark)

@@ -53,7 +53,7 @@ export interface Appended {
   readonly baseOffset: number
   /** Exclusive. The response waits until this offset is committed, or durable. */
   readonly endOffset: number
-  /** -1 with CreateTime. */
+  /** -1 if the topic uses CreateTime. */
   readonly logAppendTimeMs: number
 }
 
@@ -102,7 +102,7 @@ function validateAndAppend(admitted: Admitted): AppendOutcome {
   const validated = task === undefined ? unvalidated : runRecordTask(task).outcome
   return appendAdmitted(
     admitted,
-    present(validated, 'a task without a time limit must have a result'),
+    present(validated, 'record validation without a time limit returned no result'),
     options.wallMs,
   )
 }
@@ -126,7 +126,7 @@ export function admitBatch(
   const { origin, wallMs, zstdIsAllowed } = options
   const verdict = validateAppend(headers, { rules: config, origin, wallMs, zstdIsAllowed })
   if (verdict.kind === 'rejected') return refused(verdict.error, verdict.message)
-  const header = present(headers[0], 'an accepted append must have a batch')
+  const header = present(headers[0], 'append was accepted but contains no batch')
   if (origin === 'client' && isTransactionalBatch(header) && options.transaction === undefined) {
     const message = 'a request with a transactional batch must have a transactional id'
     return refused('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', message)
@@ -176,7 +176,7 @@ export function appendAdmitted(
   else if (maxTimestamp !== undefined) stampCreateTime(batch, header, maxTimestamp)
   const baseOffset = partition.log.logEndOffset
   const endOffset = baseOffset + header.lastOffsetDelta + 1
-  assert(Number.isSafeInteger(endOffset), 'offsets must be safe integers')
+  assert(Number.isSafeInteger(endOffset), 'the log end offset must be a safe integer')
   partition.log.append(batch, patchBatchStart(batch, baseOffset, leader.leaderEpoch))
   partition.leaderAppended(leader)
   partition.traffic.appended(header.recordCount, batch.byteLength)
@@ -243,6 +243,6 @@ function checkProducer(
 }
 
 export function refused(error: ErrorName, message: string): NotAppended {
-  if (error === 'NONE') throw new RangeError('a rejection must have an error code')
+  if (error === 'NONE') throw new RangeError('a refused append must not have error NONE')
   return { error, message, recordErrors: [] }
 }

@@ -31,7 +31,7 @@ export interface InternalBatch
   extends Pick<BatchOptions, 'compression' | 'producerId' | 'producerEpoch' | 'baseSequence'> {
   readonly topic: string
   readonly partition: number
-  /** At least one. */
+  /** Must contain at least one record. */
   readonly records: readonly NewRecord[]
   /**
    * Maximum attempts while errors are retriable. Default: 5, with about 150 ms of total backoff.

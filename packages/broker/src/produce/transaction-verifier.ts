@@ -20,7 +20,10 @@ export interface TransactionClaim {
   readonly transactionalId: string
   readonly producerId: number
   readonly producerEpoch: number
-  /** Chosen by the request's version. 2 adds the partition to the transaction; 1 only verifies. */
+  /**
+   * The transaction protocol version, derived from the request's version. With 2 the coordinator
+   * adds the partition to the transaction; with 1 it only verifies that the partition was added.
+   */
   readonly transactionVersion: 1 | 2
 }
 
@@ -120,8 +123,9 @@ export class TransactionVerifier {
   }
 
   /**
-   * One request per transaction, with all partitions of a Produce request. Transactions do not
-   * share requests, because the coordinator delays an add until the previous transaction completes.
+   * Returns the transaction's pending request, which covers all partitions of a Produce request.
+   * Transactions do not share requests, because the coordinator delays adding a partition until the
+   * producer's previous transaction completes.
    */
   #pendingFor(brokerId: number, claim: TransactionClaim): Pending {
     const { transactionalId, producerId, producerEpoch, transactionVersion } = claim
@@ -182,7 +186,8 @@ function nameOf(topicName: string, partitionIndex: number): string {
 }
 
 function translated(error: ErrorName | undefined): VerificationError {
-  // PRODUCER_FENCED is fatal to a producer, but its transaction may merely have timed out.
+  // A producer treats PRODUCER_FENCED as fatal, but its transaction may merely have timed out, so
+  // return INVALID_PRODUCER_EPOCH instead.
   if (error === 'PRODUCER_FENCED') return 'INVALID_PRODUCER_EPOCH'
   return knownErrors.find(known => known === error) ?? 'COORDINATOR_NOT_AVAILABLE'
 }

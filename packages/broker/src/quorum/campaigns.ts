@@ -14,8 +14,8 @@ export interface CampaignsOptions {
 }
 
 /**
- * Delay between attempts, in ms. Long enough for a pre-vote and a vote, whose two flushes take a
- * few ms on an idle disk, and much shorter than Raft's election timeout.
+ * Delay between attempts, in ms. The delay is long enough for a pre-vote and a vote, whose two
+ * flushes take a few ms on an idle disk, and is much shorter than Raft's election timeout.
  */
 const retry = { minMs: 100, spreadMs: 100 }
 

@@ -241,7 +241,8 @@ export class ControllerDriver implements ControllerService {
   }
 
   /**
-   * Runs an operation that the controller initiates itself. Its only result is a metadata change.
+   * Runs an operation that the controller initiates itself. No client waits for the reply; the
+   * operation only changes the metadata.
    */
   async #runInternal<Reply>(
     decide: (controller: Controller) => Outcome<Reply>,

@@ -9,7 +9,7 @@ import { decodeImage, decodeRecords, encodeImage } from './metadata-codec.ts'
 import type { StateMachine } from './raft-driver.ts'
 
 export interface MetadataLoaderOptions {
-  /** Notified in this order. */
+  /** The publishers are notified in the order of this list. */
   readonly publishers: readonly MetadataPublisher[]
   /** Called for every applied entry of any kind, after its records were published. */
   readonly onApplied: (entry: Entry) => void

@@ -63,12 +63,15 @@ const commitPollMs = 20
 const maxKeptEntries = 1_000
 const typicalEntryBytes = 1_000
 
-/** Raft heartbeat interval in ms: five per election timeout. More would only wake idle brokers. */
+/**
+ * Raft heartbeat interval in ms: five heartbeats per election timeout. More frequent heartbeats
+ * would only wake idle brokers.
+ */
 const heartbeatMs = 200
 
 /**
- * Voters without a leader (after startup, or after the leader's process exited) campaign this many
- * ms apart in order of their ids, which usually avoids split votes.
+ * When there is no leader (after startup, or after the leader's process exited), voters start their
+ * elections this many ms apart, in order of their ids. That usually avoids split votes.
  */
 const stepMs = 30
 
@@ -190,9 +193,9 @@ export class Quorum implements MetadataService, AsyncDisposable {
 
   /**
    * Probes a broker after a lost connection, or when its state is unknown. A refused connection
-   * means that its process has exited, so there is no need to wait for a timeout: a dead leader is
-   * replaced, and the leader fences a dead broker. No response may mean a network failure, which is
-   * left to the timeouts.
+   * means that the broker's process has exited, so there is no need to wait for a timeout: a dead
+   * leader is replaced, and the leader fences a dead broker. If the probe gets no response, the
+   * network may have failed, and the normal timeouts handle that case.
    */
   async connectionLost(brokerId: number): Promise<void> {
     const brokerEpoch = this.image.cluster.broker(brokerId)?.epoch

@@ -124,7 +124,10 @@ export class RaftDriver implements AsyncDisposable {
     return result
   }
 
-  /** Proposes adding or removing one voter. The outcome is known as for `propose`. */
+  /**
+   * Proposes adding or removing one voter. As with `propose`, the outcome is known once an entry at
+   * the proposal's index is applied.
+   */
   changeVoters(change: ConfigChange): ConfigChangeResult {
     const result = this.node.proposeConfigChange(change)
     this.#pump()
@@ -228,9 +231,9 @@ export class RaftDriver implements AsyncDisposable {
   }
 
   /**
-   * Schedules the node's next wake-up. The single timer is rescheduled only if it must fire
-   * earlier, so it often fires before the current deadline, which has been postponed in the
-   * meantime.
+   * Schedules the node's next wake-up. There is a single timer, which is rescheduled only if it
+   * must fire earlier. If the deadline was postponed in the meantime, the timer therefore fires
+   * before the deadline; this happens often.
    */
   #setTimer(): void {
     if (this.#isStopped) return

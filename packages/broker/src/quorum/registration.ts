@@ -46,8 +46,8 @@ const requestTimeoutMs = 5_000
 const waitingPauseMs = 30_000
 
 /**
- * Heartbeat interval while fenced, in ms, doubling each time. It starts short because the broker
- * usually only needs to apply its own registration.
+ * Heartbeat interval while fenced, in ms. The interval doubles after each heartbeat. It starts
+ * short because the broker usually only needs to apply its own registration.
  */
 const fencedPauseMs = { first: 5, most: 50 }
 
@@ -219,7 +219,8 @@ export class Registration implements AsyncDisposable {
       signal.throwIfAborted()
       const delayMs = this.#isFenced ? pauseMs : heartbeatIntervalMs
       pauseMs = this.#isFenced ? Math.min(2 * pauseMs, fencedPauseMs.most) : fencedPauseMs.first
-      // Measured from the send time, so that a slow heartbeat does not use up the session.
+      // The interval is measured from the time the heartbeat was sent, so that a slow response does
+      // not use up the session timeout.
       const spentMs = clock.monotonicMs() - sentMs
       await this.#heartbeatDue.wait(
         Math.max(0, Math.min(delayMs, heartbeatIntervalMs) - spentMs),

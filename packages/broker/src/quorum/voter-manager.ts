@@ -20,7 +20,9 @@ export interface VoterManagerOptions {
   readonly change: (change: ConfigChange) => ConfigChangeResult
 }
 
-/** Check interval in ms. Each check makes at most one change, so replacing a voter takes two. */
+/**
+ * Check interval in ms. Each check makes at most one change, so replacing a voter takes two checks.
+ */
 const intervalMs = 500
 
 /**

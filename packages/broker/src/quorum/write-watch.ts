@@ -1,5 +1,5 @@
-// Detects writes that neither complete nor fail. A failing disk returns errors, but a hung one, or
-// one whose controller keeps resetting, does not.
+// Detects writes that neither complete nor fail. A failing disk returns errors, but a disk that
+// hangs, or whose disk controller keeps resetting, returns nothing.
 
 import type { Clock, Timer } from '@klamm/base/env'
 

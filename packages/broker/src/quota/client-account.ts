@@ -27,8 +27,9 @@ export class ClientAccount {
   }
 
   /**
-   * Bytes that a fetch can return without exceeding the quota. If it is already exceeded, returns 1
-   * (at most one batch), which bounds the throttle time however many clients share the quota.
+   * Bytes that a fetch can return without exceeding the quota. If the quota is already exceeded,
+   * returns 1, so the fetch gets at most one batch. That bounds the throttle time, no matter how
+   * many clients share the quota.
    */
   maxFetchBytes(nowMs: number): number {
     let least = Number.POSITIVE_INFINITY

@@ -15,7 +15,7 @@ export interface TopicPattern {
 /** Returns the pattern, or an error message. */
 export function compilePattern(pattern: string): TopicPattern | string {
   const invalid = (why: string) => `SubscribedTopicRegex '${excerpt(pattern)}' is invalid: ${why}.`
-  // Reject non-ASCII patterns: case folding a wide range of code points takes milliseconds.
+  // Reject non-ASCII patterns, because case folding a wide range of code points takes milliseconds.
   if (/[^ -~]|\\x\{/.test(pattern)) {
     return invalid('it must contain only printable ASCII characters and no \\x{...} escapes')
   }
@@ -46,7 +46,9 @@ const token = new RegExp(
   'g',
 )
 
-/** A Unicode class such as `\pL` is as costly to compile as this many ordinary characters. */
+/**
+ * Compiling a Unicode class such as `\pL` costs as much as compiling this many ordinary characters.
+ */
 const unicodeClassSize = 32
 
 /** The length of the pattern if each `x{n,m}` were m copies of `x`. */

@@ -24,7 +24,10 @@ export function coordinatorError(error: ErrorName): ErrorName {
   }
 }
 
-/** Maps a coordinator error to a partition error, which the sender of WriteTxnMarkers expects. */
+/**
+ * Maps a coordinator error to a partition error, because the sender of WriteTxnMarkers expects
+ * partition errors.
+ */
 export function markerError(error: ErrorName): ErrorName {
   switch (error) {
     case 'NOT_COORDINATOR':

@@ -137,7 +137,7 @@ export class CoordinatorRuntime<
   }
 
   /**
-   * Runs a list operation on every shard and merges the results. Rejects while any shard is
+   * Runs a list operation on every shard and merges the results. Rejects if any shard is still
    * loading.
    */
   async runOnAll<Item>(

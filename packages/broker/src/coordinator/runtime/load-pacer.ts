@@ -12,7 +12,10 @@ export class LoadPacer {
     this.#clock = clock
   }
 
-  /** Calls resolve in order, at most one per event loop iteration. */
+  /**
+   * Resolves when the caller may load its next chunk. Calls resolve in order, at most one per event
+   * loop iteration.
+   */
   nextTurn(): Promise<void> {
     this.#lastTurn = this.#lastTurn.then(() => this.#clock.sleep(0))
     return this.#lastTurn

@@ -15,7 +15,7 @@ export class ParkedRequest<Reply> implements ReplyTo<Reply> {
     this.id = id
     const { promise, resolve, reject } = Promise.withResolvers<Reply>()
     this.promise = promise
-    // Safe: `answer` ties the type of a reply to its `ReplyTo`.
+    // The cast is safe, because `answer` ties the type of a reply to its `ReplyTo`.
     this.#resolve = reply => resolve(reply as Reply)
     this.#reject = reject
     this.#signal = signal

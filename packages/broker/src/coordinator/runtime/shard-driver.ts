@@ -189,7 +189,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
     do {
       offset = await this.#loadFrom(offset, signal)
       // The previous leader may have acknowledged records beyond our high watermark. Serving before
-      // they are committed here could move offsets backwards (GRP-3).
+      // those records are committed here could move a group's offsets backwards (GRP-3).
       await untilAborted(log.whenCommitted(offset), signal)
       if (this.#state !== 'loading') return
     } while (offset < log.logEndOffset)
@@ -280,9 +280,12 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
     this.#arm()
   }
 
-  /** Schedule the result like a timer, so that it is retried if its records cannot be appended. */
+  /**
+   * Sends an outgoing request. The operation that reports the result is scheduled like a timer, so
+   * that the operation is retried if its records cannot be appended.
+   */
   #send(request: Request): void {
-    const send = present(this.#options.send, 'a coordinator that sends requests must have a sender')
+    const send = present(this.#options.send, 'cannot send a coordinator request: no `send` option')
     this.#scope.spawn('send coordinator request', async signal => {
       const operation = await send(request, signal)
       if (operation === undefined || this.#state !== 'active') return

@@ -9,7 +9,10 @@ export interface ShardLogRecord {
 }
 
 export interface ShardLogChunk {
-  /** Whole record batches as stored, in order. If empty, `nextOffset` is the end of the log. */
+  /**
+   * Whole record batches as stored, in order. If there are none, `nextOffset` is the end of the
+   * log.
+   */
   readonly batches: readonly Uint8Array[]
   /** The offset at which the next read continues. */
   readonly nextOffset: number

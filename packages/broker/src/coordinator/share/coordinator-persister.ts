@@ -38,7 +38,7 @@ export class CoordinatorPersister implements SharePersister {
   readonly #stopping: AbortSignal
   readonly #batches = { load: new Map<string, Batch>(), write: new Map<string, Batch>() }
 
-  /** After `stopping` aborts, everything fails with COORDINATOR_NOT_AVAILABLE. */
+  /** After `stopping` aborts, all loads and writes fail with COORDINATOR_NOT_AVAILABLE. */
   constructor(client: StateClient, offsets: LogOffsets, stopping: AbortSignal) {
     this.#client = client
     this.#offsets = offsets
@@ -96,7 +96,7 @@ export class CoordinatorPersister implements SharePersister {
     const batch = fits ? open : this.#newBatch(action, groupId)
     batch.bytes += bytes
     const index = batch.partitions.push(asked) - 1
-    const result = present((await batch.results)[index], 'every partition must have a result')
+    const result = present((await batch.results)[index], 'ShareState response lacks a partition')
     const error = errorNameOf(result.errorCode)
     if (error === 'NONE') return result
     throw new KafkaError(error, `the share coordinator failed to ${action} the partition's state`)

@@ -133,8 +133,9 @@ export class LogOffsets {
   }
 
   /**
-   * The names of the topics that a broker knows. ListOffsets takes only names, so a leader whose
-   * metadata lags would return the offsets of a deleted topic that had the same name.
+   * Fetches the names of the topics that a broker knows by these ids. ListOffsets identifies topics
+   * only by name, so without this check a leader whose metadata lags would return the offsets of a
+   * deleted topic that had the same name.
    */
   async #namesOn(
     brokerId: number,

@@ -40,7 +40,10 @@ export interface ShareGroupsOptions {
 }
 
 export interface ShareHeartbeatCall extends Omit<ShareHeartbeatRequest, 'runId'> {
-  /** Whether the client runs in the process that owns the cluster, and so exits with it. */
+  /**
+   * Whether the client runs in the process that owns the cluster, so that the client and the
+   * cluster exit together.
+   */
   readonly isInProcess: boolean
 }
 
@@ -50,7 +53,10 @@ export interface StartOffset extends PartitionId {
 
 type NewTopic = Pick<SubscribedTopic, 'topicId' | 'partitionCount' | 'isCreatedLater'>
 
-/** The maximum attempts to change offsets. An attempt fails if the state is used concurrently. */
+/**
+ * The maximum number of attempts to change a group's offsets. An attempt fails if the group's state
+ * is used concurrently.
+ */
 const maxChangeAttempts = 3
 
 /** All methods reject with KafkaError, or with `signal.reason`, like those of GroupCoordinator. */
@@ -113,7 +119,7 @@ export class ShareGroups {
 
   /** The stored state of all partitions of the group, without their ranges. */
   async storedStates(groupId: string, signal: AbortSignal): Promise<readonly PartitionState[]> {
-    // Only the group coordinator responds, as in Kafka.
+    // As in Kafka, only the group's coordinator may respond, so check the group there first.
     const failure = await this.#whenEmpty({ groupId, action: 'check' }, signal)
     if (failure?.error === 'GROUP_ID_NOT_FOUND') return []
     return (await this.#describeState(groupId, signal)).partitions
@@ -154,7 +160,10 @@ export class ShareGroups {
     )
   }
 
-  /** Deletes the state first: if that fails, the group remains and can be deleted again. */
+  /**
+   * Deletes the group's share state before the group itself. If deleting the state fails, the group
+   * remains and the deletion can be retried.
+   */
   async delete(groupId: string, signal: AbortSignal): Promise<Failure | undefined> {
     const failure = await this.deleteOffsets(groupId, () => true, signal)
     return failure ?? this.#whenEmpty({ groupId, action: 'delete' }, signal)

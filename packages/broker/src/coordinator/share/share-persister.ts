@@ -10,8 +10,8 @@ export interface SharePartitionKey {
 }
 
 /**
- * A loaded share partition state. Its holder may write the state until the share partition is
- * loaded again or its offsets are reset.
+ * A loaded share partition state. The leader that loaded the state may write it until the share
+ * partition is loaded again or its offsets are reset.
  */
 export interface LoadedShareState {
   /** The start offset may be below the log start offset, or above the log end offset. */

@@ -14,7 +14,7 @@ export interface StateClientOptions {
   readonly image: () => MetadataImage
   readonly topicsOnDemand: TopicsOnDemand
   readonly send: SendToBroker
-  /** For one request, including its retries. */
+  /** The timeout of one request, including its retries. */
   readonly timeoutMs: number
 }
 

@@ -43,7 +43,7 @@ const hasNotBefore = 4
 const hasError = 8
 const headBits = 4
 
-/** A marker value: the actual distance or length follows as an int64. */
+/** A sentinel value which means that the actual distance or length follows as an int64. */
 const longMarker = 0xffff_ffff
 
 /** Length limits in UTF-16 units: for one error text, and for all texts of a share partition. */
@@ -55,7 +55,7 @@ export function encodeRanges({ startOffset, ranges }: ShareState): Uint8Array {
   let nextOffset = startOffset
   let errorsLength = 0
   for (const { firstOffset, lastOffset, state, deliveryCount, notBeforeMs, error } of ranges) {
-    assert(nextOffset <= firstOffset && firstOffset <= lastOffset, 'ranges must be in order')
+    assert(nextOffset <= firstOffset && firstOffset <= lastOffset, 'ranges must be ascending')
     errorsLength += error?.length ?? 0
     const text = errorsLength <= maxErrorsLength ? error?.slice(0, maxErrorLength) : undefined
     const flags = (notBeforeMs > 0 ? hasNotBefore : 0) | (text === undefined ? 0 : hasError)

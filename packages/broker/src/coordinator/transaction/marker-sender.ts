@@ -68,8 +68,8 @@ const retryDelayMs = { first: 5, max: 500 } as const
 const maxPartitionsPerRequest = 2_000
 
 /**
- * Log a warning after this many attempts. They take a few seconds in total, which is longer than a
- * normal leader failover.
+ * A warning is logged after this many attempts. The attempts take a few seconds in total, which is
+ * longer than a normal leader failover.
  */
 const attemptsBeforeWarning = 16
 const warningPauseMs = 30_000
@@ -81,7 +81,7 @@ export class MarkerSender implements AsyncDisposable {
   readonly #jobs = new Set<Job>()
   /** The markers to send in the next flush, by broker id. */
   #queued = new Map<number, Part[]>()
-  /** Cancels each request in flight and each pending retry. */
+  /** One abort controller for each request in flight and each pending retry. */
   readonly #pending = new Set<AbortController>()
 
   constructor(options: MarkerSenderOptions) {
@@ -248,7 +248,11 @@ function splitIntoRequests(parts: readonly Part[]): Part[][] {
   return requests
 }
 
-/** INVALID_PRODUCER_EPOCH is not retried either: the partition has seen a later producer epoch. */
+/**
+ * Removes the partitions that have acknowledged the marker from the job. A partition that returns
+ * INVALID_PRODUCER_EPOCH is removed too and not retried, because it has seen a later producer
+ * epoch.
+ */
 function noteResults(
   job: Job,
   result: WriteTxnMarkersResponse['markers'][number] | undefined,

@@ -59,12 +59,12 @@ function decodeValue(bytes: Uint8Array): Transaction {
   const previous = {
     producerId: value.previousProducerId,
     producerEpoch: value.previousProducerEpoch,
-    cause: present(bumpCauses[value.bumpCause], 'the cause of an epoch bump must be known'),
+    cause: present(bumpCauses[value.bumpCause], 'a stored epoch bump cause is unknown'),
   }
   return {
     producerId: value.producerId,
     producerEpoch: value.producerEpoch,
-    state: present(transactionStates[value.transactionStatus], 'a transaction state must be known'),
+    state: present(transactionStates[value.transactionStatus], 'unknown transaction state code'),
     nextProducerId: value.nextProducerId,
     previous: previous.producerEpoch < 0 ? undefined : previous,
     partitions:

@@ -118,7 +118,8 @@ export class TransactionService implements TransactionCoordinator, AsyncDisposab
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    // Dispose both concurrently, because a shard cannot close until its marker requests have ended.
+    // Dispose the runtime and the marker sender concurrently, because a shard cannot close until
+    // its marker requests have ended.
     await Promise.all([this.runtime[Symbol.asyncDispose](), this.#markers[Symbol.asyncDispose]()])
   }
 

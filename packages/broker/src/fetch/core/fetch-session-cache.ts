@@ -20,7 +20,10 @@ import {
 export interface SessionRequest {
   /** 0 if the request has no session. */
   readonly sessionId: number
-  /** 0: full fetch, opens a session; -1: full fetch, closes it; otherwise the expected epoch. */
+  /**
+   * 0 for a full fetch that opens a session, -1 for a full fetch that closes the session, and
+   * otherwise the epoch that the session expects next.
+   */
   readonly sessionEpoch: number
   /** Fetch v13 and later. */
   readonly usesTopicIds: boolean
@@ -43,7 +46,10 @@ export interface FetchSessionCacheOptions {
    * client that would exceed it continues without a session.
    */
   readonly maxPartitions: number
-  /** A session idle for this long can be evicted by any new one. Kafka: 120,000. */
+  /**
+   * A session that has been idle for this long can be evicted by any new session. Kafka uses
+   * 120,000 ms.
+   */
   readonly evictionMs: number
   readonly random: Random
 }
@@ -257,7 +263,7 @@ class FullFetch implements FetchContext {
   }
 
   respond(answers: readonly PartitionAnswer[], nowMs: number, watch: WatchAt): FetchAnswer {
-    assert(answers.length === this.partitions.length, 'every fetched partition must have a result')
+    assert(answers.length === this.partitions.length, 'full fetch must have 1 result per partition')
     const session = this.#open(nowMs)
     const included: number[] = []
     for (const [i, request] of this.partitions.entries()) {
@@ -280,8 +286,8 @@ class IncrementalFetch implements FetchContext {
   readonly #cached: CachedPartition[]
   readonly #session: FetchSession
   /**
-   * The session's epoch when this fetch began. If it has changed by the time of the response, the
-   * request was sent twice.
+   * The session's epoch when this fetch began. If the epoch has changed by the time of the
+   * response, the client sent the request twice.
    */
   readonly #epoch: number
 
@@ -298,7 +304,7 @@ class IncrementalFetch implements FetchContext {
   }
 
   respond(answers: readonly PartitionAnswer[], _nowMs: number, watch: WatchAt): FetchAnswer {
-    assert(answers.length <= this.partitions.length, 'every result must have a fetched partition')
+    assert(answers.length <= this.partitions.length, 'fetch has more results than partitions')
     const session = this.#session
     const { id: sessionId, epoch } = session
     if (epoch !== this.#epoch) {

@@ -64,7 +64,7 @@ function sessionKey(partition: SessionPartition): string {
 export class CachedPartition implements IdleFetch {
   readonly session: FetchSession
   request: FetchPartition
-  /** Partitions are read in ascending rank. */
+  /** A fetch reads the partitions in ascending order of rank. */
   rank: number
   /** Set while the partition is idle. */
   watcher: IdleWatcher | undefined
@@ -98,7 +98,8 @@ export class CachedPartition implements IdleFetch {
    */
   updateResponseData(answer: PartitionAnswer): boolean {
     // A follower discards a response to a fetch from an earlier leader epoch, so resend the offsets
-    // in a new epoch: the follower needs the log start offset to join the ISR. Consumers send -1.
+    // in a new epoch: the follower needs the log start offset to join the ISR. Consumers send -1 as
+    // their own log start offset.
     const { currentLeaderEpoch, logStartOffset } = this.request
     const hasNews =
       currentLeaderEpoch !== this.#leaderEpoch ||
@@ -110,7 +111,7 @@ export class CachedPartition implements IdleFetch {
       answer.preferredReadReplica >= 0 ||
       answer.hasDivergingEpoch ||
       answer.error !== 'NONE'
-    // After an error, include the partition again as soon as it recovers.
+    // After an error, include the partition in a response again as soon as the error has cleared.
     this.#highWatermark = answer.error === 'NONE' ? answer.highWatermark : -1
     this.#lastStableOffset = answer.lastStableOffset
     this.#logStartOffset = answer.logStartOffset
@@ -239,7 +240,7 @@ export class FetchSession implements SessionActivity {
 
   /** Applies the added, changed and forgotten partitions of a request. */
   update(partitions: readonly FetchPartition[], forgotten: readonly SessionPartition[]): void {
-    // The previous fetch, if it still waits, will be answered with an error.
+    // If the previous fetch is still waiting, it will get an error response.
     this.onWake = undefined
     for (const partition of partitions) {
       const key = sessionKey(partition)
@@ -306,8 +307,8 @@ export class FetchSession implements SessionActivity {
 }
 
 /**
- * Whether the partition's response has no error, diverging epoch or preferred read replica. Any of
- * those must be repeated in every response.
+ * Whether the partition's response has no error, diverging epoch or preferred read replica. If one
+ * of those fields is set, it must be repeated in every response.
  */
 function isPlain({ error, hasDivergingEpoch, preferredReadReplica }: PartitionAnswer): boolean {
   return error === 'NONE' && !hasDivergingEpoch && preferredReadReplica < 0

@@ -18,18 +18,18 @@ export function wantedWaitMs(
   { asked, followed }: { readonly asked: number; readonly followed: number },
   quietMs: number,
 ): number {
-  // Use the short wait if the request omits partitions (for example throttled ones), because they
-  // cannot be fetched until this request completes.
+  // Use the short wait if the request omits partitions (for example throttled ones), because the
+  // omitted partitions cannot be fetched until this request completes.
   if (asked < manyPartitions || asked < followed) return defaultWaitMs
-  // Use the short wait once more after the last data, because that response reports that the last
-  // records are committed.
+  // Use the short wait for one more fetch after the last data arrived, because the response to that
+  // fetch reports that the last records are committed.
   return quietMs < defaultWaitMs ? defaultWaitMs : longestWaitMs
 }
 
 /**
  * The longest time that a leader lets an idle follower's fetch wait. When records arrive, the
- * follower's lag is measured from the start of that fetch, so the wait must be a small fraction of
- * the allowed lag.
+ * follower's lag is measured from the start of the waiting fetch, so the wait must be a small
+ * fraction of the allowed lag.
  */
 export function grantedWaitMs(replicaLagTimeMaxMs: number): number {
   return Math.max(defaultWaitMs, replicaLagTimeMaxMs / 10)

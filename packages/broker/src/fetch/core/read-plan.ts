@@ -24,7 +24,10 @@ export interface ReadPlanOptions {
 /** The fetch parameters for one partition. */
 export interface ReadRequest {
   readonly fetchOffset: number
-  /** Like `maxBytes`, exceeded only by the first batch of the first non-empty partition. */
+  /**
+   * The size limit for this partition. Like `maxBytes`, it may be exceeded only by the first batch
+   * of the first non-empty partition.
+   */
   readonly partitionMaxBytes: number
   /** -1 if absent. */
   readonly currentLeaderEpoch: number
@@ -92,8 +95,8 @@ export class ReadPlan {
       return { kind: 'error', error }
     }
     const { fetchOffset } = request
-    // An offset between the high watermark and the log end is valid but not readable yet: a new
-    // leader's high watermark lags (KIP-207), and a follower's always does.
+    // An offset between the high watermark and the log end is valid but not readable yet. The high
+    // watermark lags on a new leader (KIP-207), and it always lags on a follower.
     if (fetchOffset < log.logStartOffset || fetchOffset > log.logEndOffset) {
       this.#mustAnswer = true
       return log.isLeader ? { kind: 'error', error: 'OFFSET_OUT_OF_RANGE' } : { kind: 'askLeader' }
@@ -108,7 +111,7 @@ export class ReadPlan {
 
   /** Records the number of bytes read for the partition just planned. */
   read(sizeInBytes: number): void {
-    assert(sizeInBytes >= 0, 'a size must not be negative')
+    assert(sizeInBytes >= 0, 'the number of bytes read must not be negative')
     this.#readBytes += sizeInBytes
   }
 }

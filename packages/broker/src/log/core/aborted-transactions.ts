@@ -1,10 +1,14 @@
-// The aborted transactions of a fetch response, derived from the index rows of its batches, which
-// say whether their transaction was aborted. There is no separate index: see decision 33.
+// Derives the aborted transactions of a fetch response from the index rows of its batches. Each row
+// records whether the batch's transaction was aborted. There is no separate index of aborted
+// transactions: see decision 33.
 
 /** A transaction whose records a read_committed consumer must skip. */
 export interface AbortedTransaction {
   readonly producerId: number
-  /** The offset of its first batch in the response; the transaction may have begun earlier. */
+  /**
+   * The offset of the transaction's first batch in the response. The transaction may have begun
+   * earlier.
+   */
   readonly firstOffset: number
 }
 

@@ -2,7 +2,7 @@
 // the log, like the producer state. A transaction takes no memory once its marker is committed.
 
 interface Open {
-  /** The base offsets of its batches; never empty. */
+  /** The base offsets of the transaction's batches; never empty. */
   readonly offsets: number[]
   /** When this replica first saw the transaction, or replayed it after a restart. */
   readonly openedMs: number
@@ -51,7 +51,8 @@ export class OpenTransactions {
   }
 
   /**
-   * Applies a marker. Returns the base offsets of the batches that it commits or aborts, if any.
+   * Applies a marker. Returns the base offsets of the batches that the marker commits or aborts, if
+   * any.
    */
   appliedMarker(producerId: number, markerOffset: number): readonly number[] {
     const offsets = this.#open.get(producerId)?.offsets ?? []
@@ -59,8 +60,8 @@ export class OpenTransactions {
     if (firstOffset === undefined) return offsets
     this.#open.delete(producerId)
     const decided = this.#decided
-    // Drop transactions that started after this one and ended before it: they cannot affect the
-    // last stable offset.
+    // Drop the transactions that both started and ended while this transaction was open: they
+    // cannot affect the last stable offset.
     while ((decided.at(-1)?.firstOffset ?? -1) > firstOffset) decided.pop()
     decided.push({ firstOffset, markerOffset })
     return offsets

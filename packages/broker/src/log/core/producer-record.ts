@@ -12,7 +12,7 @@ export interface ProducerBatch {
   readonly baseOffset: number
   /** Inclusive. */
   readonly lastOffset: number
-  /** Greatest timestamp of its records. */
+  /** The greatest timestamp of the batch's records. */
   readonly timestamp: number
 }
 
@@ -53,7 +53,7 @@ export class ProducerRecord {
   }
 
   static of(entry: ProducerEntry, wallMs: number): ProducerRecord {
-    assert(entry.batches.length <= maxRetainedBatches, 'batch count must be within the limit')
+    assert(entry.batches.length <= maxRetainedBatches, 'producer entry has too many batches')
     const producer = new ProducerRecord(entry.producerId)
     producer.#producerEpoch = entry.producerEpoch
     producer.#batches = [...entry.batches]
@@ -97,7 +97,7 @@ export class ProducerRecord {
   /** The base offsets of the batches and the marker that must be replayed to rebuild this state. */
   get sourceOffsets(): number[] {
     const offsets = this.#batches.map(({ baseOffset }) => baseOffset)
-    // If the current epoch has no batch, list one from an earlier epoch, so that a replay still
+    // If the current epoch has no batch, list a batch from an earlier epoch, so that a replay still
     // shows that the producer uses sequence numbers.
     if (offsets.length === 0 && this.hasSeenSequence) offsets.push(this.#lastSequencedOffset)
     if (this.#lastMarkerOffset >= 0) offsets.push(this.#lastMarkerOffset)

@@ -58,7 +58,7 @@ const accept: SequenceVerdict = { kind: 'accept' }
 
 /**
  * Includes appended batches that are not yet durable: with several batches in flight, the second is
- * checked against the first while that is still being flushed.
+ * checked against the first while the first is still being flushed.
  *
  * Invariants: the remembered batches of a producer's epoch have consecutive sequences, and all lie
  * before `endOffset`.
@@ -109,8 +109,8 @@ export class ProducerStates {
   }
 
   /**
-   * Checks a data batch without changing any state. `mayHaveLostState`: a producer that is
-   * unknown here may have written to this partition before.
+   * Checks a data batch without changing any state. If `mayHaveLostState` is true, a producer that
+   * is unknown here may still have written to this partition before.
    */
   check(
     batch: ProducedBatch,
@@ -188,8 +188,9 @@ export class ProducerStates {
 
   /**
    * Handles a log truncation to `toOffset`. Returns true if the state is unaffected. Otherwise the
-   * state is cleared, because evicted batches cannot be recovered from it: call `restore` with the
-   * latest snapshot at or before `toOffset` and replay the log from there.
+   * state is cleared, because it cannot bring back the batches that it has evicted. The caller must
+   * then call `restore` with the latest snapshot at or before `toOffset` and replay the log from
+   * there.
    */
   truncate(toOffset: number): boolean {
     if (toOffset >= this.#endOffset) return true
@@ -253,9 +254,9 @@ export class ProducerStates {
 
 /**
  * Sequences start at 0 in every epoch and have no gaps. An unknown producer may continue at any
- * sequence if its state can have been lost, for example by expiry. Otherwise a first sequence above
- * 0 means that an earlier batch failed and will be retried; appending this one would make that
- * retry fail permanently (KAFKA-15591).
+ * sequence if its state may have been lost, for example by expiry. Otherwise a first sequence above
+ * 0 means that an earlier batch failed and will be retried. Appending the current batch would make
+ * that retry fail permanently (KAFKA-15591).
  */
 function problemWithSequence(
   producer: ProducerRecord | undefined,

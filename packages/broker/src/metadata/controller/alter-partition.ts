@@ -39,8 +39,8 @@ export function alterPartition(
       topicId,
       partitions: partitions.map(proposed => {
         if (topic === undefined) return failed(proposed, 'UNKNOWN_TOPIC_ID')
-        // Reject a second proposal for the same partition in one request: it cannot have been based
-        // on the result of the first.
+        // Reject a second proposal for the same partition in one request: the second proposal
+        // cannot have been based on the result of the first.
         const key = `${topicId}/${proposed.partitionIndex}`
         if (seen.has(key)) return failed(proposed, 'INVALID_REQUEST')
         seen.add(key)

@@ -8,7 +8,7 @@ import type { ItemResult, Outcome, RegisterBrokerReply, RegisterBrokerRequest } 
 
 /**
  * Registers a broker that has started. `nextOffset`, the offset at which the records will be
- * appended, becomes the broker's epoch. The broker can only be unfenced after it has applied its
+ * appended, becomes the broker's epoch. The broker can be unfenced only after it has applied its
  * own registration.
  */
 export function registerBroker(
@@ -157,9 +157,9 @@ function haveSameDirs(request: RegisterBrokerRequest, existing: BrokerImage): bo
 }
 
 /**
- * The partition changes for a restarted broker: it leads nothing and is in no ISR until it has
- * caught up. Unless it proves a clean shutdown by sending its previous broker epoch, it may have
- * lost the tail of its logs (KIP-966).
+ * Returns the partition changes for a restarted broker. The broker leads no partition and is in no
+ * ISR until it has caught up. Unless the broker proves a clean shutdown by sending its previous
+ * broker epoch, it may have lost the tail of its logs (KIP-966).
  */
 function movesOfRestart(request: RegisterBrokerRequest, existing: BrokerImage): BrokerMoves {
   const { brokerId } = request

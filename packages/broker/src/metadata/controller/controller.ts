@@ -90,8 +90,8 @@ export class Controller {
       const sinceMs = isPredecessor ? sessionStartMs(predecessor, options, nowMs) : nowMs
       this.#heartbeats.touch(id, epoch, -1, sinceMs)
       // Any controlled shutdown in progress began at or before this offset, so wait for brokers to
-      // reach it. Waiting for the current log end offset instead might never finish, because the
-      // log keeps growing.
+      // reach this offset. Waiting for the current log end offset instead might never finish,
+      // because the log keeps growing.
       if (inControlledShutdown) this.#heartbeats.shuttingDown(id, image.position.offset)
       this.#heartbeats.lost(id, image.position.offset)
     }
@@ -104,7 +104,7 @@ export class Controller {
 
   /** Applies the records of a controller operation, which were appended at `position`. */
   replay(records: readonly MetadataRecord[], position: LogPosition): void {
-    assert(position.offset > this.#image.position.offset, 'decisions must be appended in order')
+    assert(position.offset > this.#image.position.offset, 'replay offset must increase')
     const before = this.#image
     this.#image = imageAfter(before, records, position)
     for (const record of records) this.#note(record, before, position.offset)
@@ -210,7 +210,7 @@ export class Controller {
     nextOffset: number,
     nowMs: number,
   ): Outcome<RegisterBrokerReply> {
-    assert(nextOffset > this.#image.position.offset, 'broker epochs must always increase')
+    assert(nextOffset > this.#image.position.offset, 'broker epoch must exceed the image offset')
     const outcome = registerBroker(this.#state(), request, nextOffset, nowMs)
     const { error, brokerEpoch } = outcome.reply
     if (error === 'NONE') this.#heartbeats.touch(request.brokerId, brokerEpoch, -1, nowMs)

@@ -9,14 +9,16 @@ import { type ControllerState, ElectionConfigs } from './state.ts'
 
 /**
  * How long a broker must be cordoned (report a full disk) before load is moved off it, in ms. By
- * then all brokers that share the disk have reported it, so no load moves between them.
+ * then all brokers that share the disk have reported that it is full, so no load moves between
+ * those brokers.
  */
 const graceMs = 5_000
 
 /**
  * Moves the broker's leaderships to ISR members with free space, and removes the broker from the
- * ISRs of those partitions. The broker is removed from its other ISRs only once: a caught-up
- * replica may rejoin, and would otherwise flap with every heartbeat.
+ * ISRs of those partitions. The broker is removed from its other ISRs only once after its disk
+ * fills up. A caught-up replica may rejoin, and repeating the removal would make it leave and
+ * rejoin the ISR with every heartbeat.
  */
 export function cordonRecords(
   state: ControllerState,

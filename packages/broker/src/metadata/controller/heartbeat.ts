@@ -58,7 +58,7 @@ function nextState(
 
 /**
  * Shutdown waits until every active broker knows the new leaders. Until then the stopping broker
- * stays up to redirect clients, which would otherwise get connection errors.
+ * stays up to redirect clients; otherwise the clients would get connection errors.
  */
 function nextOfShutdown(state: ControllerState, broker: BrokerImage): NextState {
   if (leads(state, broker.id)) return 'controlledShutdown'
@@ -95,8 +95,8 @@ function unfencingRecords(state: ControllerState, broker: BrokerImage): Metadata
 }
 
 /**
- * The records that start a controlled shutdown. They also remove the broker from every ISR;
- * otherwise partition leaders would wait for its session to expire.
+ * The records that start a controlled shutdown. The records also remove the broker from every ISR;
+ * otherwise partition leaders would wait for the broker's session to expire.
  */
 function shutdownRecords(state: ControllerState, broker: BrokerImage): MetadataRecord[] {
   const records: MetadataRecord[] = [change(broker, { inControlledShutdown: true })]
@@ -120,8 +120,8 @@ function change(
 }
 
 /**
- * Whether the broker has applied its registration (whose offset is its epoch) and its latest loss
- * of leadership. Otherwise it could act as a stale leader.
+ * Whether the broker has applied its registration (the offset of that record is the broker's epoch)
+ * and its latest loss of leadership. Until it has, the broker could act as a stale leader.
  */
 function isCaughtUp(
   { heartbeats }: ControllerState,

@@ -138,8 +138,9 @@ export class BrokerHeartbeats {
 
   /**
    * Returns the sorted ids of unfenced brokers whose session has expired. Must be called four times
-   * per session (see `nextDeadlineMs`). A longer gap means that this controller was paused and
-   * heartbeats may be unread, so all sessions are extended by the pause.
+   * per session timeout (see `nextDeadlineMs`). A longer gap between calls means that this
+   * controller was paused and may not have read all heartbeats, so all sessions are extended by the
+   * length of the pause.
    */
   expired(cluster: ClusterImage, nowMs: number): number[] {
     const pauseMs = nowMs - this.#checkedMs

@@ -25,6 +25,9 @@ export const defaultControllerOptions = {
 /** The previous quorum leader. */
 export interface Predecessor {
   readonly brokerId: number
-  /** Monotonic time of its last contact; -Infinity if its process is known to have exited. */
+  /**
+   * Monotonic time of the last contact with the previous leader; -Infinity if its process is known
+   * to have exited.
+   */
   readonly lastContactMs: number
 }

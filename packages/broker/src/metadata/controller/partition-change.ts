@@ -42,8 +42,9 @@ export interface PartitionTarget {
   readonly emptied?: number
   /**
    * A replica whose log is corrupt. It is treated like `emptied`, even if it is the only replica.
-   * Its broker epoch is unchanged, so the leader could still propose it for the ISR based on its
-   * earlier progress. The leader epoch is bumped to make the leader discard that progress.
+   * Its broker epoch is unchanged, so the leader could still propose the replica for the ISR based
+   * on the replica's earlier progress. The leader epoch is bumped to make the leader discard that
+   * progress.
    */
   readonly damaged?: number
 }
@@ -68,7 +69,8 @@ export function partitionTowards(
   const elr = eligibleAfter(before, assigned, lost)
   const lastKnownElr = lastKnownAfter(before, assigned, lost).filter(id => id !== emptied)
   const elected = elect({ ...assigned, elr, lastKnownElr }, context)
-  // With a large enough ISR, the leader can commit records that no replica outside it has.
+  // If the ISR is large enough, the leader can commit records that only ISR members have, so the
+  // ELR and the last known ELR are cleared.
   if (elected.isr.length >= minIsr) return { ...elected, elr: [], lastKnownElr: [] }
   if (elected.leader === noLeader) return elected
   const isUnproven = (id: number) => !elected.isr.includes(id) && !elected.elr.includes(id)
@@ -91,7 +93,8 @@ export function changePartition(
     topicId,
     partitionIndex,
     isr: changed(before.isr, after.isr),
-    // A removal bumps the leader epoch even if the leader stays, so that removed replicas notice.
+    // Removing a replica bumps the leader epoch even if the leader stays the same, so that the
+    // removed replica notices the change.
     leader: after.leader !== before.leader || isRemoval || isLoss ? after.leader : undefined,
     replicas: changed(before.replicas, after.replicas),
     addingReplicas: changed(before.addingReplicas, after.addingReplicas),
@@ -106,7 +109,7 @@ export function changePartition(
   return isChange(change) ? change : undefined
 }
 
-/** The same ids in the same order. */
+/** Whether both lists have the same ids in the same order. */
 export function sameIds(a: readonly number[], b: readonly number[]): boolean {
   return a.length === b.length && a.every((id, index) => id === b[index])
 }

@@ -75,9 +75,9 @@ function reassign(
 }
 
 /**
- * The target replicas come first, so the preferred leader changes immediately; replicas to be
- * removed follow. The new reassignment replaces one in progress: replicas that the old one added
- * and the new one does not include are dropped.
+ * The target replicas come first in the list, so the preferred leader changes immediately; the
+ * replicas to be removed follow. The new reassignment replaces any reassignment in progress.
+ * Replicas that the old reassignment added are dropped unless the new reassignment includes them.
  */
 function targetFor(partition: PartitionImage, replicas: readonly number[]) {
   const { addingReplicas } = partition

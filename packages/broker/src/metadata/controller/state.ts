@@ -22,8 +22,9 @@ export function refused(error: ErrorName, message: string): ItemResult {
 }
 
 /**
- * Whether the client's quota allows creating or deleting this many partitions; if so, charges them.
- * Call it last, so that an operation that fails anyway is not charged.
+ * Whether the client's quota allows creating or deleting this many partitions; if so, charges them
+ * to the quota. Call this after all other checks, so that an operation that fails anyway is not
+ * charged.
  */
 export type Admit = (partitionCount: number) => boolean
 

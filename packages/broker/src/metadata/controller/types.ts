@@ -175,7 +175,7 @@ export interface ProposedPartition {
   readonly leaderRecoveryState: LeaderRecoveryState
 }
 
-/** The leader of some partitions proposes ISRs (KIP-497). */
+/** A broker's proposal of new ISRs for partitions that it leads (KIP-497). */
 export interface AlterPartitionRequest {
   readonly brokerId: number
   readonly brokerEpoch: number

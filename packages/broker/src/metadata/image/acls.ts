@@ -50,8 +50,8 @@ export class AclsImage {
   /** Sorted by pattern, then by rule. */
   all(): Acl[] {
     return this.#byPattern.sortedKeys().flatMap(key => {
-      const rules = present(this.#byPattern.get(key), 'every pattern key must have ACLs')
-      return [...rules.keys()].sort().map(rule => present(rules.get(rule), 'the rule must exist'))
+      const rules = present(this.#byPattern.get(key), 'a listed ACL pattern has no entry')
+      return [...rules.keys()].sort().map(rule => present(rules.get(rule), 'ACL rule is missing'))
     })
   }
 

@@ -57,7 +57,7 @@ export class ClusterImage {
   /** Sorted by id. */
   toRecords(): MetadataRecord[] {
     return this.sortedIds().map(id => {
-      const broker = present(this.brokers.get(id), 'every broker id must have a broker')
+      const broker = present(this.brokers.get(id), 'a listed broker id is not in the image')
       return {
         kind: 'registerBroker',
         brokerId: id,
@@ -106,14 +106,14 @@ export class ClusterDelta {
     const brokers = this.#mutable()
     assert(
       brokers.get(brokerId)?.epoch === brokerEpoch,
-      'the broker to unregister must have this epoch',
+      "the broker to unregister must be registered with the record's broker epoch",
     )
     brokers.delete(brokerId)
   }
 
   replayChange(record: BrokerChangeRecord): void {
     const brokers = this.#mutable()
-    const before = present(brokers.get(record.brokerId), 'a changed broker must be registered')
+    const before = present(brokers.get(record.brokerId), 'broker change for an unknown broker')
     assert(before.epoch === record.brokerEpoch, 'a change must have the current broker epoch')
     brokers.set(record.brokerId, {
       ...before,

@@ -32,7 +32,7 @@ export class ConfigsImage {
   resources(): ResourceConfigs[] {
     return this.#byResource
       .sortedKeys()
-      .map(key => present(this.#byResource.get(key), 'every resource key must have configs'))
+      .map(key => present(this.#byResource.get(key), 'a listed config resource has no entry'))
   }
 
   differences(after: ConfigsImage): MapDifference<ResourceConfigs>[] {

@@ -12,8 +12,9 @@ import { TopicsDelta } from './topics.ts'
 import { UsersDelta } from './users.ts'
 
 /**
- * Pending changes to an image. The controller has validated the records, so one that does not fit
- * the image is a broken invariant: it throws InvariantError, and the broker stops.
+ * Pending changes to an image. The controller has validated the records, so a record that is
+ * inconsistent with the image breaks an invariant: replaying it throws InvariantError, and the
+ * broker stops.
  */
 export class MetadataDelta {
   readonly #image: MetadataImage

@@ -14,10 +14,10 @@ export function describeImage(image: MetadataImage): string {
     lines.push(`feature ${name}=${image.featureLevel(name)}`)
   }
   for (const id of image.cluster.sortedIds()) {
-    lines.push(describeBroker(present(image.cluster.broker(id), 'every id must have a broker')))
+    lines.push(describeBroker(present(image.cluster.broker(id), 'broker id is not in the image')))
   }
   for (const name of image.topics.sortedNames()) {
-    const topic = present(image.topics.byName(name), 'every name must have a topic')
+    const topic = present(image.topics.byName(name), 'a listed topic name is not in the image')
     lines.push(`topic ${name}`)
     topic.partitions.forEach((partition, index) => {
       lines.push(`  ${name}-${index} ${describePartition(partition)}`)

@@ -14,14 +14,15 @@ import {
  * replicas are distinct.
  */
 export interface PartitionImage {
-  /** The first one is the preferred leader. */
+  /** The first replica is the preferred leader. */
   readonly replicas: readonly number[]
   readonly isr: readonly number[]
   /** Eligible leader replicas: outside the ISR, but holding all committed records (KIP-966). */
   readonly elr: readonly number[]
   /**
-   * Replicas that had all committed records when they stopped but may have lost some since, the
-   * last leader first. They are elected in this order when ISR and ELR are empty.
+   * Replicas that had all committed records when they stopped, but may have lost some records
+   * since. The last leader comes first. These replicas are elected in this order when the ISR and
+   * ELR are empty.
    */
   readonly lastKnownElr: readonly number[]
   readonly addingReplicas: readonly number[]

@@ -3,7 +3,7 @@
 
 import { present } from '@klamm/base'
 
-/** Average entries of a bucket before the number of buckets doubles. */
+/** The number of buckets doubles when the average bucket exceeds this many entries. */
 const entriesPerBucket = 16
 
 const fewestBuckets = 16
@@ -47,7 +47,7 @@ export class PersistentMap<V> {
     let size = this.size
     for (const [key, value] of changes) {
       const index = bucketOf(key, buckets.length)
-      let bucket = present(buckets[index], 'every hash must have a bucket')
+      let bucket = present(buckets[index], 'hash bucket index is out of range')
       if (!own.has(index)) {
         bucket = new Map(bucket)
         buckets[index] = bucket
@@ -69,7 +69,7 @@ export class PersistentMap<V> {
     for (const bucket of this.#buckets) yield* bucket.values()
   }
 
-  /** Keys, sorted by their UTF-16 units: the same for equal maps. */
+  /** The keys, sorted by their UTF-16 units, so that equal maps return the same order. */
   sortedKeys(): string[] {
     const keys: string[] = []
     for (const bucket of this.#buckets) for (const key of bucket.keys()) keys.push(key)
@@ -86,7 +86,7 @@ export class PersistentMap<V> {
       return found
     }
     for (let i = 0; i < this.#buckets.length; i++) {
-      const old = present(this.#buckets[i], 'every index in range must have a bucket')
+      const old = present(this.#buckets[i], 'hash bucket index is out of range')
       const now = present(after.#buckets[i], 'both maps must have the same bucket count')
       if (old === now) continue
       for (const [key, value] of old) compare(key, value, now.get(key), found)
@@ -96,7 +96,7 @@ export class PersistentMap<V> {
   }
 
   #bucket(key: string): Bucket<V> {
-    return present(this.#buckets[bucketOf(key, this.#buckets.length)], 'the bucket must exist')
+    return present(this.#buckets[bucketOf(key, this.#buckets.length)], 'hash bucket is missing')
   }
 
   /** Returns a copy of the bucket list, with more buckets if `size` entries need them. */
@@ -107,7 +107,7 @@ export class PersistentMap<V> {
     while (size > count * entriesPerBucket) count *= 2
     const buckets = emptyBuckets<V>(count)
     for (const [key, value] of this) {
-      present(buckets[bucketOf(key, count)], 'every hash must have a bucket').set(key, value)
+      present(buckets[bucketOf(key, count)], 'hash bucket index is out of range').set(key, value)
     }
     return buckets
   }

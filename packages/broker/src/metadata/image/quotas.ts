@@ -36,7 +36,7 @@ export class QuotasImage {
   all(): EntityQuotas[] {
     return this.#byEntity
       .sortedKeys()
-      .map(key => present(this.#byEntity.get(key), 'every entity key must have quotas'))
+      .map(key => present(this.#byEntity.get(key), 'a listed quota entity has no entry'))
   }
 
   with(changes: ReadonlyMap<string, EntityQuotas | undefined>): QuotasImage {

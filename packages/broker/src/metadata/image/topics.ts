@@ -93,7 +93,7 @@ export class TopicsImage {
       partitionCount += (topic?.partitions.length ?? 0) - (before?.partitions.length ?? 0)
       if (before === undefined && topic !== undefined) ids.set(topic.name, topicId)
       if (before === undefined || topic !== undefined) continue
-      // Keep the name if a new topic in the same delta has reused it.
+      // Remove the deleted topic's name, unless a new topic in the same delta has reused the name.
       if (!ids.has(before.name)) ids.set(before.name, undefined)
     }
     return new TopicsImage(this.#byId.with(topics), this.#idByName.with(ids), partitionCount)
@@ -103,7 +103,7 @@ export class TopicsImage {
   toRecords(): MetadataRecord[] {
     const records: MetadataRecord[] = []
     for (const name of this.sortedNames()) {
-      const topic = present(this.byName(name), 'every name must have a topic')
+      const topic = present(this.byName(name), 'a listed topic name is not in the image')
       records.push({ kind: 'topic', topicId: topic.id, name })
       topic.partitions.forEach((partition, index) => {
         records.push(partitionToRecord(topic.id, index, partition))
@@ -138,7 +138,7 @@ export class TopicsDelta {
   }
 
   replayRemoveTopic({ topicId }: RemoveTopicRecord): string {
-    const topic = present(this.#find(topicId), 'a removed topic must exist')
+    const topic = present(this.#find(topicId), 'a removed topic must exist before its removal')
     this.#changed.set(topicId, undefined)
     this.#created.delete(topic.name)
     return topic.name
@@ -153,7 +153,7 @@ export class TopicsDelta {
 
   replayPartitionChange(record: PartitionChangeRecord): void {
     const { partitions } = this.#mutable(record.topicId)
-    const before = present(partitions[record.partitionIndex], 'a changed partition must exist')
+    const before = present(partitions[record.partitionIndex], 'change to an unknown partition')
     partitions[record.partitionIndex] = partitionAfter(before, record)
   }
 

@@ -69,7 +69,7 @@ export class UsersImage {
       }
       this.#profiles = [...found.keys()]
         .sort()
-        .map(key => present(found.get(key), 'every key must have a SCRAM profile'))
+        .map(key => present(found.get(key), 'a listed SCRAM profile has no entry'))
     }
     return this.#profiles
   }
@@ -78,7 +78,7 @@ export class UsersImage {
   all(): UserCredential[] {
     return this.#credentials
       .sortedKeys()
-      .map(key => present(this.#credentials.get(key), 'every key must have a credential'))
+      .map(key => present(this.#credentials.get(key), 'a listed SCRAM credential has no entry'))
   }
 
   with(changes: ReadonlyMap<string, UserCredential | undefined>, decoyKey: string): UsersImage {

@@ -34,8 +34,8 @@ interface Candidate {
   readonly zone: number
   readonly fenced: boolean
   /**
-   * For each position in a replica list, how many partitions have this broker there. Position 0 is
-   * the preferred leader.
+   * For each position in a replica list, the number of partitions that have this broker at that
+   * position. Position 0 is the preferred leader.
    */
   readonly atPlace: number[]
   replicas: number

@@ -31,8 +31,9 @@ export const groupVersion = 'group.version'
 export const shareVersion = 'share.version'
 
 /**
- * Only for consoles and admin tools, which show it as the cluster's Kafka version. 25 is 4.0-IV3,
- * which older consoles know too. It enables nothing.
+ * This feature exists only for consoles and admin tools, which show its level as the cluster's
+ * Kafka version. Level 25 is 4.0-IV3, which older consoles also recognize. The feature enables
+ * nothing.
  */
 const metadataVersion = { name: 'metadata.version', minLevel: 25, maxLevel: 25 }
 

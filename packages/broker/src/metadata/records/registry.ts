@@ -210,7 +210,7 @@ for (const [kind, { code, version, fields }] of Object.entries(tables)) {
 
 /** `[code, version, ...fields]`. */
 export function toPlain(record: MetadataRecord): Plain {
-  const { code, version, fields } = present(byKind.get(record.kind), 'record kind must be known')
+  const { code, version, fields } = present(byKind.get(record.kind), 'unknown record kind')
   const values: Readonly<Record<string, unknown>> = { ...record }
   const plain: Plain[] = [code, version]
   for (const { name, where, codec } of fields) plain.push(codec.write(values[name], where))

@@ -34,7 +34,10 @@ export class FollowerProgress {
   #idleFetch: IdleFetch | undefined
   /** The high watermark in the last response; see `PartitionLeader.highWatermarkSent`. */
   lastSentHighWatermark = -1
-  /** Consumers were redirected to this follower, so it needs a new high watermark promptly. */
+  /**
+   * Set if consumers were redirected to this follower, which then needs each new high watermark
+   * promptly.
+   */
   hasConsumers = false
 
   /** For an ISR member, `caughtUpMs` is the time at which it is assumed to have been caught up. */
@@ -80,14 +83,15 @@ export class FollowerProgress {
     const { brokerEpoch, fetchOffset, leaderEndOffset, nowMs } = fetch
     assert(brokerEpoch >= this.#brokerEpoch, "a follower's broker epoch must not decrease")
     this.endIdle()
-    // Under load the log end advances while a fetch is in transit. A follower that has reached the
-    // log end offset as of its previous fetch was caught up at that time.
+    // Under load the leader's log end advances while a fetch is in transit. So if the follower has
+    // now reached the offset at which the leader's log ended during the previous fetch, the
+    // follower counts as caught up at the time of the previous fetch.
     if (fetchOffset >= leaderEndOffset) this.#lastCaughtUpMs = nowMs
     else if (this.hasFetched && fetchOffset >= this.#lastFetchLeaderEndOffset) {
       this.#lastCaughtUpMs = this.#lastFetchMs
     }
     this.#brokerEpoch = brokerEpoch
-    // May decrease: the follower truncated, or restarted with a shorter log.
+    // The offset may decrease, if the follower truncated its log or restarted with a shorter log.
     this.#logEndOffset = fetchOffset
     this.#logStartOffset = fetch.logStartOffset
     this.#lastFetchMs = nowMs

@@ -1,8 +1,8 @@
 // A partition that a fetch session skips, because another fetch of it would return nothing new.
 
 /**
- * The activity of a fetch session. A replica that the session skips as idle uses it to account for
- * the fetches that it did not see.
+ * The activity of a fetch session. When the session skips a replica as idle, the replica uses this
+ * record to account for the fetches that skipped it.
  */
 export interface SessionActivity {
   /** When the last incremental request arrived; -Infinity before the first. */

@@ -114,9 +114,10 @@ export class IsrState {
   }
 
   /**
-   * Handles a rejection or a missing response. Returns `withdrawn` if the proposal is dropped,
-   * `waiting` if it stays pending until newer metadata arrives, or the same proposal with a longer
-   * delay to resend. A retry rebuilt from newer state could drop members (KAFKA-15353).
+   * Handles a rejection or a missing response. Returns `withdrawn` if the proposal is dropped, or
+   * `waiting` if the proposal stays pending until newer metadata arrives. Otherwise returns the
+   * same proposal with a longer delay, for the caller to resend. The proposal is not rebuilt from
+   * newer state, because that could drop members (KAFKA-15353).
    */
   refused(error: ProposalError, proposal: IsrProposal): 'withdrawn' | 'waiting' | IsrProposal {
     if (proposal !== this.#pending) return 'waiting'
@@ -141,7 +142,8 @@ export class IsrState {
       // does not report replicas that the same change removed.
       if (sameMembers(partition.replicas, replicas)) return false
     } else {
-      // Either this state includes the proposal, or the controller will reject it as stale.
+      // Either the new state includes the proposal, or the controller will reject the proposal as
+      // stale.
       this.#pending = undefined
     }
     this.#committed = partition

@@ -177,14 +177,14 @@ export class PartitionFollower {
 
   /** Call after appending the batches of the last response. */
   appended(logEndOffset: number): void {
-    assert(this.#state === 'appending', 'a follower must append only after a fetch')
+    assert(this.#state === 'appending', 'appended() requires the appending state')
     assert(logEndOffset >= this.#logEndOffset, 'an append must not shorten the log')
     this.#logEndOffset = logEndOffset
   }
 
   /**
-   * Whether a notification that the log is flushed up to `durableEndOffset` can be applied. While
-   * the log is being truncated or reset, it is already shorter than this object records;
+   * Whether a notification that the log is flushed up to `durableEndOffset` can be applied. During
+   * a truncation or reset, the log is already shorter than the end offset stored in this object;
    * `truncated` or `restarted` then reports the new end.
    */
   mayBecomeDurable(durableEndOffset: number): boolean {
@@ -203,7 +203,7 @@ export class PartitionFollower {
 
   /** Call once the log is durably truncated to `toOffset`. */
   truncated(toOffset: number): void {
-    assert(this.#state === 'truncating', 'a follower must be in the truncating state')
+    assert(this.#state === 'truncating', 'truncated() requires the truncating state')
     assert(toOffset <= this.#logEndOffset, 'truncation must not extend the log')
     assert(
       toOffset >= this.#highWatermark || this.#lossIsAccepted,
@@ -239,8 +239,9 @@ export class PartitionFollower {
   }
 
   /**
-   * The leader's log starts after the end of this one, or the leader deleted the records needed to
-   * compare the two. The logs share no records, and this log's records are no longer needed.
+   * Handles OFFSET_OUT_OF_RANGE. Either the leader's log starts after the end of this replica's
+   * log, or the leader deleted the records needed to compare the two logs. The logs share no
+   * records, and this replica's records are no longer needed.
    */
   #outOfRange(answer: FetchedPartition): FollowerAction {
     const { logStartOffset } = answer
@@ -252,14 +253,15 @@ export class PartitionFollower {
   }
 
   /**
-   * Ignores the leader's high watermark: it describes the *leader's* log, and this log is about to
-   * be truncated below it (KAFKA-14704).
+   * Handles a diverging epoch. Ignores the high watermark in the response, because that offset
+   * describes the *leader's* log, and this replica's log is about to be truncated below that offset
+   * (KAFKA-14704).
    */
   #diverged(end: EpochEnd): FollowerAction {
     const toOffset = truncationOffset(this.#epochs, this.#logEndOffset, end)
     if (toOffset >= this.#logEndOffset) {
       // This replica has already deleted the diverging records. Nothing is left to truncate, but
-      // their epoch must still be cleared from the epoch cache.
+      // the epoch of those records must still be cleared from the epoch cache.
       if (this.#logEndOffset === this.#logStartOffset) return this.#restart(this.#logEndOffset)
       return { kind: 'retry', error: 'UNKNOWN_SERVER_ERROR' }
     }

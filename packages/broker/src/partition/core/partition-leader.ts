@@ -196,7 +196,7 @@ export class PartitionLeader {
     if (error !== undefined) return { kind: 'error', error }
     const end = divergence(this.#leaderLog(), fetch.lastFetchedEpoch, fetch.fetchOffset)
     if (end === 'unknown') return { kind: 'error', error: 'OFFSET_OUT_OF_RANGE' }
-    // The follower's log diverges from this log after that epoch, so do not count this as progress.
+    // The follower's log diverges from this log at `end`, so do not count the fetch as progress.
     if (end !== undefined) return { kind: 'diverging', end }
     if (fetch.fetchOffset > this.#logEndOffset)
       return { kind: 'error', error: 'OFFSET_OUT_OF_RANGE' }
@@ -267,9 +267,9 @@ export class PartitionLeader {
   }
 
   /**
-   * The lowest log start offset among the live replicas, up to which DeleteRecords has taken effect
-   * everywhere (KIP-107). -1 until all of them have reported one. ISR members count even if
-   * offline: one could become the leader and bring deleted records back.
+   * The lowest log start offset among the live replicas; DeleteRecords has taken effect everywhere
+   * up to this offset (KIP-107). -1 until every live replica has reported its offset. ISR members
+   * count even if offline: such a member could become the leader and bring deleted records back.
    */
   lowWatermark(): number {
     let low = this.#logStartOffset
@@ -300,7 +300,7 @@ export class PartitionLeader {
 
   /** Applies a newer partition state from the metadata, in the same leader epoch. */
   controllerUpdate(partition: PartitionState): void {
-    assert(partition.leaderEpoch === this.leaderEpoch, 'an update must have the same leader epoch')
+    assert(partition.leaderEpoch === this.leaderEpoch, 'controllerUpdate() in another leader epoch')
     const { isr } = this.#isr.committed
     if (!this.#isr.updated(partition)) return
     for (const id of isr) if (!partition.isr.includes(id)) this.#followers.get(id)?.removedFromIsr()

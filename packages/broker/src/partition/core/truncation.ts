@@ -23,9 +23,9 @@ export function epochEndOnLeader(log: LeaderLog, epoch: number): EpochEnd | unde
   const known = epochs.endOffsetFor(epoch, logEndOffset)
   if (known !== undefined) return known
   // The requested epoch is newer than all records in this log but older than this leader's epoch,
-  // so this log has no records of it (KIP-279). If the requester has any, they start at our log end
-  // offset. A log whose records were all deleted has no epochs: the requester's epochs ended at or
-  // before this offset.
+  // so this log has no records of the requested epoch (KIP-279). If the requester has such records,
+  // they start at our log end offset. A log whose records were all deleted has no epochs: the
+  // requester's epochs ended at or before this offset.
   return { leaderEpoch: epochs.latestEpoch ?? epoch, endOffset: logEndOffset }
 }
 
@@ -75,6 +75,6 @@ export function truncationOffset(
     localEnd.leaderEpoch === leaderEnd.leaderEpoch
       ? Math.min(localEnd.endOffset, leaderEnd.endOffset)
       : localEnd.endOffset
-  assert(offset <= logEndOffset, 'an epoch must end within the log')
+  assert(offset <= logEndOffset, 'the truncation offset must not exceed the log end offset')
   return offset
 }

@@ -51,7 +51,8 @@ export interface AppendContext {
 }
 
 /**
- * How the records of a batch are validated; the first four fields are the protocol's RecordRules.
+ * The rules for validating the records of a batch. The first four fields are the protocol package's
+ * RecordRules.
  */
 export interface RecordValidation {
   readonly needsKeys: boolean

@@ -18,7 +18,10 @@ export interface Instant {
 export interface ReplyTo<Reply> {
   /** Unique within the life of the shard. */
   readonly id: number
-  /** Never set at run time. It exists only so that the handle's type includes the reply type. */
+  /**
+   * This field is never set at run time. It exists only so that the handle's type includes the
+   * reply type.
+   */
   readonly reply?: Reply
 }
 
@@ -55,7 +58,10 @@ export interface Producer {
 export interface Marker extends Producer {
   readonly coordinatorEpoch: number
   readonly isCommit: boolean
-  /** From WriteTxnMarkers, for the log's epoch check (KIP-1228). It is not stored. */
+  /**
+   * Taken from the WriteTxnMarkers request and used only for the log's epoch check (KIP-1228). The
+   * value is not stored.
+   */
   readonly transactionVersion?: number
 }
 
@@ -79,8 +85,8 @@ export interface Outcome<Operation, Entry, Change, Request = never> {
   /** If set, `records` are appended as a transactional batch of this producer. */
   readonly producer?: Producer | undefined
   /**
-   * Outgoing requests. Like `answers`, they are sent once the records are committed, but the commit
-   * timeout does not apply to them.
+   * Outgoing requests. Like `answers`, they are sent once the records are committed. Unlike
+   * `answers`, they are not subject to the commit timeout.
    */
   readonly requests?: readonly Request[]
   /** Operations to run right after this outcome is applied, such as requests that were waiting. */

@@ -36,8 +36,8 @@ export interface Machine<Operation, Entry, Change, Request = never> {
     producer?: Producer,
   ): Outcome<Operation, Entry, Change, Request>
   /**
-   * Like `replay`, for a marker, which may be a duplicate or end a transaction with no records
-   * here.
+   * Like `replay`, but for a transaction marker. The marker may be a duplicate, or may end a
+   * transaction that has no records in this shard.
    */
   replayMarker?(marker: Marker): void
   /** Like `committed`, for a marker. */
@@ -124,22 +124,22 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
 
   /** Replays the next record of the log while loading. */
   load(record: Entry, at: Instant, producer?: Producer): void {
-    assert(!this.#isLoaded, 'records must be loaded before the shard serves')
+    assert(!this.#isLoaded, 'cannot load a record: the shard has already finished loading')
     this.#machine.replay(record, producer)
     this.#applyNow(this.#machine.committed(record, at, producer))
   }
 
   /** Replays the next marker of the log while loading. */
   loadMarker(marker: Marker, at: Instant): void {
-    assert(!this.#isLoaded, 'markers must be loaded before the shard serves')
+    assert(!this.#isLoaded, 'cannot load a marker: the shard has already finished loading')
     this.#machine.replayMarker?.(marker)
     this.#applyNow(this.#machine.committedMarker?.(marker, at))
   }
 
   /**
-   * Starts serving. All records below `endOffset` must be loaded *and committed*: a new leader may
-   * hold records that it does not yet know to be committed, and serving the state before them could
-   * undo an offset commit that the previous leader acknowledged.
+   * Starts serving. All records below `endOffset` must be loaded *and committed*. A new leader may
+   * hold records that it does not yet know to be committed, and serving a state that lacks those
+   * records could undo an offset commit that the previous leader acknowledged.
    */
   loaded(endOffset: number, at: Instant): void {
     assert(!this.#isLoaded, 'a shard must be loaded only once')
@@ -170,7 +170,7 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
     const isAppend = records.length > 0
     assert(
       isAppend === endOffset > this.#appendedOffset,
-      'the log must grow exactly when records are appended',
+      'the log end offset must advance if and only if the outcome has records',
     )
     this.#appendedOffset = endOffset
     for (const record of records) this.#machine.replay(record, producer)
@@ -273,7 +273,7 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
   /** Applies an outcome that needs no append. */
   #applyNow(outcome: Outcome<Operation, Entry, Change, Request> | undefined): void {
     if (outcome === undefined) return
-    assert(outcome.records.length === 0, 'only an operation may append records')
+    assert(outcome.records.length === 0, 'only an outcome from decide() may contain records')
     this.#carryOut(outcome)
     this.#release(outcome)
   }
@@ -281,7 +281,7 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
   #release({ answers, requests }: Pick<Pending<Entry, Request>, 'answers' | 'requests'>): void {
     for (const answer of answers) this.#answers.push(answer)
     // Send no requests while loading: an earlier coordinator already sent them, and the state
-    // machine's `loaded` method resends those that did not finish.
+    // machine's `loaded` method resends the requests that did not finish.
     if (requests === undefined || !this.#isLoaded) return
     for (const request of requests) this.#requests.push(request)
   }

@@ -42,7 +42,7 @@ const maxGroupBytes = 16 * 1024 * 1024
 /** Memory that new subscriptions must leave free, because acknowledgements make states grow. */
 const reservedBytes = 64 * 1024 * 1024
 
-/** Approximate limit for one batch of tombstones, and the pause before the next. */
+/** The approximate size limit for one batch of tombstones, and the pause between such batches. */
 const maxPurgeBytes = 512 * 1024
 const purgePauseMs = 10
 
@@ -143,8 +143,8 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
   }
 
   /**
-   * Decides each partition separately. `next` returns the partition's new state, or only a result
-   * if nothing is to be stored.
+   * Decides the result for each partition separately. `next` returns the partition's new state, or
+   * only an error name if nothing is to be stored.
    */
   #forEach(
     { groupId, action, partitions }: StateRequest,

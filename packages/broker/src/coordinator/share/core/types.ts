@@ -42,7 +42,7 @@ export const initialState: StoredState = {
 /**
  * - `describe` returns all partitions of the group, without their ranges.
  * - `initialize` stores the partitions of topics that the group has no state for, and returns what
- *   `describe` would have returned before.
+ *   `describe` would have returned before this request.
  * - `load` returns the state of each partition with a new state epoch, which fences earlier loads.
  * - `write` replaces the state of each partition.
  * - `reset` sets the start offset of each partition and drops its ranges.

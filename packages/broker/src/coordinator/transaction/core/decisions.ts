@@ -104,8 +104,8 @@ export const decisions = {
     if (known.state === 'Ongoing') {
       return accept({ ...known, state: isCommit ? 'PrepareCommit' : 'PrepareAbort', version: 1 })
     }
-    // A retry also succeeds in a Prepare state, because the original request gets its response in
-    // that state too.
+    // A retry succeeds even while the transaction is still in a Prepare state, because the original
+    // request also gets its response in that state.
     return endedWith(known, isCommit) ? accept(known) : reject('INVALID_TXN_STATE')
   },
 
@@ -182,8 +182,8 @@ function endWithBump(known: Transaction, request: EndRequest, context: DecisionC
 }
 
 /**
- * Accepts `next`, which must have no pending markers. If its epoch has reached the maximum, it gets
- * a new producer id.
+ * Accepts `next`, which must have no pending markers. If the producer epoch has reached the
+ * maximum, the transactional id gets a new producer id with epoch 0.
  */
 function withUsableEpoch(
   next: Transaction,

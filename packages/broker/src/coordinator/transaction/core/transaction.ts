@@ -3,7 +3,9 @@
 
 import type { Producer } from '../../runtime/core/outcome.ts'
 
-/** Kafka's names. The index is the state's code in the log. */
+/**
+ * The transaction states, by Kafka's names. A state's index in this list is its code in the log.
+ */
 export const transactionStates = [
   'Empty',
   'Ongoing',
@@ -25,7 +27,7 @@ export const nextStates: Readonly<Record<TransactionState, readonly TransactionS
   CompleteAbort: ['Empty', 'Ongoing'],
 }
 
-/** The index is the cause's code in the log. */
+/** The causes of a producer epoch bump. A cause's index in this list is its code in the log. */
 export const bumpCauses = ['init', 'end', 'timeout'] as const
 
 /** The id and epoch that the current producer had before its last epoch bump. */
@@ -38,7 +40,7 @@ export type TopicPartitions = ReadonlyMap<string, ReadonlySet<number>>
 
 export const noPartitions: TopicPartitions = new Map()
 
-/** In a Prepare state, `producerId` and `producerEpoch` are those of the markers. */
+/** In a Prepare state, `producerId` and `producerEpoch` are the values to write in the markers. */
 export interface Transaction extends Producer {
   readonly state: TransactionState
   /** If epochs are exhausted, the producer id to use once the markers are written; otherwise -1. */

@@ -60,8 +60,8 @@ const nothing: TransactionOutcome = {
 }
 
 /**
- * Expired transactional ids are deleted in batches that each free at most this much memory, with a
- * pause between batches.
+ * Expired transactional ids are deleted in batches, with a pause between batches. Each batch frees
+ * at most this much memory.
  */
 const maxExpiredBytes = 512 * 1024
 const expiryPauseMs = 10
@@ -320,9 +320,9 @@ export class Transactions
   #markersWritten(transactionalId: string, at: Instant): TransactionOutcome {
     const known = present(
       this.#transactions.get(transactionalId),
-      'a transaction with pending markers must exist',
+      'markers were written for an unknown transactional id',
     )
-    assert(isPreparing(known), 'pending markers require a Prepare state')
+    assert(isPreparing(known), 'markers were written outside a Prepare state')
     const outcome = this.#write(transactionalId, completed(known), at)
     const followUps = this.#held.get(transactionalId)
     if (followUps === undefined) return outcome

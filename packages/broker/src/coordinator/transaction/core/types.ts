@@ -11,7 +11,10 @@ export interface TransactionConfig {
   readonly idExpirationMs: number
   /** transaction.remove.expired.transaction.cleanup.interval.ms */
   readonly expirationCheckIntervalMs: number
-  /** transaction.max.producer.epoch. Only markers use this epoch; producer epochs stay below it. */
+  /**
+   * transaction.max.producer.epoch. Only markers use this maximum epoch; producers always get a
+   * lower epoch.
+   */
   readonly maxEpoch: number
 }
 
