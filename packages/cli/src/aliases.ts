@@ -41,7 +41,7 @@ function addFlag(
 
 /** A repeated flag keeps its last value; two spellings with different values are a conflict. */
 function aliasOption(command: Command, target: string, aliases: readonly Alias[]): void {
-  assert(command instanceof EventEmitter, 'a command must emit its option values as events')
+  assert(command instanceof EventEmitter, 'the commander Command is not an EventEmitter')
   const event = `option:${target.slice(2)}`
   const agree = aliases.find(alias => alias.agree)?.agree ?? Object.is
   const given = new Map<string, string>()
@@ -98,7 +98,7 @@ function aliasArguments(command: Command, aliases: readonly Alias[]): void {
       }
     })
     if (rest.length > 0) {
-      const name = present([...flagged.keys()][0], 'an excess argument must match a flag')
+      const name = present([...flagged.keys()][0], 'an argument is left over, but no flag was used')
       command.error(`error: <${name}> is given both as a flag and as an argument ('${rest[0]}')`)
     }
   })

@@ -3,8 +3,9 @@
 import type { ClientAccount } from './client-account.ts'
 
 /**
- * A client whose API version supports this quota is rejected once it exceeds it, and retries later.
- * An older client's request succeeds, and the client is throttled afterwards.
+ * If the client's API version supports this quota, requests that come after the quota is exceeded
+ * are rejected, and the client retries later. An older client's request succeeds, and the client is
+ * throttled afterwards.
  */
 export class PartitionChanges {
   readonly #account: ClientAccount | undefined

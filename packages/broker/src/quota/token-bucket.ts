@@ -1,5 +1,5 @@
 // A token bucket that allows debt: usage beyond the rate succeeds, and the bucket reports how long
-// it takes to pay off.
+// paying off the debt takes.
 
 /**
  * Allows an average rate with bursts of up to `windowSeconds` worth of tokens, so an idle client

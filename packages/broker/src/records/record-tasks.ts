@@ -80,8 +80,8 @@ export interface TaskResult<T extends RecordTask> {
 }
 
 /**
- * CPU costs, in the unit of `TaskResult.costBytes`: of compressing one byte, and of the slowest
- * step of a RecordCursor.
+ * The CPU cost of compressing one byte, and the CPU cost of the slowest step of a RecordCursor.
+ * Both are in the unit of `TaskResult.costBytes`.
  */
 const compressionCostBytes = 32
 const cursorCostBytes = 128
@@ -118,8 +118,8 @@ function validate(task: ValidateTask, meter: CostMeter): TaskOutcome<ValidateTas
   const records = meter.open(batch, header)
   if (records === undefined) return undefined
   if (meter.javaProblem !== undefined) throw new RecordsError('INVALID_RECORD', meter.javaProblem)
-  // The scan is not charged to the cost meter: it takes less time than receiving or decompressing
-  // the bytes did.
+  // The scan is not charged to the cost meter, because scanning the bytes takes less time than
+  // receiving or decompressing them.
   let maxTimestamp: number | bigint | undefined = scanRecords(records, header, rules)
   if (maxTimestamp === undefined) {
     if (!meter.spend(header.recordCount * cursorCostBytes)) return undefined

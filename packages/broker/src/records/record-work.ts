@@ -126,7 +126,7 @@ export class RecordWork implements AsyncDisposable {
     try {
       const { outcome, decompressedBytes } = await this.#worker.run(task)
       budget.remainingBytes -= decompressedBytes
-      return present(outcome, 'a task without a time limit must have a result')
+      return present(outcome, 'the record worker returned no outcome for a task')
     } catch (error) {
       if (!this.#isStopped) this.#log.error('the record worker failed', { error })
       return retryLater('the record worker of the broker failed')

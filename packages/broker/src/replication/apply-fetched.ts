@@ -71,11 +71,11 @@ function append(
     log.append(bytes.subarray(at, end), header)
     at = end
   }
-  // Otherwise records that the leader deleted would reappear.
+  // Restore the log start offset, or else records that the leader deleted would reappear.
   if (restartAt !== undefined) log.advanceStart(logStartOffset)
   const endOffset = log.logEndOffset
   follower.appended(endOffset)
-  // The log notifies the state machine of the flush before this resolves.
+  // The log notifies the state machine of the flush before the returned promise resolves.
   return new Promise(resolve => {
     partition.whenDurable(endOffset, error => {
       resolve(error === 'NONE' ? log.whenStartDurable() : undefined)

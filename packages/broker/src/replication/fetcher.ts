@@ -1,6 +1,6 @@
-// The replica fetcher for the partitions that one other broker leads. It sends the same Fetch
-// requests as consumers, appends or truncates, and fetches again once the data is durable. That
-// next fetch is the acknowledgement.
+// The replica fetcher for the partitions that one other broker leads. The fetcher sends the same
+// Fetch requests as consumers, appends to or truncates the log, and fetches again once the data is
+// durable. That next fetch acknowledges the data to the leader.
 
 import { assert, zeroUuid } from '@klamm/base'
 import type { Clock, Logger, Timer } from '@klamm/base/env'
@@ -42,7 +42,9 @@ export interface FetcherOptions {
   readonly onFailure: (error: unknown) => void
 }
 
-/** Added to the max wait. After that the request counts as failed and is retried. */
+/**
+ * A fetch times out and is retried if no response arrives within its `maxWaitMs` plus this margin.
+ */
 const answerTimeoutMs = 2_000
 /** The delay after a partition error or a failed request. */
 const backoffMs = 100
@@ -130,7 +132,7 @@ export class Fetcher implements AsyncDisposable {
     return waitMs > 0
   }
 
-  /** Throttled partitions share one rate: once it is exceeded, all of them must pause. */
+  /** Throttled partitions share one rate limit, so exceeding the limit pauses all of them. */
   #delayAllThrottled(): void {
     this.#isThrottled = false
     for (const partition of this.#partitions.values()) {
@@ -223,7 +225,7 @@ export class Fetcher implements AsyncDisposable {
     const { maxBytes, partitionMaxBytes } = this.#options.fetchLimits
     // A fetch without a broker epoch would keep this replica out of the ISR until the fetch's max
     // wait has passed.
-    assert(brokerEpoch() >= 0, 'a follower must know its broker epoch')
+    assert(brokerEpoch() >= 0, 'cannot fetch from a leader: this broker has no broker epoch')
     const asked = Map.groupBy(request.partitions, ({ topicId }) => topicId)
     const forgotten = Map.groupBy(request.forgotten, ({ topicId }) => topicId)
     return {
@@ -334,7 +336,7 @@ export class Fetcher implements AsyncDisposable {
     const { clock } = this.#options
     const nowMs = clock.monotonicMs()
     this.#planner.delayed(partition, nowMs)
-    // After the backoff, ask the leader to complete the in-flight fetch. One timer per response.
+    // After the backoff, ask the leader to answer the in-flight fetch. Set one timer per response.
     if (nowMs === this.#lastRecallMs) return
     this.#lastRecallMs = nowMs
     const timer = clock.setTimer(backoffMs, () => {

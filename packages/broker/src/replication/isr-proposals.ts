@@ -68,7 +68,7 @@ export class IsrProposals implements AsyncDisposable {
 
   #enqueue(pending: Pending): void {
     const queued = this.#queue.get(pending.partition)
-    // A retry timer may fire after a newer proposal was queued.
+    // Keep the newer proposal: a retry of an older one may be queued after it.
     if (queued !== undefined && isNewer(queued.proposal, pending.proposal)) return
     this.#queue.set(pending.partition, pending)
     // Deferred, so that proposals made in the same tick share a request.

@@ -1,5 +1,6 @@
-// Reports this broker's lost replicas to the controller (AssignReplicasToDirs, KIP-858). Retries
-// until it succeeds, because until then the controller may treat those replicas as in sync.
+// Reports this broker's lost replicas to the controller (AssignReplicasToDirs, KIP-858). A report
+// is retried until it succeeds, because until then the controller may treat those replicas as in
+// sync.
 
 import { oneUuid } from '@klamm/base'
 import { type Clock, type Logger, TaskScope, TimeoutError } from '@klamm/base/env'
@@ -14,7 +15,7 @@ export interface LossReportsOptions {
   readonly clock: Clock
   readonly log: Logger
   readonly controller: ControllerChannel
-  /** Whether this broker knows of every partition leadership that it lost before this call. */
+  /** Whether this broker has learned of every leadership that it lost before this call. */
   readonly isUpToDate: (signal: AbortSignal) => Promise<boolean>
   readonly onFailure: (error: unknown) => void
 }
@@ -34,8 +35,8 @@ export class LossReports implements AsyncDisposable {
   }
 
   /**
-   * Resolves once the controller has recorded the loss, which survives a controller failover. Never
-   * settles if the broker stops first.
+   * Resolves once the controller has recorded the loss in a way that survives a controller
+   * failover. Never settles if the broker stops first.
    */
   report(replicas: readonly ReplicaId[]): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()

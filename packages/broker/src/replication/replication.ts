@@ -17,7 +17,7 @@ export interface ReplicationOptions {
   readonly clock: Clock
   readonly log: Logger
   readonly controller: ControllerChannel
-  /** Whether this broker knows of every partition leadership that it lost before this call. */
+  /** Whether this broker has learned of every leadership that it lost before this call. */
   readonly isUpToDate: (signal: AbortSignal) => Promise<boolean>
   readonly peers: PeerChannels
   /** Whether the disk has space for replicated records. */

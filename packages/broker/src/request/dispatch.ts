@@ -112,7 +112,7 @@ export class Dispatch<Services> {
     signal: AbortSignal,
   ): Promise<ResponseOf<S>> {
     const handler = this.#byKey.get(schema.key)
-    assert(handler !== undefined, 'a local request must have a handler')
+    assert(handler !== undefined, 'no handler exists for the API of a local request')
     const context: RequestContext = {
       apiVersion: version,
       correlationId: 0,
@@ -170,7 +170,7 @@ export class Dispatch<Services> {
   ): Promise<ResponseOf<ApiSchema>> {
     try {
       const response = await this.#answerOf(handler, context, request)
-      assert(response !== noResponse, 'an inter-broker request must have a response')
+      assert(response !== noResponse, 'the handler of an inter-broker request gave no response')
       return response
     } catch (error) {
       if (!(error instanceof KafkaError)) {
@@ -278,7 +278,7 @@ export class Dispatch<Services> {
     return this.#encode(schema, context, { ...response, throttleTimeMs })
   }
 
-  /** A bug in a handler may have left state half changed, so it stops the broker. */
+  /** A bug in a handler may have left state half changed, so such a bug stops the broker. */
   #classify({ schema }: Handler<Services>, context: RequestContext, error: unknown): Failure {
     const failure = classify(error, context.signal)
     if (failure.kind === 'crash') {
@@ -376,8 +376,9 @@ export class Dispatch<Services> {
   }
 
   /**
-   * An unsupported ApiVersions version gets a v0 response with the supported versions, so that the
-   * client can retry (KIP-511). Any other unsupported request closes the connection.
+   * An ApiVersions request with an unsupported version gets a v0 response that lists the supported
+   * versions, so that the client can retry (KIP-511). Any other unsupported request closes the
+   * connection.
    */
   #unsupported(header: RequestHeader): ResponseChunks {
     if (header.apiKey !== ApiVersions.key) {

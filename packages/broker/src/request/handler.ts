@@ -56,8 +56,9 @@ export interface Handler<Needs, S extends ServedSchema = ServedSchema> {
   readonly runsOn: 'broker' | 'controller'
   /**
    * For controller APIs: whether running the request twice has the same effect and response as
-   * once. If not, a request with an unknown outcome is not retried (TOPIC_ALREADY_EXISTS could stem
-   * from the first attempt), and the client gets REQUEST_TIMED_OUT.
+   * running it once. If false, a request with an unknown outcome is not retried
+   * (TOPIC_ALREADY_EXISTS could stem from the first attempt), and the client gets
+   * REQUEST_TIMED_OUT.
    */
   readonly isRepeatable: boolean
   /** `peer`: inter-broker only; neither advertised nor accepted on client listeners. */

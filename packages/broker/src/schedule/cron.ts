@@ -1,5 +1,5 @@
-// Computes the ticks of cron patterns with croner (decision 50). It reads no clock here: a result
-// depends only on the arguments and on the runtime's time zone data.
+// Computes the ticks of cron patterns with croner (decision 50). No clock is read: a result depends
+// only on the arguments and on the runtime's time zone data.
 
 import type { CronSchedule } from '@klamm/protocol'
 import { Cron } from 'croner'
@@ -13,7 +13,7 @@ const maxPatternLength = 200
 export function ticksOf({ pattern, timeZone }: CronSchedule): TickAfter | string {
   const expected = 'header klamm.cron must be a cron pattern such as "0 8 * * 1-5"'
   const got = JSON.stringify(pattern.slice(0, maxPatternLength))
-  // croner would read a pattern with a colon as a date.
+  // Reject colons, because croner would interpret such a pattern as a date.
   if (pattern.length > maxPatternLength || pattern.includes(':')) return `${expected}, got ${got}`
   if (!isTimeZone(timeZone)) {
     const zone = JSON.stringify(timeZone.slice(0, maxPatternLength))
@@ -32,7 +32,7 @@ function tickAfter(cron: Cron, ms: number): number | undefined {
     const tickMs = cron.nextRun(new Date(ms))?.getTime()
     return tickMs !== undefined && tickMs > ms ? tickMs : undefined
   } catch {
-    // The search for a tick has left the years that croner supports.
+    // The search for a tick went beyond the range of years that croner supports.
     return undefined
   }
 }
@@ -42,7 +42,7 @@ const knownZones = new Set<string>()
 
 function isTimeZone(timeZone: string): boolean {
   if (knownZones.has(timeZone.toLowerCase())) return true
-  // Offsets such as +01:00 work only from Node 22 on.
+  // Reject UTC offsets such as +01:00, because they work only from Node 22 on.
   if (!/^[A-Za-z][\w/+-]{0,60}$/.test(timeZone)) return false
   try {
     Intl.DateTimeFormat('en', { timeZone })

@@ -1,8 +1,8 @@
 // Moves the due jobs of one schedule partition to their target topic, for one leader epoch
-// (decision 49). The leader first replaces the jobs with move records, which contain them. Once a
-// move record is committed, the leader produces its jobs to the target and deletes the record. A
-// new leader repeats unfinished moves with the same producer id and sequence, which the target
-// recognizes as a retry.
+// (decision 49). The leader first replaces the jobs with move records that contain those jobs. Once
+// a move record is committed, the leader produces the record's jobs to the target and deletes the
+// record. A new leader repeats unfinished moves with the same producer id and sequence, so the
+// target recognizes them as retries.
 
 import { Backoff, type Random } from '@klamm/base'
 import { type Clock, type Logger, type LogThrottle, TaskScope, type Timer } from '@klamm/base/env'
@@ -255,7 +255,7 @@ export class DueJobs implements AsyncDisposable {
       return true
     }
     if (error !== undefined && isRetriable(error)) return false
-    // Stop using this producer id: after a failed batch, its next sequence would be out of order.
+    // Stop using this producer id: after a failed batch, the next sequence would be out of order.
     if (this.#producer?.id === move.producerId) this.#producer = undefined
     if (error === undefined || error === 'OUT_OF_ORDER_SEQUENCE_NUMBER') {
       const producerId = await this.#newProducerId(signal)

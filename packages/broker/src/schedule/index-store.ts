@@ -1,7 +1,7 @@
 // Stores the indexes of all schedule partitions of a broker in one LMDB environment, which exists
-// only while there is an index. Each index is a numbered table, and a key starts with the number of
-// its table. Table 0 maps each number to the id of its log, or to nothing once the table is being
-// deleted. A value ends with a checksum.
+// only while there is an index. Each index is a numbered table, and every key starts with its
+// table's number. Table 0 maps each table number to the id of the indexed log, or to nothing once
+// the table is being deleted. Every value ends with a checksum.
 
 import { Buffer } from 'node:buffer'
 import { type Environment, type Put, type StorageEngine, StorageError } from '@klamm/base/env'

@@ -56,7 +56,7 @@ export class LogIndexer {
     this.#store = store
     this.#count = count
     this.#open()
-    // Compaction may have removed tombstones that the index has not seen.
+    // Rebuild if compaction has passed the index: it may have removed unindexed tombstones.
     const isCompacted = partition.log.cleanEndOffset > this.#nextOffset
     if (!this.#resume() || isCompacted) this.#rebuild()
   }
@@ -89,8 +89,8 @@ export class LogIndexer {
   allowance(wanted: number): number {
     const { size } = this.#table
     if (size < maxChanges.perPartition && this.#count.total < maxChanges.perBroker) return wanted
-    // Each partition has a reserved allowance, so that it cannot be blocked by other partitions,
-    // even if their changes are never committed.
+    // Each partition has a reserved allowance, so that other partitions cannot block it, even if
+    // their changes are never committed.
     return Math.min(wanted, Math.max(0, maxChanges.reservedPerPartition - size))
   }
 
@@ -192,7 +192,10 @@ export class LogIndexer {
     this.#nextOffset = this.#storedOffset
   }
 
-  /** Resumes from the last checkpoint. Returns false if it does not match the current log. */
+  /**
+   * Resumes from the last checkpoint. Returns false if the checkpoint does not match the current
+   * log.
+   */
   #resume(): boolean {
     const { logStartOffset, logEndOffset, truncationCount } = this.#partition.log
     const checkpoint = this.#checkpoint()

@@ -20,12 +20,13 @@ const compressionRatio = 8
 
 export interface ReadBudget {
   /**
-   * Bytes that may still be read. Reading a record costs the size of its whole batch. This and
-   * `recordBytes` may become negative.
+   * Bytes that may still be read. Reading a record costs the size of its whole batch. Both
+   * `readBytes` and `recordBytes` may become negative.
    */
   readBytes: number
   /**
-   * Bytes of records that may still be returned. Each counts as its batch's average record size.
+   * Bytes of records that may still be returned. Each record counts as the average record size of
+   * its batch.
    */
   recordBytes: number
 }

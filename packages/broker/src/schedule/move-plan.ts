@@ -134,7 +134,7 @@ export class MovePlan {
 /** Prepares a due job for its target topic, or returns the reason why it cannot be written. */
 export function dueJobOf({ record }: ReadEntry, targets: Targets) {
   const schedule = parseJobSchedule(record.headers)
-  assert(typeof schedule !== 'string', 'an indexed job must have valid headers')
+  assert(typeof schedule !== 'string', 'a job in the schedule index has invalid headers')
   const job = movedJobOf(record, schedule)
   const target = targets[schedule.priority]
   // This broker's time zone data may be older than that of the leader that accepted the schedule.

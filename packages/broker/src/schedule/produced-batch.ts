@@ -144,7 +144,7 @@ class BatchCheck {
     return message === undefined ? undefined : { error: 'MESSAGE_TOO_LARGE', message }
   }
 
-  /** Offsets and sequence numbers stay as they are, as in compaction. */
+  /** Rewrites the batch for the log. Offsets and sequence numbers are kept, as in compaction. */
   rewrite(original: Uint8Array): Uint8Array {
     let batch = original
     if (this.#replaced.size > 0) {

@@ -68,7 +68,10 @@ export function idOf(key: Uint8Array): string {
   return Buffer.concat([bytes.subarray(0, maxIdLength - hash.length), hash]).toString('latin1')
 }
 
-/** The limit for one batch of a schedule topic. A small compressed batch can hold many more. */
+/**
+ * The maximum number of record headers in one batch of a schedule topic. Even a small compressed
+ * batch can hold many more headers than this.
+ */
 export const maxBatchHeaders = 1_000_000
 
 /** The cursor's record; undefined if it has no key, or more headers than a batch may have. */

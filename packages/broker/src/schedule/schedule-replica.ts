@@ -1,5 +1,5 @@
-// One replica of a schedule topic's partition. It keeps the index current, and while it is the
-// leader it checks produced batches and moves due jobs.
+// One replica of a schedule topic's partition. The replica keeps its index up to date. While it is
+// the leader, it also checks produced batches and moves due jobs.
 
 import { Notifier } from '@klamm/base/env'
 import { type BatchHeader, readBatchHeader } from '@klamm/protocol'
@@ -65,7 +65,7 @@ export class ScheduleReplica implements ScheduleHooks {
     const work = indexer.advance(recordsPerStep)
     if (indexer.isCurrent || partition.leader === undefined) this.#progress.notify()
     // If no work was done, the indexer is waiting for its changes to be stored. `wake` is called
-    // once they are.
+    // once they are stored.
     if (!indexer.isCurrent && work > 0) wake()
     if (!indexer.isCurrent || partition.leader === undefined) return { work }
     this.#leading ??= { leader: partition.leader, dueJobs: new DueJobs(this.#options) }
@@ -89,7 +89,7 @@ export class ScheduleReplica implements ScheduleHooks {
     }
     wake()
     this.#guarded(() => this.indexer.advance(recordsPerStep))
-    // A damaged index closes this replica. Resolve, so that the caller waits for its replacement.
+    // A damaged index closes this replica. Resolve, so that the caller waits for the new replica.
     if (this.#isClosed) return Promise.resolve()
     return this.indexer.isCurrent ? undefined : this.#progress.wait(leftMs)
   }
@@ -107,8 +107,8 @@ export class ScheduleReplica implements ScheduleHooks {
   }
 
   /**
-   * Returns the indexes of the records that were dropped from a batch. They are derived from the
-   * log, so that a retry of the batch gets the same result on any leader.
+   * Returns the indexes of the records that were dropped from a batch. The indexes are derived from
+   * the log, so that a retry of the batch gets the same result on any leader.
    */
   droppedFrom(baseOffset: number): number[] {
     const { partition } = this

@@ -58,7 +58,7 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
   readonly #targets = new Map<string, Targets>()
   readonly #runnable = new Set<ScheduleReplica>()
   readonly #nextTurn: NextTurn
-  /** The wall time of each replica's next due job; none is before `#earliestMs`. */
+  /** The wall time at which each replica's next job is due. No time is before `#earliestMs`. */
   readonly #dueMs = new Map<ScheduleReplica, number>()
   #earliestMs = Number.POSITIVE_INFINITY
   #timer: Timer | undefined
@@ -157,7 +157,7 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
   }
 
   #targetsOf({ config }: Partition): Targets {
-    const queue = present(config.scheduleTarget, 'a schedule topic must have a target')
+    const queue = present(config.scheduleTarget, 'the schedule topic has no target topic')
     let targets = this.#targets.get(queue)
     if (targets === undefined) {
       targets = targetsOf(queue, this.#options.image(), this.#options.layers())
@@ -230,7 +230,7 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
         const isUrgent = this.#changeCount.total >= manyChanges || this.#store.needsCommit
         if (isUrgent) await clock.sleep(storeRetryMs, signal)
         else await this.#storeNow.wait(storeIntervalMs, signal)
-        // A commit that fails for lack of space would stop the broker.
+        // Check the disk first: a commit that fails for lack of space would stop the broker.
         if (hasDiskSpace() || this.#replicas.size === 0) await this.#storeChanges()
       }
       this.#isStoring = false

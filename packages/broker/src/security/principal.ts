@@ -1,11 +1,11 @@
-// The authenticated identity of a client or broker. It comes only from the connection, never from
-// the contents of a request.
+// The authenticated identity of a client or broker. The identity comes only from the connection,
+// never from the contents of a request.
 
 export interface UserNames {
   readonly name: string
   /**
-   * A second name that ACLs, `super.users` and quotas also match. It is derived from the
-   * certificate's subject in OpenSSL's format, and is set only if Kafka's format gives another
+   * A second name that ACLs, `super.users` and quotas also match. The alias is derived from the
+   * certificate's subject in OpenSSL's format, and is set only if Kafka's format gives a different
    * name.
    */
   readonly alias?: string | undefined

@@ -47,8 +47,8 @@ export interface BrokerOptions extends StoresOptions {
   readonly inProcessNetwork?: Network | undefined
   /**
    * Identifies one run of the process. All brokers that the process starts have the same run id,
-   * even after a broker restart. Group members that joined through `inProcessNetwork` under another
-   * run id belonged to a process that has exited.
+   * even after a broker restart. If a group member joined through `inProcessNetwork` under another
+   * run id, the member's process has exited.
    */
   readonly runId?: string | undefined
   /** The initial users of a new cluster. */

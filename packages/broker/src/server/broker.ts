@@ -50,7 +50,7 @@ export class Broker implements AsyncDisposable {
   readonly #parts: BrokerParts
   /** The running components. */
   readonly #running = new AsyncDisposableStack()
-  /** Shared, so that every caller that stops the broker waits for the same shutdown. */
+  /** Shuts the broker down once, so that all callers that stop it wait for the same shutdown. */
   readonly #end = once(() => this.#running.disposeAsync())
   #registration: Registration | undefined
   #hasFailed = false

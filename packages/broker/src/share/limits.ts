@@ -34,8 +34,9 @@ export const maxShareIdLength = { group: 32_767, member: 255 } as const
 export const maxOpenedBatchesBytes = 32 * 1024 * 1024
 
 /**
- * If a batch's size is in this range, only its acquired records are sent. Doing so for a smaller
- * batch saves nothing, and decompressing a larger batch would block the event loop.
+ * If a batch's size is in this range, only the batch's acquired records are sent. Extracting
+ * records from a smaller batch saves nothing, and decompressing a larger batch would block the
+ * event loop.
  */
 export const slicedBatchBytes = { min: 2 * 1024, max: 8 * 1024 * 1024 } as const
 
@@ -52,7 +53,7 @@ export const copyBatch = { records: 500, bytes: 512 * 1024 } as const
 export const maxDescribedSharePartitions = 1_000
 
 /**
- * The broker decodes no more headers of one record than this, for a dead letter or a back-off. A
- * small compressed batch can hold millions.
+ * The maximum number of headers that the broker decodes when it copies a record to a dead letter or
+ * back-off topic. Even a small compressed batch can hold millions of headers.
  */
 export const maxDecodedHeaders = 100_000

@@ -1,6 +1,6 @@
 // Random access to the records of a stored batch. If a consumer acquires ten records at a time from
-// a batch of a thousand, it receives batches of ten, and the stored batch is read and parsed only
-// once.
+// a batch of a thousand, the consumer receives batches of ten, and the broker reads and parses the
+// stored batch only once.
 
 import { concatBytes, putInt32, totalBytes } from '@klamm/base'
 import {
@@ -61,8 +61,8 @@ export class OpenedBatch {
   }
 
   /**
-   * An uncompressed batch with only the records in `spans`, as if compaction had removed
-   * the others. Undefined if that would be larger than the stored batch.
+   * Returns an uncompressed batch with only the records in `spans`, as if compaction had removed
+   * the others. Returns undefined if the result would be larger than the stored batch.
    */
   slice(spans: readonly Span[]): Uint8Array | undefined {
     const parts = [this.#headerBytes]

@@ -1,5 +1,5 @@
 // Copies the failed records of one share partition to its dead letter topic or its back-off topic.
-// A record stays unfinished until its copy is committed, however long that takes (decision 45).
+// A record stays unfinished until its copy is committed, with no time limit (decision 45).
 
 import { Backoff, murmur2, partitionOfHash } from '@klamm/base'
 import { LogThrottle } from '@klamm/base/env'
@@ -64,7 +64,7 @@ export class RecordCopier {
     return !this.#isRunning
   }
 
-  /** Starts copying, unless that is in progress. */
+  /** Starts copying, unless copying is already in progress. */
   start(): void {
     if (this.#isRunning) return
     this.#isRunning = true
@@ -217,7 +217,7 @@ export class RecordCopier {
 
   /**
    * The priority that a job in the back-off topic `topic` needs in order to be delivered back to
-   * this partition's topic; undefined if there is none.
+   * this partition's topic; undefined if no priority leads back to that topic.
    */
   #priorityIn(topic: string) {
     const target = this.#configOf(topic)?.scheduleTarget

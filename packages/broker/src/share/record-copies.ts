@@ -28,7 +28,7 @@ export interface FailedRecord {
 
 const contextPrefix = '__dlq.errors.'
 
-/** How long after a copy's due time the back-off topic still recognizes duplicates of it. */
+/** How long after a copy's due time the back-off topic still recognizes duplicates of the copy. */
 const repeatWindowMs = 24 * 3_600_000
 
 /** The headers that a copy in a back-off topic must not inherit. */

@@ -83,7 +83,7 @@ export class ShareFetch {
   #deadlineMs: number
   #timer: { readonly atMs: number; readonly timer: Timer } | undefined
   #cancelMemoryWait: (() => void) | undefined
-  /** Until when the fetch waits for the renewal of delivery leases. The first attempt sets it. */
+  /** The deadline for the renewal of delivery leases, set by the fetch's first attempt. */
   #renewalDeadlineMs: number | undefined
   #isDone = false
 
@@ -148,8 +148,8 @@ export class ShareFetch {
 
   /**
    * Renews the expired `DeliveryLease` of every partition that has records, and returns the time
-   * until which to wait for that. Otherwise a partition whose lease happens to be valid would be
-   * read first, regardless of the round-robin order.
+   * until which to wait for the renewals. Without that wait, a partition whose lease happens to be
+   * valid would be read first, regardless of the round-robin order.
    */
   #renewLeases(ready: readonly ReadyPartition[], nowMs: number): number {
     const renewals = ready.flatMap(({ share }) => share.renewLeaseIfNeeded(nowMs) ?? [])
@@ -195,7 +195,7 @@ export class ShareFetch {
     const priorities = partitions.group(groupId)?.priorities
     if (priorities === undefined) return rotated
     // Wait until all share partitions are loaded. Otherwise a low-priority topic could be read
-    // first just because it was loaded first.
+    // first just because that topic was loaded first.
     if (isLoading) return []
     const positionOf = ({ partition }: SharePartition): number => {
       return priorities.position(partition.topicName, limits.maxRecords)
@@ -225,7 +225,7 @@ export class ShareFetch {
         retryMs = Math.min(retryMs, limit.limiter.nextMs(limit.rate.windowMs))
         continue
       }
-      // A lower priority must wait until this partition's records can be delivered.
+      // Lower-priority topics must wait until this partition's records can be delivered.
       if (share.group.priorities !== undefined && share.renewLeaseIfNeeded(nowMs) !== undefined)
         break
       const result = share.acquire(member.session.memberId, {

@@ -116,7 +116,7 @@ export class ShareLogReader implements ShareLog {
 
   #open(batch: LogBatch, maxBytes: number): OpenedBatch | UnreadableBatch {
     const { key: logKey, log } = this.#partition
-    // Truncation and compaction can put another batch at the same offset.
+    // The offset alone is not a key: truncation and compaction can put another batch there.
     const key = `${logKey} ${log.truncationCount} ${batch.baseOffset} ${batch.crc}`
     const cached = this.#cache.get(key)
     if (cached instanceof OpenedBatch || (cached && cached.maxBytes >= maxBytes)) return cached

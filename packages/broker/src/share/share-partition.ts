@@ -1,6 +1,6 @@
-// One share group in one partition that this broker leads, for one leader epoch. It drives
-// `SharePartitionState`: it reads the log, runs timers, wakes parked fetches in the order of their
-// arrival, and deletes the finished records of a queue.
+// The share partition of one group in a partition that this broker leads, for one leader epoch.
+// This class drives `SharePartitionState`: it reads the log, runs timers, wakes parked fetches in
+// the order of their arrival, and deletes the finished records of a queue.
 
 import { totalBytes } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
@@ -92,7 +92,7 @@ export class SharePartition {
     return this.#isClosed
   }
 
-  /** Whether the partition's finished records are deleted for this group. */
+  /** Whether this group is the topic's queue group, whose finished records are deleted. */
   get isQueue(): boolean {
     return this.partition.config.queueGroup === this.group.id
   }
@@ -107,7 +107,7 @@ export class SharePartition {
     return this.#copiers.deadLettering?.incompleteCopies ?? 0
   }
 
-  /** Whether it has not been used since `sinceMs`, and unloading it would lose nothing. */
+  /** Whether this share partition is unused since `sinceMs` and can be unloaded without loss. */
   isIdleSince(sinceMs: number): boolean {
     if (this.#usedMs > sinceMs || this.isInUse) return false
     const isStored = this.store.isIdle || this.store.state === undefined
@@ -133,7 +133,7 @@ export class SharePartition {
     this.#usedMs = inputs.nowMs
     this.#isExhausted = true
     if (state === undefined) this.#reload(inputs.nowMs)
-    // While writes fail, nothing can be acknowledged.
+    // Deliver nothing while writes fail, because nothing can be acknowledged then.
     if (state === undefined || this.store.isFailing) return undefined
     if (!this.store.mayDeliver(inputs.nowMs)) {
       void this.renewLeaseIfNeeded(inputs.nowMs)
@@ -142,15 +142,15 @@ export class SharePartition {
     const { plan, acquired } = state.acquire(member, limits, inputs)
     if (plan.isIncomplete) this.#updateAt(inputs.nowMs)
     if (acquired.length > 0) this.#updateAt(inputs.nowMs + inputs.rules.lockDurationMs)
-    // If a write is in flight, leave the call to `changed` to the end of that write. Calling it now
+    // If a write is in flight, `changed` is called when that write ends. Calling `changed` now
     // would retry this fetch in an endless loop.
     if (state.hasChanges && this.store.isIdle) this.changed()
     this.#isExhausted = acquired.length === 0 && limits.atLeastOneBatch
     if (acquired.length === 0) return undefined
     this.#countMemory()
     const chunks = inputs.log.chunks(plan.batches)
-    // A client would report acquired offsets that arrive without data as gaps, and the records
-    // would then count as finished.
+    // If acquired offsets arrived without data, the client would report them as gaps, and the
+    // records would then count as finished.
     if (this.#isClosed) return undefined
     const sizeInBytes = totalBytes(chunks)
     this.partition.consumed('NONE', sizeInBytes, inputs.nowMs)

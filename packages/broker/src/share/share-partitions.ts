@@ -64,7 +64,7 @@ export class SharePartitions implements MetadataPublisher, AsyncDisposable {
     if (isNew && this.#size >= maxSharePartitions) {
       this.#warnings.log(() => {
         const about = { group: groupId, topic: partition.topicName, limit: maxSharePartitions }
-        this.context.log.warn('cannot load a share partition: the broker has too many', about)
+        this.context.log.warn('cannot load a share partition: the broker is at its limit', about)
       })
       return undefined
     }

@@ -1,5 +1,6 @@
-// The partition leader's side of share groups, as the ShareFetch, ShareAcknowledge and
-// DescribeSharePartitions handlers use it. It ties each share session to its connection.
+// The partition leader's side of share groups, used by the ShareFetch, ShareAcknowledge and
+// DescribeSharePartitions handlers. The service ties each share session to the session's
+// connection.
 
 import { type ErrorName, maxAcknowledgementErrorBytes } from '@klamm/protocol'
 import { shareBrokerConfig } from '../config/share-group-config.ts'
@@ -85,8 +86,8 @@ export class ShareService {
 
   /**
    * Updates the session and applies the acknowledgements before the first await. A request with
-   * acknowledgements never waits for records, so that their result is not delayed. It does wait
-   * for the renewal of a delivery lease, which takes one write.
+   * acknowledgements never waits for records, so that the acknowledgement results are not delayed.
+   * Such a request does wait for the renewal of a delivery lease, which takes one write.
    */
   async handle(request: ShareRequest): Promise<ShareResult | ShareError> {
     const { groupId, epoch, partitions, fetch, signal } = request

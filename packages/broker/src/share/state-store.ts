@@ -31,8 +31,8 @@ export class StateStore {
   #loaded: { readonly state: SharePartitionState; readonly stored: LoadedShareState } | undefined
   #lease = new DeliveryLease()
   /**
-   * Set while the delivery lease is being renewed. Writes are repeated until one completes before
-   * the lease that it requested expires.
+   * Set while the delivery lease is being renewed. Writes are repeated until a write completes
+   * before the expiry of the lease that the write requested.
    */
   #renewal: PromiseWithResolvers<void> | undefined
   #storedStartOffset = 0
@@ -40,7 +40,10 @@ export class StateStore {
   #started = 0
   #completed = 0
   #requested = 0
-  /** The results of the request in flight and of the next one, if a caller waits for them. */
+  /**
+   * The results of the request in flight and of the next request, each set only if a caller is
+   * waiting for that result.
+   */
   #current: PromiseWithResolvers<ErrorName> | undefined
   #next: PromiseWithResolvers<ErrorName> | undefined
   #isRunning = false
@@ -52,7 +55,7 @@ export class StateStore {
     this.#backoff = new Backoff(retryBackoff, context.random)
   }
 
-  /** Undefined until it is loaded, and if the group has no state for this partition. */
+  /** Undefined if the state is not loaded yet, or the group has no state for this partition. */
   get state(): SharePartitionState | undefined {
     return this.#loaded?.state
   }
@@ -106,7 +109,8 @@ export class StateStore {
   }
 
   /**
-   * The result of the next load or write that starts. If that request fails, it is still retried.
+   * Resolves with the result of the next load or write that starts. A failed load or write is
+   * retried even though its error is reported here.
    */
   nextResult(): Promise<ErrorName> {
     if (this.#isClosed) return Promise.resolve('NOT_LEADER_OR_FOLLOWER')

@@ -1,6 +1,6 @@
 // Stores the identity of the data directory, the clean shutdown marker, and a few named values
-// ("facts") that no log holds. It is one small LMDB environment with a single checksummed value, so
-// no field can be lost on its own.
+// ("facts") that no log holds. The store is one small LMDB environment with a single checksummed
+// value, so no field can be lost on its own.
 
 import { assert, isUuid, type Random, type Uuid, uuidFrom } from '@klamm/base'
 import { type Environment, type StorageEngine, StorageError } from '@klamm/base/env'

@@ -37,8 +37,8 @@ export interface FetchPlannerOptions {
   /**
    * How long to delay a fetch request for partitions that are still processing their last response.
    * A partition that the request omits is not fetched until the request completes, which takes up
-   * to the max wait if the leader has no data. So it pays to delay a request for a flush, but not
-   * for a slow truncation.
+   * to `maxWaitMs` if the leader has no data. So a request should wait for a partition's flush, but
+   * not for a slow truncation.
    */
   readonly busyWaitMs: number
 }
@@ -69,7 +69,7 @@ export class FetchPlanner {
   readonly #entries = new Map<string, Entry>()
   /** The busy partitions that the next request waits for, with their deadlines. Earliest first. */
   readonly #awaited = new Map<Entry, number>()
-  /** The partitions' fetch delays. A delay that no longer applies stays here until it expires. */
+  /** The partitions' fetch delays. A delay that no longer applies is removed only on expiry. */
   readonly #delays = new Heap<Delay>()
   #isInFlight = false
   #notBeforeMs = Number.NEGATIVE_INFINITY
@@ -148,9 +148,9 @@ export class FetchPlanner {
     return { kind: 'send', request: this.#session.request() }
   }
 
-  /** Handles a response. Without an error, call `received` for each of its partitions. */
+  /** Handles a response. If it has no error, the caller then calls `received` per partition. */
   completed(error: ErrorName, sessionId: number, nowMs: number): void {
-    assert(this.#isInFlight, 'the completed fetch must be in flight')
+    assert(this.#isInFlight, 'a fetch response arrived, but no fetch request is in flight')
     this.#isInFlight = false
     this.#session.answered(error, sessionId)
     if (error !== 'NONE') this.#notBeforeMs = nowMs + this.#options.backoffMs
@@ -171,7 +171,7 @@ export class FetchPlanner {
 
   /** Handles a failed request: all partitions retry the same fetch after the backoff. */
   failed(nowMs: number): void {
-    assert(this.#isInFlight, 'the failed fetch must be in flight')
+    assert(this.#isInFlight, 'a fetch was reported as failed, but no fetch request is in flight')
     this.#isInFlight = false
     this.#session.failed()
     this.#notBeforeMs = nowMs + this.#options.backoffMs

@@ -22,7 +22,10 @@ export interface SessionFetchRequest {
   readonly sessionEpoch: number
   readonly partitions: readonly PlannedFetch[]
   readonly forgotten: readonly FollowedPartition[]
-  /** More partitions wait to be added to the session, so this request should not wait. */
+  /**
+   * Whether more partitions are waiting to be added to the session. If so, this request should not
+   * wait for data at the leader.
+   */
   readonly hasMore: boolean
 }
 

@@ -13,8 +13,8 @@ export interface RetentionLimits {
 export interface AgingLog {
   readonly logStartOffset: number
   /**
-   * Records from this offset on are uncommitted or at or after the start of an open transaction,
-   * and must not be deleted.
+   * Records from this offset on must not be deleted: they are uncommitted, or they lie at or after
+   * the start of an open transaction.
    */
   readonly lastStableOffset: number
   readonly sizeBytes: number

@@ -1,5 +1,5 @@
-// Decides which records of a produced batch have no effect, so that the leader can drop them and
-// report them to the producer: duplicates, and tombstones that find no job to cancel.
+// Decides which records of a produced batch have no effect: duplicates, and tombstones that find no
+// job to cancel. The leader drops those records and reports them to the producer.
 
 import { type Entry, isWaiting } from './schedule-index.ts'
 

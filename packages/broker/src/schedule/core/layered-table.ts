@@ -23,7 +23,7 @@ export interface ChangeCount {
 class Layer {
   readonly changes = new Map<string, string | null>()
   /**
-   * Keys that exist neither in an older layer nor in the store, so deleting such a key requires no
+   * Keys that exist neither in an older layer nor in the store. Deleting such a key requires no
    * write to the store.
    */
   readonly added = new Set<string>()
@@ -131,7 +131,10 @@ export class LayeredTable {
     this.#dropSealed()
   }
 
-  /** Discards the changes since `seal`, and the sealed ones too unless `keepsSealed`. */
+  /**
+   * Discards the changes made since `seal`. Also discards the sealed changes, unless `keepsSealed`
+   * is set.
+   */
   discard(keepsSealed: boolean): void {
     this.#count.total -= this.#active.changes.size
     this.#active = new Layer()

@@ -125,8 +125,8 @@ export class ScheduleIndex {
   }
 
   /**
-   * Applies a transaction marker to at most `limit` records and returns how many it processed. Call
-   * it again until the result is below the limit.
+   * Applies a transaction marker to at most `limit` records and returns how many records were
+   * processed. Call this method again until the result is below the limit.
    */
   applyMarker(producerId: number, isCommit: boolean, limit: number): number {
     const prefix = `t${pack(producerId)}`
@@ -165,8 +165,8 @@ export class ScheduleIndex {
     const table = this.#table
     for (const key of listKeysOf(before)) table.delete(key)
     for (const key of listKeysOf(after)) table.set(key, id, true)
-    // Keep a tombstone's entry while an open transaction has a record with the same key and a lower
-    // offset, which the tombstone must override.
+    // Keep a tombstone's entry while an open transaction has an earlier record with the same key,
+    // because the tombstone must override that record.
     if (after.kind !== 'none' || after.undecided > 0) {
       table.set(`i${id}`, encode(after), before === noEntry)
     } else if (before !== noEntry) table.delete(`i${id}`)

@@ -72,7 +72,7 @@ function changes<S extends ApiSchema>(
   subjects.set(name, request => about(request as RequestOf<S>))
 }
 
-// The response has only one result for duplicate names.
+// Deduplicate the names, because the response has only one result per name.
 changes(CreateTopics, ({ topics }) => [...new Set(topics.map(({ name }) => name))])
 changes(DeleteGroups, ({ groupsNames }) => [...new Set(groupsNames)])
 changes(DeleteTopics, ({ topics, topicNames }) =>

@@ -1,5 +1,5 @@
 // SCRAM verifiers for password checks, including decoys for unknown users. To prevent user
-// enumeration (SEC-4), real and decoy verifiers look alike and take equally long.
+// enumeration (SEC-4), real and decoy verifiers look alike and take equally long to check.
 
 import { Buffer } from 'node:buffer'
 import { createHmac } from 'node:crypto'
@@ -19,7 +19,7 @@ export function verifierFor(
   mechanism: ScramMechanism,
 ): ScramVerifier {
   const credential = users.credentialOf(user, mechanism)
-  // Always computed, so that timing does not reveal whether the user exists.
+  // Always compute the decoy, so that timing does not reveal whether the user exists.
   const decoy = decoyFor(users, user, mechanism)
   return credential === undefined ? decoy : verifierIn(credential)
 }

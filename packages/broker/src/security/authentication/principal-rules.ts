@@ -9,8 +9,9 @@ interface Rule {
   /** The replacement text, in which `$1` stands for the first capture group. */
   readonly replacement: string
   /**
-   * The replacement with backslash escapes resolved, as in Kafka. It is not used for the user's
-   * alias (the name derived from OpenSSL's form of the subject), which keeps the backslashes.
+   * The replacement with backslash escapes resolved, as in Kafka. The user's alias (the name
+   * derived from OpenSSL's form of the subject) is built without this field and keeps the
+   * backslashes.
    */
   readonly unescaped: string
   readonly letters: string

@@ -64,7 +64,10 @@ export class SaslMachine {
     }
   }
 
-  /** The client chose a supported mechanism. Returns false if it differs from the first one. */
+  /**
+   * Call when the client has chosen a supported mechanism. Returns false if the client chose a
+   * different mechanism earlier on this connection.
+   */
   chose(mechanism: string): boolean {
     this.#enter('exchange')
     const isSame = this.#mechanism === undefined || this.#mechanism === mechanism

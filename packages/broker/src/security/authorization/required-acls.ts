@@ -105,7 +105,10 @@ export function group(operation: AclOperation): Need<string | { readonly groupId
 const readGroup = group('read')
 const describeTopic = topic('describe')
 
-/** Without this check, a group member could learn the ids and partition counts of any topic. */
+/**
+ * Requires Read on the group and Describe on the subscribed topics. Without the topic check, a
+ * group member could learn the ids and partition counts of any topic.
+ */
 export const subscription: Need<{
   readonly groupId: string
   readonly subscribedTopicNames: readonly string[] | null

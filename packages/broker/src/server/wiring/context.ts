@@ -42,7 +42,10 @@ export interface WiringContext extends BrokerContext {
   }
 }
 
-/** See `BrokerServices`. The broker epoch is the offset of the registration in the metadata log. */
+/**
+ * Whether the local metadata includes all changes committed before this broker started. The broker
+ * epoch is the offset of the broker's registration in the metadata log.
+ */
 export function hasCaughtUp({
   brokerEpoch,
   image,

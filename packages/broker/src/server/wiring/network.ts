@@ -27,8 +27,8 @@ export function createListeners(context: WiringContext): BrokerListeners {
       secrets,
       tokenChecks: new Map(listeners.map(listener => [listener.name, listener])),
       users: () => image().users,
-      // Once the metadata includes this incarnation's registration, it also includes all users that
-      // were created before that registration.
+      // Metadata that includes this broker's current registration also includes all users that were
+      // created before that registration.
       hasCurrentUsers: () => later.partitions.brokerEpoch >= 0,
     }),
     layers,

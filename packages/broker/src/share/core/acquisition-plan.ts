@@ -38,7 +38,7 @@ const maxSkips = 20_000
 
 export class AcquisitionPlan {
   readonly batches: PlannedBatch[] = []
-  /** Offsets without a record to deliver. They are finished. */
+  /** Offsets that have no record to deliver, and therefore count as finished. */
   readonly skipped: Span[] = []
   recordCount = 0
   /**
@@ -184,7 +184,7 @@ export class AcquisitionPlan {
     return !this.isIncomplete
   }
 
-  /** Undefined if the batch may not be read now. */
+  /** The hash of the record's key; undefined if the record's batch may not be read now. */
   #keyHash(offset: number): number | undefined {
     const { keyHashes } = this.#start
     const { log } = this.#inputs

@@ -6,7 +6,10 @@
 // before a new leader has loaded the state, and the new leader waits for the stored duration. The
 // old leader counts the duration from the start of its write, so its lease ends first.
 
-/** A longer lease delays each leader change. It must outlast a write, so slow writes extend it. */
+/**
+ * Bounds on the lease duration. A longer lease delays each leader change, but a lease must outlast
+ * a write of the state, so slow writes increase the duration.
+ */
 const durationLimitsMs = { min: 250, max: 16_000 }
 
 /** The new leader waits longer than the lease, in case the hosts' clocks run at different rates. */
@@ -31,7 +34,7 @@ export class DeliveryLease {
   writeStarted(nowMs: number, isNeeded: boolean): number {
     const leaseMs = isNeeded ? this.#durationMs : 0
     this.#write = { startMs: nowMs, leaseMs }
-    // The write may replace a longer stored duration, even if its response is lost.
+    // This write may replace a longer stored duration even if the write's response is lost.
     this.#endMs = Math.min(this.#endMs, nowMs + leaseMs)
     return leaseMs
   }
@@ -39,7 +42,7 @@ export class DeliveryLease {
   writeSucceeded(nowMs: number): void {
     const { startMs, leaseMs } = this.#write
     this.#endMs = startMs + leaseMs
-    // One slow write, such as during a coordinator change, only doubles the duration.
+    // At most double the duration, since one write may be slow (as during a coordinator change).
     const wantedMs = Math.min(4 * Math.ceil(nowMs - startMs), 2 * this.#durationMs)
     this.#durationMs = Math.min(Math.max(wantedMs, durationLimitsMs.min), durationLimitsMs.max)
   }

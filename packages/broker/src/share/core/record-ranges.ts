@@ -4,7 +4,7 @@
 /**
  * `deadLettering` and `rescheduling` both correspond to Kafka's Archiving state: the records are
  * being copied to the dead letter topic or the back-off topic, respectively. A `finished` range is
- * removed as soon as its state has been stored.
+ * removed as soon as the range's state has been stored.
  */
 export type RangeState = 'available' | 'acquired' | 'deadLettering' | 'rescheduling' | 'finished'
 
@@ -24,7 +24,9 @@ export interface RecordRange extends Span {
   readonly member: string | undefined
   /** Monotonic time at which the lock expires or the back-off ends; `never` if there is neither. */
   readonly dueMs: number
-  /** Whether the range's state is durable. The range is not acted on until this is `stored`. */
+  /**
+   * Whether the range's state is durable. The range is not acted on until this field is `stored`.
+   */
   readonly storage: 'stored' | 'changed' | 'writing'
   /** How the last delivery failed. Not stored, so undefined after a load. */
   readonly failure: Failure | undefined
@@ -95,7 +97,7 @@ export class RecordRanges {
   update(span: Span, change: Change): void {
     const [from, to] = this.#indexes(span)
     if (from === to) return
-    // The neighbours are included, since they may merge with the result.
+    // Include the neighbouring ranges, since they may merge with the changed ranges.
     const start = Math.max(0, from - 1)
     const old = this.#list.slice(start, to + 1)
     const result: RecordRange[] = []

@@ -178,8 +178,8 @@ export class SharePartitionState {
           return [recordRange(range, 'acquired', { deliveryCount, member, dueMs })]
         }
         if (type === 'release' && isNotAttempted) {
-          // An acquired record is stored as available, which is also its new state, so no write is
-          // needed.
+          // No write is needed: an acquired record is already stored as available, and available is
+          // the record's new state.
           const details = { deliveryCount: deliveryCount - 1, failure: 'released' } as const
           return [recordRange(range, 'available', details)]
         }
@@ -255,8 +255,8 @@ export class SharePartitionState {
       return { error, message: 'renewal is disabled by share.renew.acknowledge.enable' }
     }
     // As in Kafka, acknowledging a record below the start offset succeeds and does nothing. But
-    // with a back-off topic it fails: the record may have moved there and be delivered again
-    // (QUE-3).
+    // with a back-off topic the acknowledgement fails, because the record may have moved to that
+    // topic and may be delivered again (QUE-3).
     const needsLock = type === 'renew' || (type !== 'gap' && rules.backoff.topic !== undefined)
     let at = needsLock ? first : Math.max(first, this.startOffset)
     for (const range of this.#ranges.overlapping(acknowledgement)) {

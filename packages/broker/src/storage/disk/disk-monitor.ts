@@ -100,7 +100,10 @@ export class DiskMonitor implements AsyncDisposable {
     }
   }
 
-  /** Capped, since the configured reserve could otherwise take up all of a small volume. */
+  /**
+   * The reserved free space. It is capped, since the configured reserve could otherwise take up all
+   * of a small volume.
+   */
   get #reserveBytes(): number {
     const { reserveBytes, volumeBytes } = this.#options
     const volume = volumeBytes()

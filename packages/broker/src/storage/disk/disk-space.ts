@@ -62,8 +62,8 @@ export class DiskSpace {
 }
 
 /**
- * Delay until the next disk space check, in ms. It is short enough that the disk cannot fill up to
- * the reserve in the meantime.
+ * Delay until the next disk space check, in ms. The delay is so short that the disk cannot fill up
+ * to the reserve in the meantime.
  */
 export function nextCheckMs(freeBytes: number, reserveBytes: number): number {
   const ms = (freeBytes - reserveBytes) / fillBytesPerMs

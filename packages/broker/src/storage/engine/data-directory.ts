@@ -29,9 +29,9 @@ import {
 } from './unsynced-marker.ts'
 
 /**
- * An exclusively locked data directory. Once it is open, its contents are intact and flushed:
- * writes that a killed process left in the page cache are flushed, and files torn by a power cut
- * are salvaged.
+ * An exclusively locked data directory. Once the directory is open, its contents are intact and
+ * flushed: opening flushes the writes that a killed process left in the page cache, and salvages
+ * files torn by a power cut.
  */
 export class DataDirectory {
   readonly path: string
@@ -83,7 +83,7 @@ export class DataDirectory {
     const marker = readMarker(this.path)
     if (marker === undefined) return
     if (marker.bootId === this.#bootId) {
-      // No reboot since the writes, so the page cache still holds them.
+      // The machine has not rebooted, so the page cache still holds the unflushed writes.
       for (const name of unflushedAmong(this.names(), marker.flushed)) this.syncData(name)
       return
     }
@@ -146,9 +146,10 @@ export class DataDirectory {
   }
 
   /**
-   * Makes the creation of an environment durable; no commit to it may be acknowledged before then.
-   * Flushes its directory entries, without which a power cut can lose a flushed file. Also writes
-   * the `born` marker, which distinguishes a corrupt file from one that was never fully created.
+   * Makes the creation of an environment durable; no commit to the environment may be acknowledged
+   * before then. Flushes the directory entries, because otherwise a power cut can lose even a
+   * flushed file. Also writes the `born` marker, which distinguishes a corrupt file from a file
+   * that was never fully created.
    */
   async syncNew(name: string): Promise<void> {
     await Promise.all([sync(this.#dataFile(name)), sync(this.path)])

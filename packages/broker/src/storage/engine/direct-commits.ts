@@ -11,15 +11,15 @@ import type { Clock, Put } from '@klamm/base/env'
 const maxBytes = 16 * 1024
 
 /**
- * After a commit on the event loop, further commits use the thread pool for this multiple of its
- * duration. Under load most commits then go to the pool, where they grow while waiting for each
- * other.
+ * After a commit on the event loop, further commits use the thread pool for that commit's duration
+ * times this factor. Under load most commits then go to the pool, where they grow while waiting for
+ * each other.
  */
 const pauseFactor = 4
 
 /**
- * The longest time for which a slow commit sends later commits to the thread pool. A commit may
- * have seemed slow only because the process stalled.
+ * The longest time for which commits use the thread pool after one slow commit. The time is capped
+ * because a commit may have seemed slow only because the process stalled.
  */
 const longestPauseMs = 60_000
 
@@ -50,7 +50,7 @@ export class DirectCommits {
     if (startMs < this.#notBeforeMs) return false
     commit()
     const tookMs = this.#clock.monotonicMs() - startMs
-    // The kernel throttles writers on a slow disk, so back off quadratically: 10 s after 100 ms.
+    // The kernel throttles writers on a slow disk, so the pause is quadratic: 100 ms gives 10 s.
     this.#pause(tookMs * Math.max(pauseFactor, tookMs))
     return true
   }

@@ -1,5 +1,5 @@
 // Locks a broker's data directory for one thread, with a kernel lock (`tryLockExclusive`). In
-// addition, the file `.lock` names the owner. It is used for error messages, and it is the only
+// addition, the file `.lock` names the owner. That file is used for error messages, and is the only
 // lock that Klamm 0.1.0 takes and respects.
 
 import { linkSync, readFileSync, readlinkSync, renameSync, rmSync, writeFileSync } from 'node:fs'
@@ -10,7 +10,10 @@ import { nodeModule, tryLockExclusive, tryLockShared } from '@klamm/base/node'
 
 interface Owner {
   readonly pid: number
-  /** The owning thread, which may exit long before its process. The pid if unknown. */
+  /**
+   * The id of the owning thread, or the pid if that id is unknown. A thread may exit long before
+   * its process.
+   */
   readonly threadId: number
   /** The thread's start time in ticks since boot; guards against reuse of the id. */
   readonly startTicks: string
@@ -80,7 +83,7 @@ function linkIfAbsent(from: string, to: string): boolean {
 }
 
 /**
- * Removes the lock file of a dead process. Restores the file if its owner turns out to be alive.
+ * Removes the lock file of a dead process. Restores the file if the process turns out to be alive.
  */
 function removeStaleLock(file: string, bootId: string): void {
   const aside = `${file}-stale-${process.pid}`
@@ -115,8 +118,8 @@ function holdsWithoutKernelLock(owner: Owner, currentBoot: string): boolean {
   if (owner.pidNamespace !== undefined || bootId !== currentBoot) return false
   const running = startTicks(pid, threadId)
   if (running !== undefined) return running === ticks
-  // Either the thread has exited, or this platform cannot identify threads. Assume that it has
-  // exited: code that starts several brokers in one process gives each its own directory.
+  // Either the thread has exited, or this platform cannot identify threads. Assume the former,
+  // because brokers that are started in one process each get their own directory.
   if (pid === process.pid) return false
   try {
     process.kill(pid, 0)

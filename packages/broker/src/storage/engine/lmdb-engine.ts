@@ -78,7 +78,7 @@ class Engine implements StorageEngine {
   open(name: string, options: EnvironmentOptions = {}): Environment {
     this.#ensureOpen()
     assert(/^[a-z0-9-]{1,64}$/.test(name), 'a database name must match [a-z0-9-]{1,64}', () => name)
-    assert(!this.#open.has(name), 'a database must not be opened twice', () => name)
+    assert(!this.#open.has(name), 'the database is already open', () => name)
     const isAppendOnly = options.appendOnly === true
     const isFlushing = flushesEachCommit(this.durability, options)
     const isNew = !this.#directory.exists(name)
@@ -124,7 +124,7 @@ class Engine implements StorageEngine {
 
   async drop(name: string): Promise<void> {
     this.#ensureOpen()
-    assert(!this.#open.has(name), 'an open database must not be dropped', () => name)
+    assert(!this.#open.has(name), 'cannot drop a database that is open', () => name)
     try {
       await this.#directory.drop(name, this.#reusable.delete(name))
     } catch (error) {

@@ -40,14 +40,14 @@ export function openDatabase(
     keyEncoding: 'binary',
     maxDbs: 1,
     safeRestore: true,
-    // A commit then resolves only after fdatasync, and the meta page is written after that.
+    // With this off, a commit resolves only after fdatasync, which precedes the meta page write.
     overlappingSync: false,
     noSync: use === 'unflushed',
     readOnly: use === 'readOnly',
-    // Otherwise lmdb-js wraps all writes of an event loop iteration in another batch and discards
-    // its promise, so a failed commit causes an unhandled rejection.
+    // If this were on, lmdb-js would wrap all writes of an event loop iteration in another batch
+    // and discard that batch's promise, so a failed commit would cause an unhandled rejection.
     eventTurnBatching: false,
-    // Not a limit: LMDB grows the map automatically, at the cost of remapping.
+    // Only the initial size: LMDB grows the map automatically, at the cost of remapping.
     mapSize: Math.ceil((expectedBytes ?? defaultMapBytes) * 1.6),
   }
   try {
@@ -481,7 +481,7 @@ function copyWhole(database: Database, key: Uint8Array, target: Uint8Array): boo
  */
 const maxDirectBytes = 8 * 1024 * 1024
 
-/** lmdb-js keeps every database it ever opened in a map, 64 KiB of buffers each. */
+/** Removes a database from lmdb-js's map, which retains 64 KiB for each database ever opened. */
 function forget(database: Database): void {
   const all: unknown = Reflect.get(lmdb, 'allDbs')
   assert(all instanceof Map, 'lmdb-js must list its databases in `allDbs`')

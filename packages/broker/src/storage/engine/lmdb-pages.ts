@@ -12,7 +12,7 @@ const nodeHeaderBytes = 8
 const pageFlag = { branch: 1, leaf: 2 }
 /** Node flag: the value is stored in overflow pages. */
 const overflowFlag = 1
-/** LMDB's own limit. */
+/** LMDB's own limit on the depth of a B-tree. */
 const maxDepth = 32
 const defaultPageBytes = 4_096
 
@@ -46,8 +46,9 @@ export class LmdbPages implements Disposable {
   }
 
   /**
-   * The pages from the root to the last leaf, of a file that is intact and not being written to. In
-   * an append-only environment these are the only pages in use that later commits free and reuse.
+   * The pages from the root to the last leaf. The file must be intact, and must not be written to
+   * meanwhile. In an append-only environment these are the only pages in use that later commits
+   * free and reuse.
    */
   rightEdge(): Buffer[] {
     const pages: Buffer[] = []
@@ -62,8 +63,8 @@ export class LmdbPages implements Disposable {
   }
 
   /**
-   * The readable leaves, in key order, of the tree whose pages from the root to the last leaf were
-   * saved as `edge`.
+   * The readable leaves of a tree, in key order. `edge` holds the saved pages from the tree's root
+   * to its last leaf.
    */
   leavesBehind(edge: readonly Buffer[]): Generator<Leaf> {
     const saved = edge.filter(page => page.length === this.pageBytes)

@@ -24,7 +24,7 @@ export class MemoryEngine implements StorageEngine {
   open(name: string): Environment {
     this.#ensureOpen()
     assert(/^[a-z0-9-]{1,64}$/.test(name), 'a database name must match [a-z0-9-]{1,64}', () => name)
-    assert(!this.#open.has(name), 'a database must not be opened twice', () => name)
+    assert(!this.#open.has(name), 'the database is already open', () => name)
     let contents = this.#contents.get(name)
     if (contents === undefined) {
       contents = { keys: [], values: [], bytes: 0 }
@@ -37,7 +37,7 @@ export class MemoryEngine implements StorageEngine {
 
   async drop(name: string): Promise<void> {
     this.#ensureOpen()
-    assert(!this.#open.has(name), 'an open database must not be dropped', () => name)
+    assert(!this.#open.has(name), 'cannot drop a database that is open', () => name)
     this.#contents.delete(name)
   }
 
@@ -62,7 +62,10 @@ export class MemoryEngine implements StorageEngine {
   }
 }
 
-/** Inserting one put may move all entries, so a commit with more puts than this is merged in. */
+/**
+ * A commit with more puts than this is merged into the contents in one pass, because inserting a
+ * single put may move all entries.
+ */
 const maxSinglePuts = 16
 
 /** Keys ascending, each with its value at the same index. */

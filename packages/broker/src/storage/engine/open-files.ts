@@ -1,11 +1,11 @@
-// Bounds the number of segment files that an engine has open. Each takes three file descriptors and
-// a memory map. An environment whose file was closed opens it again when it is used.
+// Bounds the number of segment files that an engine has open. Each open file takes three file
+// descriptors and a memory map. An environment whose file was closed reopens the file on next use.
 
 /** Enough for 64 GiB of segments at the default size. Reopening a file takes about 1 ms. */
 const defaultMaxOpen = 256
 
 export interface Suspendable {
-  /** Closes the file, unless it has a write or a flush to finish. Returns whether it did. */
+  /** Closes the file, unless a write or a flush is unfinished. Returns true if the file closed. */
   suspend(): boolean
 }
 

@@ -52,8 +52,8 @@ export function salvage(
   flushed: FlushPoint | undefined,
   log: Logger,
 ): void {
-  // Removed on any error, since it may fill the disk. After a crash, the `.dropped-` prefix makes
-  // the next start remove it.
+  // This directory is removed on any error, since it may fill the disk. After a crash, the
+  // `.dropped-` prefix makes the next start remove the directory.
   const scratch = join(directory, '.dropped-salvage')
   using stack = new DisposableStack()
   stack.defer(() => rmSync(scratch, { recursive: true, force: true }))

@@ -18,7 +18,7 @@ export interface FlushPoint {
 }
 
 export interface UnsyncedMarker {
-  /** Undefined means an unknown earlier boot of the operating system. */
+  /** If undefined, the marker counts as written during an unknown earlier boot of the OS. */
   readonly bootId: string | undefined
   /** If undefined, as written by Klamm 0.1.0, any environment may have unflushed writes. */
   readonly flushed: FlushPoint | undefined

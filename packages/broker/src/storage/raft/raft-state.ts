@@ -92,7 +92,7 @@ async function formatted(
     throwIfOnlyVoter(options, error)
     const isVoter = voters.some(({ nodeId }) => nodeId === brokerId)
     const fields = { directoryId: meta.directoryId }
-    // A broker that is not an initial voter may join at any time, so it has lost nothing.
+    // A broker that is not an initial voter may join at any time, so this is no sign of loss.
     if (!isVoter) log.info('new data directory: replicating all data from other brokers', fields)
     else log.error('the data directory was empty: restoring all data from other brokers', fields)
   }

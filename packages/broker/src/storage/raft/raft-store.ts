@@ -132,7 +132,7 @@ function apply(head: Head, write: Write, puts: Put[]): Head {
   const { truncateFrom, snapshot, entries } = write
   let { lastIndex, logStart } = head
   if (truncateFrom !== undefined && truncateFrom <= lastIndex) {
-    assert(truncateFrom > logStart.index, 'truncation must be after the log start')
+    assert(truncateFrom > logStart.index, 'cannot truncate at or before the Raft log start')
     removeEntries(truncateFrom, lastIndex, puts)
     lastIndex = truncateFrom - 1
   }

@@ -188,7 +188,7 @@ export class BatchChunk {
 
   /** Adds a row read from disk, with the disk location of its batch. */
   appendStored(row: Uint8Array, segmentId: number, sequence: number): void {
-    assert(row.length === rowBytes, 'a stored row must be rowBytes long')
+    assert(row.length === rowBytes, 'a stored index row has the wrong length')
     const at = this.#newRow()
     new Uint8Array(this.#doubles.buffer).set(row, at * rowBytes)
     this.place(at, segmentId, sequence, this.offsetInValue(at))
@@ -239,7 +239,7 @@ export class BatchChunk {
 
   /** Removes row `end` and all later rows. */
   cutFrom(end: number): void {
-    assert(end >= this.#first && end <= this.#end, 'the new end must be within the chunk')
+    assert(end >= this.#first && end <= this.#end, 'cannot cut an index chunk outside its rows')
     if (end === this.#end) return
     this.#load()
     this.#detach(end, this.#end)
@@ -249,7 +249,7 @@ export class BatchChunk {
 
   /** Removes all rows before `first`. */
   cutBefore(first: number): void {
-    assert(first >= this.#first && first <= this.#end, 'the new start must be within the chunk')
+    assert(first >= this.#first && first <= this.#end, 'cannot cut an index chunk outside its rows')
     if (first === this.#first) return
     this.#load()
     this.#detach(this.#first, first)
@@ -262,7 +262,7 @@ export class BatchChunk {
     let low = this.#first
     let high = this.#end
     if (this.isEvicted && this.summary.firstLastOffset >= offset) return low
-    // Most reads are at the tail, and each step of the binary search is a CPU cache miss.
+    // Check the last rows first: most reads are there, and each search step is a CPU cache miss.
     if (high - low > 2 && this.lastOffset(high - 3) < offset) low = high - 2
     while (low < high) {
       const middle = (low + high) >>> 1
@@ -344,7 +344,7 @@ export class BatchChunk {
 
   #newRow(): number {
     const row = this.#end
-    assert(row < chunkRows && this.#page === undefined, 'the chunk must not be full or saved')
+    assert(row < chunkRows && this.#page === undefined, 'the index chunk is full or already saved')
     if (row * rowDoubles >= this.#doubles.length) {
       const capacity = Math.min(chunkRows, Math.max(firstCapacity, row * 4))
       const grown = new Float64Array(capacity * rowDoubles)
@@ -381,7 +381,7 @@ export class BatchChunk {
       appended[row] = undefined
       this.#appendedCount -= 1
     }
-    // An array of empty slots would still take eight bytes per batch.
+    // Drop the array when it is empty: its slots would still take eight bytes per batch.
     if (this.#appendedCount === 0) this.#appended = undefined
   }
 

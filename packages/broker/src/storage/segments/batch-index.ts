@@ -269,14 +269,15 @@ export class BatchIndex {
   }
 
   /**
-   * Merges an unsaved chunk with the preceding chunks as long as each is at most twice its size. A
-   * log that gets a few rows per checkpoint therefore rewrites each row only a few times. Must not
-   * be called while any row is still in the commit queue. Returns the number of rows copied.
+   * Merges an unsaved chunk with the preceding chunks, as long as each preceding chunk is at most
+   * twice the size of the rows merged so far. A log that gets a few rows per checkpoint therefore
+   * rewrites each row only a few times. Must not be called while any row is still in the commit
+   * queue. Returns the number of rows copied.
    */
   mergeIntoPrevious(chunk: BatchChunk, pages: IndexPages): number {
     const chunks = this.#chunks
     const at = this.#chunkHolding(chunk.lastOffset(chunk.first))
-    assert(chunks[at] === chunk, 'a changed chunk must be in its index')
+    assert(chunks[at] === chunk, 'cannot merge a chunk that is not in this batch index')
     let begin = at
     for (let rows = chunk.size; begin > 0; begin--) {
       const { size } = chunks[begin - 1] as BatchChunk
@@ -331,7 +332,7 @@ export class BatchIndex {
   #copied(chunk: BatchChunk, to: number): BatchChunk {
     const copy = new BatchChunk()
     for (let row = chunk.first; row < to; row++) {
-      assert(chunk.appended(row)?.isDurable !== false, 'rows before a replacement must be durable')
+      assert(chunk.appended(row)?.isDurable !== false, 'cannot move the row of a non-durable batch')
     }
     copy.appendCopies(chunk, chunk.first, to)
     return copy

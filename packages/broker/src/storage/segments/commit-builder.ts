@@ -194,7 +194,7 @@ export class CommitBuilder {
 
   #recorded(number: number): RecordedLog {
     const recorded = this.#table.forUpdate(number)
-    assert(recorded !== undefined, 'a log must be recorded before its batches')
+    assert(recorded !== undefined, 'a commit refers to a log that is not in the log table')
     return recorded
   }
 }

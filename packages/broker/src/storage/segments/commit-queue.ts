@@ -262,7 +262,7 @@ export class CommitQueue {
   #commitWaiting(): void {
     const { segmentBytes, commitBytes } = this.#options
     while (this.#failure === undefined && (this.#queue.size > 0 || this.#isSealing)) {
-      // While `whenEmpty` is pending, allow one commit at a time, so its callback can run between.
+      // While `whenEmpty` is pending, allow one commit at a time, so its callback gets a turn.
       const isFull = this.#waitingBytes >= commitBytes && this.#onEmpty === undefined
       if (this.#inFlight >= (isFull ? maxCommitsInFlight : 1)) return
       if (this.#mustWait()) return
@@ -317,7 +317,7 @@ export class CommitQueue {
 
   #commit(): void {
     const segment = this.#active
-    assert(segment !== undefined, 'a commit must have an active segment')
+    assert(segment !== undefined, 'cannot commit: there is no active segment')
     const isCheckpoint = segment.bytes === 0
     const commit = this.#options.builder.make(this.#take(), segment, isCheckpoint)
     this.#inFlight += 1

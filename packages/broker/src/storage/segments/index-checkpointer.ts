@@ -1,5 +1,5 @@
-// Saves the changes of the batch indexes in the background, as checkpoints. That lets their rows
-// leave memory, and a start replays only the index records after the last checkpoint.
+// Saves the changes of the batch indexes in the background, as checkpoints. Saved rows can be
+// evicted from memory, and startup replays only the index records after the last checkpoint.
 //
 //   wait until the commit queue is empty → capture → wait until the segments are flushed → commit
 //

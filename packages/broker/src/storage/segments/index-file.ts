@@ -21,7 +21,10 @@ export const indexName = 'index'
 /** An empty environment whose existence tells the next start to rebuild the index. */
 const corruptMarkerName = 'index-corrupt'
 
-/** Increment it when any value changes its layout, snapshots included. That forces a rebuild. */
+/**
+ * Increment this version whenever the layout of a stored value or snapshot changes. A new version
+ * forces a rebuild of the index.
+ */
 export const indexVersion = 1
 
 const kinds = { header: 1, log: 2, chunk: 3, page: 4 } as const
@@ -47,7 +50,7 @@ type SavedSegment = readonly [
 
 export interface SavedLog extends RecordedState {
   readonly id: string
-  /** Index rows. */
+  /** The retained batch headers, as index rows. */
   readonly retainedHeaders: Uint8Array
   readonly snapshot: LogSnapshot | undefined
 }
@@ -101,7 +104,7 @@ export class IndexFile {
     const bytes = new Uint8Array(rows.buffer)
     let cause: unknown
     try {
-      const environment = present(this.#open.get(indexName), 'the index database must be open')
+      const environment = present(this.#open.get(indexName), 'the index database is not open')
       if (environment.copy(keyOf('page', id), 0, bytes) && crc32c(bytes) === crc) return rows
     } catch (error) {
       if (error instanceof StorageError && error.code === 'closed') throw error
@@ -121,7 +124,10 @@ export class IndexFile {
     return this.#environment(indexName).commit(puts)
   }
 
-  /** Takes effect synchronously, because a failed broker may be killed at any moment. */
+  /**
+   * Marks the index as corrupt. This is synchronous, because a failed broker may be killed at any
+   * moment.
+   */
   markCorrupt(): void {
     this.#environment(corruptMarkerName)
   }

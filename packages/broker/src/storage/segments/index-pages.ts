@@ -76,10 +76,11 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Throws StorageError `io` if the page is corrupt, since the log's batches may still be intact.
+   * Throws StorageError `io`, not `corrupt`, if the page is corrupt, since the log's batches may
+   * still be intact.
    */
   load(chunk: BatchChunk): Float64Array {
-    const page = present(chunk.page, 'an evicted chunk must have a page')
+    const page = present(chunk.page, 'cannot load an index chunk that was never saved')
     try {
       const rows = this.#file.readPage(page)
       this.#loadCount += 1

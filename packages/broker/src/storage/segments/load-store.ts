@@ -23,7 +23,10 @@ const leastCheckpointRows = 65_536
  * A checkpoint has a cost per changed log, so it is delayed until there are this many rows per log.
  */
 const checkpointRowsPerLog = 16
-/** A replay saves its rows to disk each time it has read this many checkpoints' worth of rows. */
+/**
+ * A replay saves its index rows to disk each time it has read this many times the number of rows
+ * that triggers a checkpoint.
+ */
 const spillFactor = 4
 /**
  * Disk space that must stay free for the logs after an index write, beyond the space allowed for
@@ -160,7 +163,7 @@ function restore(header: SavedHeader, ids: readonly number[], parts: Parts): Res
     states.set(number, state)
   })
   if (table.size !== header.logCount || pageCount !== header.pageCount) {
-    throw unusable('is missing some of its logs or pages')
+    throw unusable('is incomplete: its number of logs or pages differs from its header')
   }
   table.changed.clear()
   table.nextNumber = header.nextLogNumber

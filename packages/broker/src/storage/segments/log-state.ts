@@ -159,7 +159,7 @@ export class LogState {
   startAt(offset: number, retainedHeaders: BatchIndex): void {
     assert(
       offset >= this.#startOffset && offset <= this.#endOffset,
-      'the new start must be within the log',
+      'the new log start offset is outside the log',
     )
     this.#sizeBytes -= this.index.bytesIn(this.first, this.index.holding(offset))
     this.#startOffset = offset
@@ -202,7 +202,7 @@ export class LogState {
   committedTo(highWatermark: number): void {
     assert(
       highWatermark <= this.#durableEndOffset,
-      'the high watermark must not exceed the durable end',
+      'the high watermark exceeds the durable end offset',
     )
     this.#highWatermark = highWatermark
   }

@@ -26,9 +26,9 @@ const stepPauseMs = 10
 
 /**
  * Bounds on the fraction of a full disk's free space that one broker may use to move batches. The
- * bounds always leave enough space for two brokers. With a fixed fraction, three or more brokers on
- * one disk would all start and stop together without emptying a segment, so each broker picks a new
- * random fraction every time.
+ * bounds always leave enough space for two brokers. Each broker picks a new random fraction every
+ * time, because with a fixed fraction, three or more brokers on one disk would all start and stop
+ * together without emptying a segment.
  */
 const usableShare = { least: 0.25, most: 0.45 }
 
@@ -65,8 +65,8 @@ export class ReclaimTask implements AsyncDisposable {
   }
 
   /**
-   * Sleeps, and measures the append rate meanwhile. It is measured only in pauses, because
-   * reclaiming appends the batches that it moves.
+   * Sleeps, and measures the append rate meanwhile. The rate is measured only during pauses,
+   * because reclaiming itself appends the batches that it moves.
    */
   async #pause(ms: number, signal: AbortSignal): Promise<void> {
     const { clock, store } = this.#options

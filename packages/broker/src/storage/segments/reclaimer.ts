@@ -44,11 +44,11 @@ const wastefulShare = 0.1
 const mostlyDeadBytes = 8 * 1024 * 1024
 
 /**
- * Selects the next segment to empty, if any. Total dead bytes must exceed the live bytes, so that
- * more is freed than moved. They must also exceed one segment, because retention normally leaves
- * that much dead data in the segment that is removed next. `availableBytes` is set when the disk is
- * full: then any wasteful segment qualifies, provided that its live bytes fit into
- * `availableBytes`.
+ * Selects the next segment to empty, if any. The total dead bytes must exceed the live bytes, so
+ * that more is freed than moved. The dead bytes must also exceed the size of one segment, because
+ * retention normally leaves that much dead data in the segment that is removed next.
+ * `availableBytes` is set when the disk is full: then any wasteful segment qualifies, provided that
+ * its live bytes fit into `availableBytes`.
  */
 export function worstSegment(
   segments: readonly Segment[],
@@ -102,8 +102,8 @@ export class Reclaimer {
     if (this.#options.pages.hasDiscarded) return false
     const victim = this.#victimOf(segments, availableBytes, isQuiet && availableBytes === undefined)
     if (victim === undefined) return false
-    // Free space may shrink, for example because other brokers on this disk are reclaiming too.
-    // Pausing leaves them enough space to finish, after which more space is free for this broker.
+    // Free space may shrink, for example because other brokers on this disk are reclaiming too. A
+    // pause leaves those brokers enough space to finish, which frees more space for this broker.
     if (victim.segment.liveBytes > (availableBytes ?? Number.POSITIVE_INFINITY)) return false
     try {
       const moves = findMoves(victim, this.#options)

@@ -139,8 +139,8 @@ class Recovery {
     }
     const segment = this.#segments.add(id, first ?? 0)
     const mayJump = first !== this.#nextSequence
-    // After a checkpoint a gap is an error: a missing record may have truncated a log below its
-    // snapshot.
+    // When resuming from an index checkpoint, a gap is an error: a missing record may have
+    // truncated a log below the log's snapshot.
     const isGap = mayJump && this.#options.restored !== undefined
     if (first === undefined || first < this.#nextSequence || isGap) {
       throw damaged(id, `does not continue from key ${this.#nextSequence}`)
@@ -271,7 +271,8 @@ class Recovery {
   }
 
   /**
-   * A checkpoint lists all existing logs. It overrides earlier records, except for their batches.
+   * A checkpoint lists all existing logs and overrides earlier records, except for the batches that
+   * those records added.
    */
   #applyCheckpoint(record: IndexRecord, rowCount: number): void {
     const listed = new Set<number>()
@@ -291,7 +292,10 @@ class Recovery {
     for (const { number } of [...this.#table]) if (!listed.has(number)) this.#delete(number)
   }
 
-  /** The known log with the row's log number, unless lost commits reassigned that number. */
+  /**
+   * Returns the known log with the row's log number. Returns undefined if there is none, or if that
+   * number now belongs to another log because commits were lost.
+   */
   #known(record: IndexRecord, row: number): RecordedLog | undefined {
     const number = record.logNumber(row)
     const known = this.#table.get(number)

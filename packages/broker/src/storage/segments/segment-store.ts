@@ -36,8 +36,8 @@ export {
 const mebibyte = 1024 * 1024
 const defaultSegmentBytes = 256 * mebibyte
 /**
- * The default cache size, which exceeds normal follower lag. Garbage that is not yet collected can
- * take up to twice this much memory.
+ * The default cache size, which is larger than a follower's normal lag. Garbage that is not yet
+ * collected can take up to twice this much memory.
  */
 const defaultCacheBytes = 16 * mebibyte
 const defaultMaxQueuedBytes = 512 * mebibyte
@@ -235,8 +235,8 @@ class Store implements SegmentStore {
   }
 
   /**
-   * The log with this number. Undefined if it is corrupt, or was fully truncated or recreated,
-   * which gives it a new number.
+   * Returns the log with this number. Returns undefined if the log is corrupt, or has a new number
+   * because it was fully truncated or recreated.
    */
   #intactLog(id: string | undefined, number: number): StoredLog | undefined {
     const log = id === undefined || this.#corrupt.has(id) ? undefined : this.#logs.get(id)

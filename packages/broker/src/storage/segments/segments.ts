@@ -46,7 +46,7 @@ export function sequenceOfKey(key: Uint8Array): number {
 
 export interface Segment {
   readonly id: number
-  /** The key of its first record. */
+  /** The key of the segment's first record. */
   readonly firstSequence: number
   /** Total size of all values. */
   bytes: number
@@ -114,7 +114,7 @@ export class Segments {
 
   get(id: number): Segment {
     const segment = this.#segments.get(id)
-    assert(segment !== undefined, 'the segment must exist', () => segmentName(id))
+    assert(segment !== undefined, 'the segment does not exist', () => segmentName(id))
     return segment
   }
 
@@ -133,7 +133,7 @@ export class Segments {
     segment.liveCount -= 1
     segment.liveBytes -= sizeInBytes + rowBytes
     segment.releasedBy = change
-    assert(segment.liveCount >= 0, 'a batch must be released only once')
+    assert(segment.liveCount >= 0, 'a segment has a negative count of live batches')
     if (segment.liveCount === 0) this.#released.add(segment)
   }
 
@@ -142,7 +142,10 @@ export class Segments {
     if (this.#segments.has(id)) this.retain(id, 0)
   }
 
-  /** Removes an unneeded, unreadable segment in the background, unless it was passed to `add`. */
+  /**
+   * Removes an unneeded, unreadable segment in the background. Does nothing if the segment was
+   * passed to `add`.
+   */
   dropUnreadable(id: number): void {
     if (this.#segments.has(id)) return
     this.#dropping = this.#dropping.then(async () => {
@@ -173,7 +176,7 @@ export class Segments {
     for (const segment of this.#released) {
       if (segment.id >= beforeId || segment.releasedBy > durableChange) continue
       this.#released.delete(segment)
-      // The segment counts as existing until it is removed: checkpoints must cover its contents.
+      // The segment counts as existing until its removal ends: checkpoints must cover its contents.
       this.#dropping = this.#dropping.then(() => this.#drop(segment))
     }
   }

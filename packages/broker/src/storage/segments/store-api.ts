@@ -101,8 +101,8 @@ export interface SegmentStoreOptions extends StoreSizes {
    */
   readonly maxQueuedBytes?: number
   /**
-   * The `endSequence` at the last clean shutdown. If recovery ends before this position, it sets
-   * `lostTail`; there is no other way to detect that the last commits are missing.
+   * The `endSequence` at the last clean shutdown. If recovery ends before this position, recovery
+   * sets `lostTail`; there is no other way to detect that the last commits are missing.
    */
   readonly minEndSequence?: number
 }

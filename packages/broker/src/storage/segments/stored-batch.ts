@@ -65,7 +65,10 @@ function fromSegments(
   return chunk
 }
 
-/** Where the run of adjacent batches from `rows[first]` on ends, as a position in their value. */
+/**
+ * The position in the stored value at which the run of adjacent batches that starts with
+ * `rows[first]` ends.
+ */
 function endOfRun(index: BatchIndex, rows: readonly number[], first: number): number {
   const sequence = index.sequence(rows[first] as number)
   let end = index.offsetInValue(rows[first] as number)

@@ -119,7 +119,7 @@ export class StoredLog implements PartitionLog {
   read(fromOffset: number, maxBytes: number, upToOffset: number, minOneBatch: boolean): ReadResult {
     this.#ensureOpen()
     const { index, startOffset, endOffset } = this.#state
-    assert(fromOffset >= startOffset && fromOffset <= endOffset, 'a read must start within the log')
+    assert(fromOffset >= startOffset && fromOffset <= endOffset, 'read offset is outside the log')
     const rows: number[] = []
     let sizeBytes = 0
     let nextOffset = fromOffset
@@ -359,10 +359,10 @@ export class StoredLog implements PartitionLog {
 }
 
 function checkBatch(batch: Uint8Array, header: StoredBatchHeader): void {
-  assert(batch.length >= batchHeaderBytes, 'a batch must have a complete header')
+  assert(batch.length >= batchHeaderBytes, 'the batch is shorter than a batch header')
   assert(header.lastOffsetDelta >= 0, 'lastOffsetDelta must not be negative')
   assert(header.sizeInBytes === batch.length, 'the bytes must be exactly one whole batch')
-  assert(carries(batch, header), 'a batch must contain its offset and its checksum')
+  assert(carries(batch, header), 'a batch disagrees with its header on its offset or checksum')
 }
 
 /**
@@ -397,7 +397,7 @@ function headersOf(
       const n = rows.holding(offset)
       return n < rows.end && rows.baseOffset(n) === offset
     })
-    assert(source !== undefined, 'the batch header to retain must exist', () => `${offset}`)
+    assert(source !== undefined, 'no batch header to retain at this offset', () => `${offset}`)
     headers.appendCopy(source, source.holding(offset))
   }
   return headers
