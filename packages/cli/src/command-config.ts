@@ -46,7 +46,10 @@ export function readCommandConfig(path: string): SecurityOptions {
   }
 }
 
-/** Only the first word, as a stray backslash may have appended a line with a password. */
+/**
+ * Quotes the first word of a value for an error message. The rest is omitted, because a stray
+ * backslash may have appended the next line, which may contain a password.
+ */
 function firstWord(value: string): string {
   const [word = ''] = /^[^\s=:]{0,40}/.exec(value) ?? []
   return word === value ? `'${word}'` : `'${word}' followed by other text`

@@ -3,7 +3,8 @@
 
 import { openCompileCache } from '@klamm/base/compile-cache'
 
-// Must run before anything else is loaded. The cache makes startup from source three times faster.
+// Open the cache before any other module is loaded. It makes startup from source three times
+// faster.
 openCompileCache()
 // LMDB flushes, file deletion and compression share libuv's thread pool, whose size is read when
 // the pool is first used. On macOS a process can have only ten commits in progress; see
@@ -25,8 +26,8 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 // A notice that cannot be written must not keep the command from finishing its work.
 process.stderr.on('error', () => {})
 
-// Stays in effect only if the command never settles. Node uses the same exit code for an unsettled
-// top-level await.
+// This exit code remains only if the promise of `run` never settles. Node uses the same code for an
+// unsettled top-level await.
 process.exitCode = 13
 void import('./run.ts').then(async ({ run }) => {
   process.exitCode = await run(process.argv.slice(2))

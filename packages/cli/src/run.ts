@@ -12,7 +12,7 @@ export async function run(args: readonly string[]): Promise<number> {
     await program.parseAsync(args, { from: 'user' })
     return exitCodes.done
   } catch (error) {
-    // Thrown by a command's action. Commander has already printed the errors it raises itself.
+    // An InvalidArgumentError here comes from a command's action; Commander prints its own errors.
     if (error instanceof InvalidArgumentError) {
       printStatus(`klamm: ${error.message}`)
       return exitCodes.usage

@@ -10,7 +10,7 @@ import {
 import type { Message } from './consumer/message.ts'
 import type { ShareMessage } from './share/share-message.ts'
 
-/** One `send` to one topic, until all of its records are acknowledged. */
+/** The trace of one `send` to one topic, which lasts until all its records are acknowledged. */
 export interface SendEvent {
   readonly clientId: string
   readonly topic: string

@@ -9,11 +9,14 @@ interface Chart {
   readonly title: string
   readonly x: readonly number[]
   readonly lines: Readonly<Record<string, readonly (number | null)[]>>
-  /** The x values are the number of nines of a percentile: 2 is 99 %. Otherwise seconds. */
+  /**
+   * If true, each x value is a percentile, given as its number of nines: 2 means 99 %. Otherwise
+   * the x values are seconds.
+   */
   readonly isNines?: boolean
 }
 
-/** Runs in the browser. */
+/** The script that draws the charts in the browser. */
 const draw = `
 const colors = ['#2a7f62', '#3b6fb6', '#c0562f']
 const percent = nines => nines == null ? '--' : +(100 - 100 / 10 ** nines).toFixed(4) + ' %'

@@ -11,7 +11,7 @@ export interface Percentiles {
   readonly max: number
 }
 
-/** Grows with its largest value, by 8 KiB per power of two. */
+/** Creates a histogram whose memory grows with its largest value, by 8 KiB per power of two. */
 export function newHistogram(): Histogram {
   return build({ bitBucketSize: 64, numberOfSignificantValueDigits: 3, autoResize: true })
 }
@@ -24,7 +24,7 @@ export function latencyMs(histogram: Histogram, percentile: number): number {
   return histogram.getValueAtPercentile(percentile) / 1_000
 }
 
-/** In ms. Undefined for an empty histogram. */
+/** Returns the latency percentiles in ms, or undefined for an empty histogram. */
 export function percentilesOf(histogram: Histogram): Percentiles | undefined {
   if (histogram.totalCount === 0) return undefined
   const at = (percentile: number): number => latencyMs(histogram, percentile)

@@ -29,8 +29,8 @@ const earlyMs = 1
 /** Limits for one `send` call. Larger calls would not reduce the time per record any further. */
 const maxSend = { records: 1_000, bytes: 256 * 1_024 }
 /**
- * The latencies of a range with more records than this are recorded in this many groups, with one
- * latency per group.
+ * If a range has more records than this, it is split into this many groups, and one latency is
+ * computed per group instead of per record.
  */
 const maxGroups = 10_000
 
@@ -89,7 +89,7 @@ export class Pacer {
     }
   }
 
-  /** Completes a record or a send. A redelivery is ignored. */
+  /** Marks the record or send with this sequence number as complete. Ignores a redelivery. */
   arrived(sequence: number): void {
     const pending = this.#remove(sequence)
     if (pending === undefined) return

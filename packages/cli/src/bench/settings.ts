@@ -11,7 +11,7 @@ export interface LoadSettings {
   /** Distinguishes this thread's records from all others. */
   readonly id: string
   readonly recordBytes: number
-  /** Records per second. Undefined: as many as `maxInFlight` allows. */
+  /** The target rate in records per second. If undefined, only `maxInFlight` limits the rate. */
   readonly rate: number | undefined
   readonly maxInFlight: number
   readonly warmUpMs: number
@@ -35,9 +35,14 @@ export interface ErrorCount {
 
 /** The measurements of one thread over an interval of at most one second. */
 export interface Interval {
-  /** `drain` follows the measurement: the wait for the records still in flight. */
+  /**
+   * `drain` is the phase after the measurement, in which the thread waits for records in flight.
+   */
   readonly phase: 'warm-up' | 'measured' | 'drain'
-  /** Since the start of the warm-up, as scheduled; the same in all threads. */
+  /**
+   * The scheduled end of the interval, counted from the start of the warm-up. All threads use the
+   * same end times.
+   */
   readonly endMs: number
   readonly lengthMs: number
   readonly records: number

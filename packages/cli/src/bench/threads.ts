@@ -6,7 +6,7 @@ import { KafkaError } from '@klamm/client'
 import type { FromThread, ThreadTask, ToThread } from './bench-thread.ts'
 import type { Interval, LoadSettings } from './settings.ts'
 
-/** Resolves when all threads have ended, with the first error if one has failed. */
+/** Waits for all threads to end. Resolves with the first error if any thread has failed. */
 export async function runInThreads(
   connection: ThreadTask['connection'],
   loads: readonly LoadSettings[],
@@ -47,7 +47,7 @@ export async function runInThreads(
       else done.reject(new KafkaError(message.error.code, message.error.message))
     })
     const task: ThreadTask = { connection, settings, port }
-    // Piscina's reply comes on another port, and may overtake the last messages.
+    // Wait for both: Piscina's reply uses another port, and may overtake the last messages.
     await Promise.all([pool.run(task, { transferList: [port] }), done.promise]).catch(fail)
     own.close()
   })

@@ -161,7 +161,7 @@ function openProducer({ kafka, settings: { acks, compression }, stack }: LoadCon
   return producer
 }
 
-/** Without a group, so that the run leaves no offsets in the cluster. */
+/** Opens a consumer without a group, so that the run leaves no committed offsets in the cluster. */
 function openConsumer(
   { kafka, settings, stack }: LoadContext,
   options: { readonly fromBeginning?: boolean; readonly maxWaitMs?: number },

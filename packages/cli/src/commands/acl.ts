@@ -77,7 +77,10 @@ const operationsOn: Readonly<Record<string, readonly Acl['operation'][]>> = {
   transactionalId: ['write', 'describe', 'twoPhaseCommit'],
 }
 
-/** One ACL per operation and resource it applies to. Throws if an operation applies to none. */
+/**
+ * Returns one ACL for each pair of an operation and a resource that the operation applies to.
+ * Throws if an operation applies to none of the resources.
+ */
 export function aclsOf(options: CreateOptions): Acl[] {
   const { user, host, allow = [], deny = [] } = options
   const resources = resourcesOf(options)

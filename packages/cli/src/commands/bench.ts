@@ -7,7 +7,10 @@ import { type BenchFlags, benchOptions } from '../bench/bench-options.ts'
 import type { Workload } from '../bench/settings.ts'
 import { withAdmin } from '../options.ts'
 
-/** The longest run. It is limited because the result has a data point for every second. */
+/**
+ * The maximum duration of a run. A limit is needed because the result has a data point for every
+ * second.
+ */
 const maxDurationMs = 24 * 3_600_000
 const maxRecordBytes = 16 * 2 ** 20
 /** The maximum size of a job's payload. */

@@ -122,7 +122,7 @@ async function runBroker(path: string | undefined): Promise<void> {
   const { brokerSettings, readBrokerFile, readEnvironment, startHostBroker } = await import(
     '@klamm/cluster/hosts'
   )
-  // Node writes the compile cache only on a clean exit, so a crash would mean compiling again.
+  // Write the compile cache now: Node writes it only on a clean exit, so a crash would lose it.
   flushCompileCache()
   // Load these modules now (for metrics and `listen`): V8 recompiles modules that are loaded after
   // its flags change.

@@ -88,7 +88,10 @@ function health(): Command {
     })
 }
 
-/** Describes each health problem. `limit` gives each request the remaining time. */
+/**
+ * Returns a description of each health problem. `limit` returns the call options that restrict a
+ * request to the remaining time.
+ */
 async function problems(
   admin: Admin,
   page: string,
@@ -148,7 +151,10 @@ async function brokerProblems(admin: Admin, limit: AdminCallOptions): Promise<st
   })
 }
 
-/** Crash reasons by broker id, from the health endpoint. Only the supervisor knows them. */
+/**
+ * Fetches the reasons why brokers crashed, by broker id, from the health endpoint. Only the
+ * supervisor knows these reasons.
+ */
 async function crashReasons(clusterId: string, page: string): Promise<Map<number, string>> {
   const late = new AbortController()
   const timer = nodeClock.setTimer(pageMs, () => late.abort())
@@ -158,7 +164,7 @@ async function crashReasons(clusterId: string, page: string): Promise<Map<number
     if (told.clusterId !== clusterId) return new Map()
     return new Map(told.broken.map(({ brokerId, trouble }) => [brokerId, trouble]))
   } catch {
-    // Nothing listens there, or it is not a Klamm health endpoint.
+    // Nothing listens at this URL, or the server is not a Klamm health endpoint.
     return new Map()
   } finally {
     timer.cancel()

@@ -105,7 +105,7 @@ function lag(): Command {
       withAdmin(command, async (admin, globals) => {
         const group = await findGroup(admin, groupId)
         if (group?.groupType === 'share') return printShareLag(admin, globals, group)
-        // `findGroup` misses other group types, such as `streams`, which still have offsets.
+        // Continue even if `findGroup` found nothing: types such as `streams` also have offsets.
         const rows = await lagOf(admin, groupId)
         if (rows.length === 0) existing(groupId, group)
         const total = rows.reduce((sum, row) => sum + row.lag, 0)

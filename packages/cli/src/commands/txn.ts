@@ -137,7 +137,7 @@ async function abortById(admin: Admin, id: string): Promise<void> {
   )
 }
 
-/** Producers choose their timestamps, which may lie beyond the range of dates. */
+/** The largest time that a Date can hold. Producers choose their timestamps and may exceed it. */
 const maxTimeMs = 8.64e15
 
 /**

@@ -155,7 +155,10 @@ async function serveConsole(
   return await startConsole({ cluster, port, faults: isLoopbackOnly, logger: outputLogger() })
 }
 
-/** Without a super user, no client could create the first ACL. */
+/**
+ * Returns a config that makes the first user the super user, unless `super.users` is set. Without a
+ * super user, no client could create the first ACL.
+ */
 function superUserConfig(
   [first]: readonly User[],
   config: UpOptions['config'],

@@ -33,7 +33,10 @@ export class Consuming {
   readonly #settings: ConsumeSettings
   readonly #output = new RecordOutput()
   readonly #stopping = new AbortController()
-  /** By partition: the offset after the last written record, until it is committed. */
+  /**
+   * For each partition, the offset after the last written record. An entry is removed when its
+   * offset is committed, or when the partition is revoked or lost.
+   */
   readonly #uncommitted = new Map<number, number>()
   /** When the consumer became idle (monotonic ms); Infinity while a batch is being written. */
   #idleSinceMs = nodeClock.monotonicMs()

@@ -35,7 +35,10 @@ export class RecordOutput {
     return this.#unblocked(signal)
   }
 
-  /** Node's file stream ignores short writes, which occur when the disk fills up. */
+  /**
+   * Writes to the file directly, because Node's file stream ignores short writes, which occur when
+   * the disk fills up.
+   */
   #writeFile(chunk: Buffer): void {
     try {
       for (let at = 0; at < chunk.length; ) at += writeSync(process.stdout.fd, chunk, at)
@@ -73,7 +76,7 @@ export class RecordOutput {
   }
 }
 
-/** The callback of the write receives the same error. */
+/** Ignores an error event of standard output: the write's callback receives the same error. */
 function ignore(): void {}
 
 function isFile(fd: number | undefined): boolean {

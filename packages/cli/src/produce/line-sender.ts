@@ -1,8 +1,8 @@
 // Sends the lines of `klamm produce` in order, and accounts for each of them.
 //
-// Records are pipelined, so the ones behind a rejected record would still be stored. A record that
+// Records are pipelined, so those sent after a rejected record would still be stored. A record that
 // the broker is likely to reject is therefore sent alone, after all earlier ones are acknowledged:
-// the first one, and any that may exceed the topic's size limit.
+// this applies to the first record, and to any record that may exceed the topic's size limit.
 
 import type { KafkaError, Producer, SingleRecord } from '@klamm/client'
 import { counted } from '../output.ts'
@@ -35,7 +35,7 @@ const maxPendingBytes = 8 * 1024 * 1024
 const maxExactSends = 32
 
 export class LineSender {
-  /** The failure of the earliest line that failed. */
+  /** The failure with the lowest line number. */
   failure: LineFailure | undefined
   /** Acknowledged records. */
   stored = 0

@@ -69,7 +69,7 @@ export class Producing {
 
   async run(): Promise<void> {
     const { topic } = this.#settings
-    // Node presents a directory as empty input.
+    // If standard input is a directory, Node reads it as empty instead of reporting an error.
     if (fstatSync(0).isDirectory()) throw new ConfigError('standard input is a directory')
     this.#exists = await topicExists(this.#kafka, topic)
     if (this.#exists) await this.#learnLimits()
@@ -81,7 +81,7 @@ export class Producing {
       problem = await this.#read()
       await this.#sender?.drained()
     } finally {
-      // Closing settles every pending record. After a delivery timeout, more waiting is pointless.
+      // Closing settles every pending record. Do not wait again if a delivery has timed out.
       const isTimedOut = this.#sender?.failure?.error.code === 'ERR_DELIVERY_TIMEOUT'
       await this.#producer?.close({
         timeoutMs: isTimedOut ? 0 : this.#settings.deliveryTimeoutMs,

@@ -12,7 +12,7 @@ const defaultLimitBytes = 1024 * 1024
 const maxRequestLineBytes = 99 * 1024 * 1024
 
 export interface SizeLimits {
-  /** A longer line is rejected without being read to its end. */
+  /** A line longer than this is rejected without being read to its end. */
   readonly maxLineBytes: number
   /** Names the limit from which `maxLineBytes` is derived, for the error message. */
   readonly reason: string

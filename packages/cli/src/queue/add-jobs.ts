@@ -35,7 +35,7 @@ export function futureTime(text: string): number {
   const iso = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:?\d\d)?))?$/
   const [, date, time = '00:00'] = iso.exec(text) ?? []
   const value = Date.parse(`${date}T${time}`)
-  // Date.parse turns February 30 into a day of March.
+  // Check the day separately, because Date.parse accepts February 30 as a day in March.
   const isDate = Date.parse(`${date}`) < nextMonthMs(`${date}`)
   if (isDate && Number.isFinite(value)) return value
   throw new InvalidArgumentError('must be a time such as 2027-01-31T12:00 or 2027-01-31T12:00Z')
@@ -53,7 +53,7 @@ export async function addJobs(
 ): Promise<void> {
   const problem = data === undefined ? undefined : problemOf(Buffer.from(data), options)
   if (problem !== undefined) throw new InvalidArgumentError(`the payload is ${problem}`)
-  // Node presents a directory as empty input.
+  // If standard input is a directory, Node reads it as empty instead of reporting an error.
   if (data === undefined && fstatSync(0).isDirectory()) {
     throw new ConfigError('standard input is a directory')
   }

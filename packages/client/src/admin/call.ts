@@ -31,7 +31,10 @@ export type Outcome<K, T> =
   | { readonly key: K; readonly value: T; readonly error?: undefined }
   | { readonly key: K; readonly value?: undefined; readonly error: KafkaError }
 
-/** The values, or outcomes when `failures` is `return`. */
+/**
+ * The result of a call on several items: their values, or one `Outcome` per item if `failures` is
+ * `return`.
+ */
 export type Results<O, K, T> = O extends { readonly failures: 'return' }
   ? readonly Outcome<K, T>[]
   : readonly T[]

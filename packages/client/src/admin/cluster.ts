@@ -35,8 +35,8 @@ export interface BrokerDescription {
 export interface ClusterDescription {
   readonly clusterId: string
   /**
-   * May be any broker's id, since all brokers forward to the controller. Undefined if no controller
-   * is reported.
+   * The id reported as the controller's. It may be that of any broker, since all brokers forward
+   * requests to the controller. Undefined if no controller is reported.
    */
   readonly controllerId: number | undefined
   /** Sorted by id. */

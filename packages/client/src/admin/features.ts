@@ -85,7 +85,7 @@ export function updateFeatures<O extends ManyOptions>(
     const { errorCode, errorMessage, results } = response
     return new Map<FeatureUpdate, FeatureUpdate | KafkaError>(
       pending.map(update => {
-        // Since v2 there is only a top-level error.
+        // Since v2, the response has only a top-level error and no result per feature.
         const own = results.find(({ feature }) => feature === update.name)
         const told = errorCode !== 0 || own === undefined ? { errorCode, errorMessage } : own
         return [update, errorOf(told.errorCode, told.errorMessage, nameOf(update)) ?? update]

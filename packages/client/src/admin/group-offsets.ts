@@ -22,7 +22,10 @@ import type { TopicPartition } from './leaders.ts'
 import { errorOf, groupedBy } from './results.ts'
 import { listOffsets, type OffsetSpec } from './topic-offsets.ts'
 
-/** Later versions identify topics by id, but a group's offsets may outlive a topic id. */
+/**
+ * The last request version that identifies topics by name. Later versions use topic ids, but a
+ * group's offsets may outlive a topic id.
+ */
 const lastVersionByName = 9
 
 /** The member fields of an OffsetCommit request from a client that is not a group member. */

@@ -85,7 +85,10 @@ export interface MemberDescription {
   readonly topics: readonly string[] | undefined
   /** Undefined for non-consumer members and during a rebalance. */
   readonly assignment: PartitionsByTopic | undefined
-  /** The protocol metadata that the member sent; in a KIP-848 group, its classic equivalent. */
+  /**
+   * The protocol metadata that the member sent. In a KIP-848 group, this is the equivalent metadata
+   * in the format of the classic protocol.
+   */
   readonly metadataBytes: Uint8Array
   readonly assignmentBytes: Uint8Array
   /** In a KIP-848 group: `classic` until the member has migrated; undefined if not reported. */

@@ -64,7 +64,7 @@ export async function findHangingTransactions(
 
 /**
  * Writes an abort marker to the partition. Rejects with INVALID_TXN_STATE if the transaction is not
- * hanging, because its coordinator could still commit it in the other partitions.
+ * hanging: the coordinator could still commit such a transaction in its other partitions.
  */
 export async function abortTransaction(
   core: ClientCore,

@@ -27,15 +27,15 @@ import { errorOf, unique } from './results.ts'
 
 export interface FetchShareOffsetsQuery {
   readonly groupId: string
-  /** Topic names, or topics with partitions. Default: all that the group has state for. */
+  /** Topic names, or topics with partitions. Default: every partition with state in the group. */
   readonly topics?: readonly (string | GroupTopic)[] | undefined
 }
 
 export interface ShareOffset {
   readonly partition: number
   /**
-   * The group has finished processing all records below this offset. It is -1 until the group has
-   * fetched from the partition.
+   * The start offset: the group has finished processing all records below it. The value is -1 until
+   * the group has fetched from the partition.
    */
   readonly startOffset: number
   readonly leaderEpoch: number

@@ -28,7 +28,9 @@ export interface NewTopic {
 
 export interface CreatedTopic {
   readonly topic: string
-  /** `zeroUuid` with `validateOnly`, and from brokers that predate topic ids. */
+  /**
+   * The topic's id. It is `zeroUuid` if `validateOnly` was set or the broker predates topic ids.
+   */
   readonly topicId: Uuid
   /** -1 if the broker does not report it. */
   readonly numPartitions: number
@@ -49,7 +51,10 @@ export interface CreateTopicsRequest {
   readonly waitForLeaders?: boolean | undefined
 }
 
-/** The controller's response is final; only errors such as a missing controller are retried. */
+/**
+ * Whether to retry a request to the controller. An error such as a missing controller is retried,
+ * but the controller's own response is final.
+ */
 const isRetriableByController = ({ code, retriable }: KafkaError): boolean =>
   retriable && code !== 'UNKNOWN_TOPIC_OR_PARTITION' && code !== 'REQUEST_TIMED_OUT'
 

@@ -50,9 +50,9 @@ export interface ConsumerGroupMetadata {
 
 export interface GroupMetadataOptions extends SignalOptions {
   /**
-   * If set, the call rejects with ILLEGAL_GENERATION when the consumer has lost the partition since
-   * it delivered this message or batch. The coordinator cannot detect that loss once the member has
-   * rejoined.
+   * If set, `groupMetadata` rejects with ILLEGAL_GENERATION when the consumer has lost the
+   * partition since delivering this message or batch. The coordinator cannot detect that loss once
+   * the member has rejoined.
    */
   readonly of?: Message<unknown, unknown> | Batch<unknown, unknown> | undefined
 }
@@ -165,8 +165,8 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
 
   /**
    * Iterates over the messages of all assigned partitions. Requesting the next message marks the
-   * previous one as processed. Leaving the loop does not, so that message is redelivered unless it
-   * was committed.
+   * previous one as processed. Leaving the loop does not mark the current message, which is
+   * therefore redelivered unless it was committed.
    */
   messages(options: SignalOptions = {}): AsyncIterableIterator<Message<K, V>, undefined> {
     return this.#stream(engine => messageSource(engine.delivery), options)
@@ -201,8 +201,9 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * The identity with which a transactional producer commits this consumer's offsets (KIP-447).
-   * Waits while the member rejoins, but not during a revocation, so a handler may await it.
+   * Returns the identity with which a transactional producer commits this consumer's offsets
+   * (KIP-447). The call waits while the member rejoins, but not during a revocation, so a handler
+   * may await the call.
    */
   async groupMetadata({ of, signal }: GroupMetadataOptions = {}): Promise<ConsumerGroupMetadata> {
     // Also works during `close`, because running handlers still commit their transactions.
@@ -294,9 +295,9 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * Stops gracefully: waits for running handlers, commits their offsets, ends `run` and iterators,
    * and leaves the group. The consumer can be run again afterwards.
    *
-   * If a handler awaits `stop`, it resolves once the other handlers have returned and their offsets
-   * are committed. The stop completes when that handler returns; its message is committed unless it
-   * throws.
+   * If a handler awaits `stop`, that call resolves once the other handlers have returned and their
+   * offsets are committed. The stop completes when the calling handler returns. That handler's
+   * message is committed unless the handler throws.
    */
   async stop({ timeoutMs = closeTimeoutMs }: { readonly timeoutMs?: number } = {}): Promise<void> {
     await this.#stopFor(timeoutMs, {})
@@ -364,7 +365,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     // With several callers, the earliest deadline applies.
     using _limit = this.#deadlines.limit(this.#core.env.clock, timeoutMs)
     if (this.#stopped === undefined) {
-      // Set first: stopping aborts the handlers' signals, whose listeners may call `stop` again.
+      // Set `#stopped` first: abort listeners on the handlers' signals may call `stop` again.
       const { promise, resolve } = Promise.withResolvers<void>()
       this.#stopped = promise
       resolve(this.#stop(engine))
@@ -373,8 +374,8 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * When a handler calls `stop`, the stop completes only after that handler returns. So `run` or
-   * the iterator waits for the completion in the handler's place.
+   * When a handler calls `stop`, the stop completes only after that handler returns, so the handler
+   * cannot wait for the completion. `run` or the iterator waits for it here instead.
    */
   async #finishStopOfHandler(engine: Engine<K, V>): Promise<void> {
     if (this.#engine === engine && engine.handlers.hasCalledStop) await this.stop()

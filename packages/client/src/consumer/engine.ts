@@ -54,7 +54,10 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
   readonly #stopped = Promise.withResolvers<void>()
   /** True for a consumer with manual assignment once its initial metadata is loaded. */
   #isManuallyAssigned = false
-  /** Becomes the `failure` once the member has left the group, or when the consumer is stopped. */
+  /**
+   * A fatal membership error. It is reported as `failure` only after the member has left the group,
+   * or when the consumer is stopped.
+   */
   #membershipError: KafkaError | undefined
 
   constructor(
@@ -223,8 +226,8 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
   }
 
   /**
-   * Leaves before the failure is reported, because the application may then exit or start the
-   * consumer again, which it cannot while the consumer is still stopping.
+   * Leaves the group before reporting the failure. On a failure the application may exit or restart
+   * the consumer, and a restart is not possible while the consumer is still stopping.
    */
   #membershipFailed(error: KafkaError): void {
     // A handler must not keep waiting for a commit or a generation: neither will come.

@@ -78,8 +78,8 @@ function bufferOf(value: Uint8Array | null): Buffer | null {
 
 /**
  * A consumed message. Its offset and timestamp are numbers, exact up to 2^53. Without
- * deserializers, key and value are Buffers that share memory with the fetched data, so retaining
- * one retains all of it.
+ * deserializers, key and value are Buffers that share memory with the fetched data, so retaining a
+ * key or value keeps all of that data in memory.
  */
 export class Message<K = Buffer, V = Buffer> {
   readonly topic: string

@@ -90,7 +90,7 @@ export async function finishOtherHandlers<K, V>(
   const { signal } = engine.core.scope
   const partitions = [...engine.owned.values()]
   const grace = whenReturnedOrAwaiting(callers, abandonsCallers ? 0 : callerLimitMs, clock, signal)
-  // Time-limited: another handler may be waiting for the handler that called `stop`, or awaiting
+  // Limit the wait: another handler may be waiting for the handler that called `stop`, or awaiting
   // the same promise.
   const ended = Promise.all(
     partitionsToAwait(engine).map(each => handlers.whenDoneOrStopping(each)),
@@ -104,8 +104,8 @@ export async function finishOtherHandlers<K, V>(
 
 /**
  * After a fatal membership error: waits for the running handlers and then leaves the group, which
- * gives their partitions to other members. If the consumer is stopped during the wait, this returns
- * and the stop does both within its own deadlines.
+ * gives this member's partitions to other members. If the consumer is stopped during the wait, this
+ * function returns, and `stop` waits and leaves within its own deadlines.
  */
 export async function leaveAfterFailure<K, V>(engine: Engine<K, V>): Promise<void> {
   const { core, handlers, group, stopping } = engine
@@ -124,8 +124,9 @@ export async function leaveAfterFailure<K, V>(engine: Engine<K, V>): Promise<voi
 }
 
 /**
- * The partitions whose handlers must return before the member leaves. A failed member owns none,
- * but the coordinator keeps them assigned to it until it leaves or its session expires.
+ * The partitions whose handlers must return before the member leaves. A failed member owns no
+ * partitions, but the coordinator keeps its former partitions assigned to the member until the
+ * member leaves or its session expires.
  */
 function partitionsToAwait<K, V>({ group, handlers, owned }: Engine<K, V>): HandledPartition[] {
   return group?.hasFailed === true ? handlers.busyPartitions() : [...owned.values()]

@@ -31,7 +31,7 @@ interface Committer {
   readonly groupInstanceId: string | undefined
 }
 
-/** Later versions of OffsetCommit identify topics by id. */
+/** The last OffsetCommit version that identifies topics by name; later ones use topic ids. */
 const lastVersionByName = 9
 
 type CommittedTopic = ItemOf<OffsetCommitRequest['topics']>

@@ -282,7 +282,10 @@ export class Commits {
     this.#backOff()
   }
 
-  /** Requeues a commit if it can still succeed. A newer commit for the partition supersedes it. */
+  /**
+   * Requeues a commit if it can still succeed. If a newer commit for the partition is already
+   * queued, the older commit settles with the newer one instead.
+   */
   #requeue(key: string, pending: Pending): void {
     const newer = this.#waiting.get(key)
     if (this.#isClosed) pending.done.reject(pending.error)
@@ -311,9 +314,9 @@ export class Commits {
 }
 
 /**
- * Whether to retry a failed commit. If a new generation started while it was in flight, it is
- * resent in that generation as long as the partition stays assigned. If the member was removed from
- * the group instead, it loses the partition, and the queued commit is dropped.
+ * Whether to retry a failed commit. If a new generation started while the commit was in flight, the
+ * commit is resent in that generation as long as the partition stays assigned. If the member was
+ * removed from the group instead, the member loses the partition, and the queued commit is dropped.
  */
 function shouldResend(action: GroupAction, { owner }: Pending): boolean {
   if (action === 'resetGeneration') return owner !== undefined

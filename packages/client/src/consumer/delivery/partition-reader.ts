@@ -53,7 +53,7 @@ export class PartitionReader<K, V> {
     return isReading && this.#fetch.version === this.#version
   }
 
-  /** The offset after all delivered records, including gaps. */
+  /** The offset after all delivered records, and after any gap in the offsets that follows them. */
   get readOffset(): number {
     return this.#failing?.failure.offset ?? this.#nextOffset
   }

@@ -60,8 +60,8 @@ export class PartitionStreams<K, V> implements StreamSource<PartitionStream<K, V
   abandon(): void {
     this.#isOver = true
     this.#engine.assignment.onOwned = undefined
-    // If the consumer is stopping, leave the streams open: it waits for the messages being
-    // processed.
+    // If the consumer is stopping, leave the streams open: the stop waits for the messages that are
+    // being processed.
     if (this.#engine.stopping.signal.aborted) return
     for (const stream of [...this.#open.values()]) stream.end()
   }

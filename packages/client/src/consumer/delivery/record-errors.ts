@@ -51,7 +51,7 @@ export class RecordErrors {
       throw new KafkaError(error.code, error.message, {
         cause: error.cause ?? error,
         fatal: true,
-        // Another attempt would read the same bytes.
+        // Not retriable, because another attempt would read the same bytes.
         retriable: false,
         topic,
         partition,

@@ -3,7 +3,7 @@
 
 import { type TrackedTask, trackedTask } from '../../default-env.ts'
 
-/** The part of a partition needed to wait for its handler. */
+/** The members of a partition object that are needed to wait for the partition's handler. */
 export interface HandledPartition {
   readonly key: string
   readonly isBusy: boolean
@@ -12,11 +12,11 @@ export interface HandledPartition {
 
 /** A worker of `run`, or an iterator. */
 export interface Handler {
-  /** The partition whose message it is handling. */
+  /** The partition whose message this handler is processing. */
   partition(): HandledPartition | undefined
   /**
-   * False if the application calls `next` directly, because it may then never finish processing the
-   * last item.
+   * Whether the handler is expected to return. False if the application calls the iterator's `next`
+   * directly, because the application may then never finish processing the last item.
    */
   willReturn(): boolean
   /** False for a loop body, which runs in an application function that we cannot identify. */

@@ -32,7 +32,7 @@ interface StreamOptions {
   readonly clock: Clock
   readonly recordErrors: RecordErrors
   readonly handlers: RunningHandlers
-  /** Ends the stream. `failure` then returns the error, if there was one. */
+  /** Aborting this signal ends the stream. `failure` then returns the error, if there was one. */
   readonly stopSignal: AbortSignal
   readonly failure: () => unknown
   /** The caller's signal. Aborting it ends the stream with ERR_ABORTED. */
@@ -208,7 +208,8 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
   }
 
   /**
-   * Removes the listeners now: both signals may outlive the stream, which may never be used again.
+   * Called when either signal aborts. Removes the listeners from both signals immediately, because
+   * the signals may outlive the stream, and the stream may never be used again.
    */
   readonly #onAbort = (): void => {
     const { stopSignal, signal } = this.#options

@@ -51,9 +51,9 @@ export class NewPartitions {
 
   /**
    * Infers new partitions from the group's committed offsets. An auto-committing consumer commits
-   * all its partitions, so those after the last committed one were added later. Offsets without a
-   * leader epoch prove nothing: they come from administrators or from KafkaJS. Decision 28 lists
-   * the cases in which an old partition is mistaken for a new one.
+   * all its partitions, so partitions numbered above the highest one with a committed offset were
+   * added later. Offsets without a leader epoch prove nothing: they come from administrators or
+   * from KafkaJS. Decision 28 lists the cases in which an old partition is mistaken for a new one.
    */
   infer(topicId: Uuid, committed: readonly CommittedOffset[]): void {
     const count = committed.findLastIndex(({ offset }) => offset >= 0) + 1

@@ -150,11 +150,14 @@ export interface CommittedOffset {
 export interface CommittedOffsets {
   /** By `topic-partition`. */
   readonly offsets: ReadonlyMap<string, CommittedOffset>
-  /** If false, an offset may have been committed for an earlier topic of the same name. */
+  /**
+   * Whether the offsets were fetched by topic id. If not, an offset may have been committed for an
+   * earlier topic of the same name.
+   */
   readonly isByTopicId: boolean
 }
 
-/** Later versions of OffsetFetch identify topics by id. */
+/** The last OffsetFetch version that identifies topics by name; later ones use topic ids. */
 const lastVersionByName = 9
 
 /**

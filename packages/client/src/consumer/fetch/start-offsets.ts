@@ -64,7 +64,7 @@ export class StartOffsets {
       const seek = seeks.get(fetch.key)
       const isPlainSeek = seek !== undefined && seek.topicId === undefined
       if (!isPlainSeek && core.metadata.cached(fetch.topic) === undefined) {
-        // The topic id is needed first, to know which topic an offset belongs to.
+        // Load the metadata first: only the topic id shows which topic an offset belongs to.
         core.metadata.invalidate(fetch.topic)
         this.#retryLookup(fetch, fetch.version)
         continue
@@ -143,7 +143,7 @@ export class StartOffsets {
       const owned = ownedOf(fetch)
       if (owned !== undefined) owned.committed = offset
       if (fetch.version !== version) return
-      // If the offset was fetched by topic name, it may be a late commit for the deleted topic.
+      // For a re-created topic, an offset fetched by name may be a late commit for the old topic.
       if (offset < 0 || (fetch.isRecreated && !isByTopicId)) this.#startWithoutCommit(fetch)
       else fetcher.positions.committed(fetch, version, offset, leaderEpoch)
     } else if (action === 'fail') {

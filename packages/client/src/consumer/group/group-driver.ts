@@ -10,7 +10,7 @@ import type { GroupError } from './core/error-actions.ts'
 
 /** The callbacks through which the group controls the consumer. */
 export interface GroupListener {
-  /** An existing member starts to rebalance. */
+  /** Called when a rebalance starts for a member that has already joined the group. */
   onRebalancing(memberId: string): void
   /** Stops delivery, waits for handlers and commits. Always resolves, in bounded time. */
   onPartitionsRevoked(partitions: Partitions): Promise<void>
@@ -85,8 +85,8 @@ export abstract class GroupDriver<E = unknown> {
   abstract onMetadataChange(topics: ReadonlySet<string>, isRecreated: boolean): void
 
   /**
-   * For a protocol that assigns partitions in steps: resolves with whether the last step is done.
-   * If it is not, waits for a backoff before resolving. `attempt` counts from 1.
+   * For a protocol that assigns partitions in steps: resolves to true if the last step is done.
+   * Otherwise waits for a backoff and resolves to false. `attempt` counts from 1.
    */
   hasTargetAssignment?(attempt: number, signal: AbortSignal): Promise<boolean>
 
@@ -178,7 +178,7 @@ export abstract class GroupDriver<E = unknown> {
   }
 
   #drive(): void {
-    // If the listener calls back in, the loop that is already running performs the new effects.
+    // If a listener re-enters the driver, the running loop performs the new effects.
     if (this.#isDriving) return
     this.#isDriving = true
     const { membership } = this

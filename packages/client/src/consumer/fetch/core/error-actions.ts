@@ -31,7 +31,7 @@ const leadership: readonly (readonly [ErrorName, FetchAction])[] = [
   ['UNKNOWN_TOPIC_OR_PARTITION', 'refresh'],
   // Either a new leader cannot report offsets yet, or the broker is an isolated former leader.
   ['OFFSET_NOT_AVAILABLE', 'refresh'],
-  // The broker's metadata is behind and will catch up.
+  // The broker's metadata is behind the client's and will catch up.
   ['UNKNOWN_LEADER_EPOCH', 'retry'],
   // The failure may be transient.
   ['UNKNOWN_SERVER_ERROR', 'retry'],

@@ -216,7 +216,7 @@ export class FetchPartition {
     this.fetchEpoch = leaderEpoch
     if (leaderEpoch >= 0 || this.phase !== 'validating') return
     // Without a leader epoch, skip validation: the leader would report the epoch as unknown, and
-    // that would reset the offset.
+    // the consumer would then reset the offset.
     this.phase = 'fetching'
     this.isLookupInFlight = false
   }

@@ -36,8 +36,8 @@ const firstEpoch = 0
 const lastEpoch = 0x7fff_ffff
 
 /**
- * Invariant: once the broker has responded to the last request, `#cached` matches its cached
- * session. While the epoch is 0, nothing is cached.
+ * Invariant: once the broker has responded to the last request, `#cached` matches the session that
+ * the broker has cached. While the epoch is 0, nothing is cached.
  */
 export class FetchSession {
   #id = 0
@@ -49,13 +49,13 @@ export class FetchSession {
     return this.#cached.size
   }
 
-  /** Builds the request after which the broker's session contains exactly `partitionRequests`. */
+  /** Builds a request that leaves exactly `partitionRequests` in the broker's session. */
   request(partitionRequests: readonly PartitionRequest[], usesTopicIds: boolean): SessionRequest {
     // A session cannot mix ids and names: the broker would return FETCH_SESSION_TOPIC_ID_ERROR.
     if (usesTopicIds !== this.#usesTopicIds) this.restart()
-    // If a partition that the broker has cached needs a response, it was assigned again. Restart
-    // the session, because the broker has already reported the partition in this session and would
-    // omit it.
+    // A partition that is cached by the broker but needs a response has been assigned again.
+    // Restart the session, because the broker has already reported the partition in this session
+    // and would omit it from the response.
     if (partitionRequests.some(({ key, needsResponse }) => needsResponse && this.#cached.has(key)))
       this.restart()
     this.#usesTopicIds = usesTopicIds

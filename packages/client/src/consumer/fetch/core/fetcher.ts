@@ -75,7 +75,7 @@ export class Fetcher {
     const added = new FetchPartition(topic, partition)
     added.topicId = earlier?.topicId ?? zeroUuid
     added.isRecreated = earlier?.isRecreated ?? false
-    assert(!this.#partitions.has(added.key), 'a partition must not be added twice', () => added.key)
+    assert(!this.#partitions.has(added.key), 'partition is already in the fetcher', () => added.key)
     this.#partitions.set(added.key, added)
     this.#budget.recomputeShares()
     this.#updateTopic(added)
@@ -121,7 +121,10 @@ export class Fetcher {
     return this.#budget.bytesFor(partition) > 0
   }
 
-  /** Returns the requests to send now. Each ends with `onResponse` or `onNoResponse`. */
+  /**
+   * Returns the requests to send now. For each request, the caller must later call `onResponse` or
+   * `onNoResponse`.
+   */
   plans(nowMs: number): readonly FetchPlan[] {
     const byBroker = new Map<number, FetchPartition[]>()
     for (const partition of this.#partitions.values()) {
@@ -241,7 +244,7 @@ export class Fetcher {
     const planned = new Map<string, PlannedPartition>()
     const partitionRequests: PartitionRequest[] = []
     let wantedBytes = 0
-    // Rotate the order, since only the first partition is guaranteed at least one batch.
+    // Rotate the order: the broker guarantees at least one batch only for the first partition.
     const first = id % chosen.length
     for (let i = 0; i < chosen.length; i++) {
       const partition = chosen[(first + i) % chosen.length]
@@ -290,8 +293,8 @@ export class Fetcher {
       const { partition } = planned
       if (partition.inFlightFetchId !== plan.id) continue
       partition.inFlightFetchId = undefined
-      // If an extra, non-waiting fetch found no records, send no other before the next session
-      // fetch.
+      // If an extra, non-waiting fetch found no records, send no further extra fetch for this
+      // partition before the next session fetch.
       const isCaughtUp = plan.isExpress && partition.fetchOffset === planned.fetchOffset
       partition.caughtUpDuring = isCaughtUp ? sessionFetchId : undefined
     }

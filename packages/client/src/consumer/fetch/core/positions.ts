@@ -14,9 +14,9 @@ import { fetchActionFor } from './error-actions.ts'
 import { earliestTimestamp, type FetchPartition, latestTimestamp } from './fetch-partition.ts'
 
 /**
- * How many times metadata is refreshed while its leader epoch is lower than the position's epoch.
- * After that, the committed offset is assumed to come from a deleted topic of the same name, whose
- * leader epochs were higher.
+ * How many times metadata is refreshed while the leader epoch in the metadata is lower than the
+ * position's epoch. After that many refreshes, the committed offset is assumed to come from a
+ * deleted topic of the same name, whose leader epochs were higher.
  */
 const maxStaleLeaderRetries = 10
 
@@ -197,8 +197,8 @@ export class Positions {
   ): void {
     const { key, fetchOffset, position } = partition
     if (end !== undefined && end.endOffset >= position && partition.positionEpoch >= 0) {
-      // The buffered records may have been removed or replaced. Processed records of an earlier
-      // leader epoch may have been too, so that epoch is validated next.
+      // The truncation may have removed or replaced the buffered records. It may also affect
+      // processed records of an earlier leader epoch, so that epoch is validated next.
       partition.rewind()
       this.#validate(partition)
       return

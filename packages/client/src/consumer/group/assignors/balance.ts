@@ -101,9 +101,9 @@ function ownersOf(
 }
 
 /**
- * Moves one partition to a member that has at least two partitions fewer than its owner, trying the
- * most loaded owner first. Returns false if there is no such move. Each move reduces the imbalance,
- * so the loop terminates.
+ * Moves one partition from its owner to a member that holds at least two partitions fewer, trying
+ * the most loaded owner first. Returns false if there is no such move. Each move reduces the
+ * imbalance, so the caller's loop terminates.
  */
 function moveOne(
   loads: readonly MemberLoad[],
@@ -127,7 +127,7 @@ function moveOne(
 function leastLoaded(loads: readonly MemberLoad[]): MemberLoad {
   let least: MemberLoad | undefined
   for (const load of loads) if (least === undefined || load.count < least.count) least = load
-  return present(least, 'an assigned topic must have subscribers')
+  return present(least, 'cannot assign a partition: no member subscribes to its topic')
 }
 
 function give(load: MemberLoad, topic: string, partition: number): void {
@@ -143,7 +143,7 @@ function take(load: MemberLoad, topic: string): number {
   const partition = held?.pop()
   assert(
     held !== undefined && partition !== undefined,
-    'the member must hold a partition of the topic',
+    'cannot move a partition from a member that holds no partition of the topic',
   )
   if (held.length === 0) load.held.delete(topic)
   load.count -= 1

@@ -29,6 +29,6 @@ export function assignorNamed(name: string): Assignor | undefined {
  * between eager and cooperative.
  */
 export function isCooperative(assignors: readonly Pick<Assignor, 'isCooperative'>[]): boolean {
-  assert(assignors.length > 0, 'a member must have at least one assignor')
+  assert(assignors.length > 0, 'cannot choose a rebalance protocol: the assignor list is empty')
   return assignors.every(assignor => assignor.isCooperative)
 }

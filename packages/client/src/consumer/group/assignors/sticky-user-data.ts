@@ -6,7 +6,7 @@ import { type Partitions, partitionsOf, type TopicPartition } from './partitions
 
 interface StickyUserData {
   readonly owned: Partitions
-  /** -1 in version 0. */
+  /** -1 if the user data has version 0, which has no generation. */
   readonly generationId: number
 }
 
@@ -20,7 +20,7 @@ export function encodeStickyUserData(owned: Partitions, generationId: number): U
   for (const [topic, partitions] of owned) {
     view.setInt16(at, topic.length)
     at += 2
-    // Topic names are ASCII.
+    // Topic names are ASCII, so each character is one byte.
     for (let i = 0; i < topic.length; i++) bytes[at++] = topic.charCodeAt(i)
     view.setInt32(at, partitions.length)
     at += 4

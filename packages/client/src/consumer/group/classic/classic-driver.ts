@@ -138,7 +138,7 @@ export class ClassicDriver extends GroupDriver<ClassicEffect> {
         const message = `this member does not support the selected assignor ${protocolName}`
         throw new KafkaError('INCONSISTENT_GROUP_PROTOCOL', message)
       }
-      // A custom assignor may itself be waiting for the consumer to close.
+      // Stop waiting on abort: a custom assignor may itself be waiting for the consumer to close.
       const assigning = assignGroup(this.core, assignor, members, signal, async topics => {
         await this.#history.compare(topics, signal)
         return this.#newPartitions.encode(await this.#history.withUncommitted(topics, signal))

@@ -24,7 +24,7 @@ import { noAssignment, type OwnAssignment, readAssignment } from './leader.ts'
 /** Time allowed for a response beyond the rebalance timeout, in ms. */
 const graceMs = 5_000
 
-/** When a request was sent. The coordinator's session timer restarts no earlier than this. */
+/** When a request was sent. The coordinator cannot have restarted its session timer earlier. */
 interface Sent {
   readonly sentAtMs: number
 }
@@ -53,7 +53,8 @@ export class ClassicRequests {
   }
 
   /**
-   * Calls `protocols` when the request is sent. The response comes once all members have joined.
+   * Sends JoinGroup, calling `protocols` at the time of sending. The response arrives once all
+   * members have joined.
    */
   async join(
     memberId: string,
@@ -85,7 +86,7 @@ export class ClassicRequests {
     return { ...(typeof result === 'string' ? { ...noResponse, error: result } : result), sentAtMs }
   }
 
-  /** The response comes once the leader has sent the assignment. */
+  /** Sends SyncGroup. The response arrives once the leader has sent the assignment. */
   async sync(
     identity: MemberIdentity,
     protocolName: string,

@@ -194,8 +194,8 @@ export interface OwnAssignment {
 export const noAssignment: OwnAssignment = { partitions: noPartitions, userData: null }
 
 /**
- * Decodes this member's assignment. Some leaders send zero bytes for an empty one. Throws
- * ERR_PROTOCOL.
+ * Decodes this member's assignment. Some leaders send zero bytes for an empty assignment. Throws
+ * ERR_PROTOCOL if the bytes cannot be decoded.
  */
 export function readAssignment(bytes: Uint8Array): OwnAssignment {
   if (bytes.length === 0) return noAssignment

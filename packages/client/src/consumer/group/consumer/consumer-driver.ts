@@ -172,8 +172,9 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
 
   /**
    * Looks for partitions that were added since the group last committed, as a classic leader does.
-   * This must happen before subscribing. Afterwards, other members commit start offsets for some of
-   * a topic's partitions, which makes the rest look newly added.
+   * The check must run before this member subscribes: after that, other members commit start
+   * offsets for some of a topic's partitions, which makes the remaining partitions look newly
+   * added.
    */
   #compareWithOffsets(topics: ReadonlySet<string>): void {
     const { scope, metadata } = this.core

@@ -45,7 +45,10 @@ export class HeartbeatState {
     return this.#token
   }
 
-  /** Returns when the heartbeat was sent, or undefined if it is not the one in flight. */
+  /**
+   * Returns the time at which the heartbeat was sent, or undefined if `token` does not belong to
+   * the heartbeat in flight.
+   */
   onHeartbeatResponse(token: number): number | undefined {
     const { sentAtMs } = this.#inFlight?.token === token ? this.#inFlight : { sentAtMs: undefined }
     if (sentAtMs !== undefined) this.#inFlight = undefined

@@ -18,7 +18,7 @@ import { type ClassicState, isFinal, isInGroup, isSettled } from './state.ts'
 /** After this many unanswered LeaveGroup requests, the member relies on the session timeout. */
 const maxLostLeaves = 2
 
-/** The member fails after this many UNKNOWN_SERVER_ERRORs without becoming stable. */
+/** The member fails if it gets this many UNKNOWN_SERVER_ERRORs before it becomes stable. */
 const maxUnknownErrors = 5
 
 /** Invariant: at most one request whose response changes the state is outstanding. */
@@ -92,7 +92,7 @@ export class ClassicMembership {
   }
 
   start(topics: Iterable<string>, nowMs: number): void {
-    assert(this.#state === 'idle', 'a member must be started only once')
+    assert(this.#state === 'idle', 'cannot start a group member that is not idle')
     this.#partitions.subscribe(topics)
     this.#prepareJoin('the consumer is starting', nowMs)
   }
@@ -138,7 +138,8 @@ export class ClassicMembership {
   }
 
   /**
-   * `sentAtMs` is when the request was sent. The coordinator's session timer started no earlier.
+   * Handles the JoinGroup result. `sentAtMs` is when the request was sent; the coordinator's
+   * session timer cannot have started before that time.
    */
   joined(token: number, result: JoinResult, sentAtMs: number, nowMs: number): void {
     if (token !== this.#token || this.#state !== 'joining') return
@@ -223,8 +224,8 @@ export class ClassicMembership {
     if (this.#state !== 'joining') {
       this.#onSessionError(action, error, 'heartbeat', nowMs)
     } else if (action !== 'rejoin') {
-      // Leave the error to the JoinGroup response, which may be on its way with the next
-      // generation.
+      // Ignore this heartbeat error: the JoinGroup response, which may be on its way with the next
+      // generation, determines what the member does.
       this.#heartbeats.scheduleHeartbeat(nowMs + this.#options.heartbeatIntervalMs)
     }
   }
@@ -233,7 +234,7 @@ export class ClassicMembership {
   onCommitFailed(identity: MemberIdentity, error: GroupError, nowMs: number): void {
     const isCurrent =
       identity.memberId === this.#memberId && identity.generationId === this.#generationId
-    // Ignored while joining: the next generation may be on its way.
+    // Ignore the failure while joining: a response with the next generation may be on its way.
     if (!isCurrent || !isInGroup(this.#state) || this.#state === 'joining') return
     const action = actionFor('commit', error)
     // Of the fatal errors, only fencing ends the membership; the others fail just the commit.
@@ -243,11 +244,12 @@ export class ClassicMembership {
   }
 
   /**
-   * The caller must have revoked all partitions. A static member stays until its session times out.
+   * Leaves the group. The caller must have revoked all partitions. A static member stays in the
+   * group until its session times out.
    */
   leave(): void {
     if (this.#state === 'left' || this.#state === 'leaving') return
-    // A dynamic member leaves also after a failure, or the group would wait for its session to end.
+    // A dynamic member leaves even after a failure, or the group would wait for it to time out.
     if (this.#state === 'failed' && this.#options.groupInstanceId !== undefined) return
     this.#joinAtMs = undefined
     this.#token += 1

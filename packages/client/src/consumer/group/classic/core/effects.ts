@@ -20,7 +20,7 @@ export interface ClassicOptions {
 export interface JoinedMember {
   readonly memberId: string
   readonly groupInstanceId: string | undefined
-  /** Its subscription. */
+  /** The member's encoded subscription. */
   readonly metadata: Uint8Array
 }
 
@@ -51,7 +51,7 @@ export type ClassicEffect =
       readonly kind: 'join'
       readonly token: number
       readonly memberId: string
-      /** For the subscription: the owned partitions and the generation that assigned them. */
+      /** The owned partitions and the generation that assigned them; sent in the subscription. */
       readonly owned: Partitions
       readonly generationId: number
       readonly reason: string

@@ -57,9 +57,9 @@ export class ConsumerMembership {
   readonly #partitions = new Reconciliation()
   #state: ConsumerMemberState = 'idle'
   #epoch = joinEpoch
-  /** The last heartbeat succeeded, and none is in flight. */
+  /** True if the last heartbeat succeeded and no heartbeat is in flight. */
   #isInSync = false
-  /** The fields that the next heartbeat must include. After a failure it includes all of them. */
+  /** The fields that the next heartbeat must include. After a failure, all fields are due. */
   #due = { full: true, topics: false, owned: false }
   /**
    * True while the in-flight heartbeat carries a subscription that the assignment may not reflect
@@ -116,7 +116,7 @@ export class ConsumerMembership {
   }
 
   start(topics: SubscribedTopics, nowMs: number): void {
-    assert(this.#state === 'idle', 'a member must be started only once')
+    assert(this.#state === 'idle', 'cannot start a group member that is not idle')
     this.#partitions.subscribe(topics)
     this.#state = 'joining'
     this.#sendHeartbeat(nowMs)
@@ -167,7 +167,7 @@ export class ConsumerMembership {
     this.#effects.push({ kind: 'acknowledged', generationId: this.#epoch })
     this.#resumeIfSuspended()
     // Acknowledge a changed assignment even if this member has nothing to do: the coordinator may
-    // be waiting for it to revoke partitions that it never took.
+    // be waiting for the member to revoke partitions that the member never started to consume.
     if (result.assignment !== null && this.#partitions.assign(result.assignment)) {
       this.#due.owned = true
     }
@@ -208,7 +208,8 @@ export class ConsumerMembership {
     }
     const targets = group.members.flatMap(member => member.targetAssignment.topicPartitions)
     const assignedIds = new Set(targets.map(({ topicId }) => topicId))
-    // Either the coordinator does not know a topic yet, or the client has missed its deletion.
+    // If no member is assigned a subscribed topic, either the coordinator does not know that topic
+    // yet, or the client has missed its deletion.
     const lacksTopic = [...this.#partitions.topics.values()].some(topicId => {
       return topicId !== undefined && !assignedIds.has(topicId)
     })
@@ -223,7 +224,7 @@ export class ConsumerMembership {
   /** The caller must have revoked all partitions. */
   leave(): void {
     if (this.#state === 'idle') this.#state = 'left'
-    // After a failure, the group would otherwise wait for this member's session to expire.
+    // A failed member that had joined also leaves, or the group would wait for its session timeout.
     if (!this.#sendsHeartbeats && !(this.#state === 'failed' && this.#hasJoined)) return
     this.#partitions.lose()
     this.#revoking = undefined

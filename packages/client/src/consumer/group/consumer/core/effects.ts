@@ -37,7 +37,10 @@ export type HeartbeatResult =
   | { readonly error: GroupFailure }
   | {
       readonly error: 'NONE'
-      /** When the request was sent. The coordinator's session timer restarts no earlier. */
+      /**
+       * When the request was sent. The coordinator cannot have restarted its session timer before
+       * this time.
+       */
       readonly sentAtMs: number
       readonly memberEpoch: number
       readonly heartbeatIntervalMs: number
