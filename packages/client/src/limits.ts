@@ -30,9 +30,9 @@ export const silentBrokerRefreshMs = 500
 export const maxResponseBytes = 256 * 1024 * 1024
 
 /**
- * Maximum headers of a consumed record. A header can take two bytes, so a small compressed batch
- * can hold 30 million, which need gigabytes once decoded. A record of 1 MiB has room for half as
- * many as this.
+ * The maximum number of headers in a consumed record. A header can be as small as two bytes, so a
+ * small compressed batch can hold 30 million headers, which need gigabytes once decoded. A 1 MiB
+ * record can hold only about half of this limit.
  */
 export const maxRecordHeaders = 1_000_000
 

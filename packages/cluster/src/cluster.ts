@@ -63,7 +63,7 @@ export class Cluster implements AsyncDisposable {
    */
   readonly #places = new Map<string, number>()
   readonly #failures: Error[] = []
-  /** The cleanup of failed nodes, by broker id. Never rejects. */
+  /** The cleanups of failed nodes, by broker id. These promises never reject. */
   readonly #ending = new Map<number, Promise<void>>()
   /** Brokers that are starting, for `close` to wait for. */
   readonly #starting = new Set<Promise<void>>()
@@ -168,7 +168,7 @@ export class Cluster implements AsyncDisposable {
     return localAccessOf([...this.#options.values()])
   }
 
-  /** The metrics of all brokers in Prometheus' text format. `topic` omits partitions' series. */
+  /** All brokers' metrics in Prometheus' text format. Level `topic` omits per-partition series. */
   async metrics(options?: { readonly level?: 'partition' | 'topic' }): Promise<string> {
     const { metricsText } = await import('./metrics/exposition.ts')
     const reports = (await this.#states()).flatMap(({ report }) => report ?? [])
@@ -249,8 +249,8 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * Restarts a broker with its port and data, and resolves when it is ready. If it cannot start
-   * with the settings from `reconfigure`, it starts with the previous ones and this rejects.
+   * Restarts a broker with its port and data, and resolves when it is ready. If the settings from
+   * `reconfigure` fail, the broker starts with its previous settings and this method rejects.
    */
   async restart(brokerId: number): Promise<void> {
     this.#assertOpen(`restart broker ${brokerId}`)
@@ -284,8 +284,8 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * Adds a broker, by default in the zone with the fewest. Resolves with its id once partitions
-   * have been rebalanced onto it.
+   * Adds a broker, by default in the zone with the fewest brokers. Resolves with the new broker's
+   * id once partitions have been rebalanced onto it.
    */
   async addBroker({ zone }: { readonly zone?: string } = {}): Promise<number> {
     this.#assertOpen('add a broker')
@@ -296,7 +296,7 @@ export class Cluster implements AsyncDisposable {
     try {
       await this.#launch(brokerId)
     } catch (error) {
-      // A broker that never ran must not remain a member at the next start.
+      // Unregister the broker that never ran, so that it is not a member at the next cluster start.
       this.#options.delete(brokerId)
       await this.#members.remove(brokerId)
       throw error

@@ -15,7 +15,7 @@ export class Link<C extends { readonly core: ClientCore }> {
     this.#open = open
   }
 
-  /** Undefined while it is not connected. */
+  /** The native client; undefined while disconnected. */
   get client(): C | undefined {
     return this.#client
   }

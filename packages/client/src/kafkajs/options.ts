@@ -64,7 +64,9 @@ export interface ClientSettings {
   readonly metadataMaxAge?: number | undefined
   readonly logger: Logger
   readonly observer: RequestObserver
-  /** How an embedded cluster closes the client, if `socketFactory` comes from such a cluster. */
+  /**
+   * Lets an embedded cluster close the client. Set if `socketFactory` comes from such a cluster.
+   */
   readonly closing?: Closing
 }
 

@@ -85,7 +85,10 @@ export class Metadata implements Disposable {
     return this.#clusterId
   }
 
-  /** -1 while unknown. With KRaft it may be any broker, since all forward to the controller. */
+  /**
+   * The controller's id; -1 while unknown. With KRaft this may be the id of any broker, because
+   * every broker forwards requests to the controller.
+   */
   get controllerId(): number {
     return this.#controllerId
   }

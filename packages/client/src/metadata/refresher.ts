@@ -1,5 +1,6 @@
-// Schedules background metadata refreshes: immediately, soon, or at the maximum age. One refresh
-// runs at a time; repeated failures and invalidations back off.
+// Schedules background metadata refreshes: immediately, after a backoff, or when the metadata
+// reaches its maximum age. One refresh runs at a time. Repeated failures and repeated invalidations
+// delay the next refresh by a backoff.
 
 import { Backoff, type BackoffOptions, type Random } from '@klamm/base'
 import type { Clock, Logger, TaskScope, Timer } from '@klamm/base/env'
@@ -17,7 +18,7 @@ export interface RefresherOptions {
   readonly isAnyMissing: () => boolean
 }
 
-/** An invalidation this many ms after the last refresh resets the backoff. */
+/** An invalidation that comes more than this many ms after the last refresh resets the backoff. */
 const backoffResetMs = 5_000
 
 /** Polling interval for a watched topic that does not exist yet, in ms. */

@@ -1,5 +1,6 @@
-// Detects brokers that require SASL when the client has none configured. They close the connection
-// on the first request without an error, so the next connection probes with a SaslHandshake.
+// Detects brokers that require SASL when the client has none configured. Such a broker closes the
+// connection on the first request without returning an error, so the client sends a SaslHandshake
+// on its next connection to find out whether SASL is required.
 
 import { SaslHandshake } from '@klamm/protocol'
 import { KafkaError } from '../errors.ts'
@@ -7,8 +8,8 @@ import type { SendRequest } from './sasl-authenticator.ts'
 import type { Versions } from './versions.ts'
 
 /**
- * No broker offers this mechanism (RFC 4505), so a handshake that requests it is rejected with a
- * list of the enabled mechanisms.
+ * No broker offers this mechanism (RFC 4505), so the broker rejects a handshake that requests it,
+ * and lists the enabled mechanisms in the response.
  */
 const mechanism = 'ANONYMOUS'
 

@@ -12,7 +12,7 @@ export interface RequestTrace {
   readonly api: string
   readonly apiKey: number
   version: number | undefined
-  /** `host:port` of the broker it goes to. */
+  /** `host:port` of the broker to which the request is sent. */
   address: string | undefined
   correlationId: number | undefined
   /** When the request was created and when it was sent, in ms since the epoch. */

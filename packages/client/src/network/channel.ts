@@ -197,7 +197,8 @@ export class Channel {
       const { clock } = this.#options.env
       this.#notBeforeMs = clock.monotonicMs() + this.#backoff.failed()
       const failure = this.#asKafkaError(error)
-      // Cleared first, because the caller of a failed request may retry immediately.
+      // Clear `#connecting` before failing the requests, because their callers may retry
+      // immediately.
       this.#connecting = undefined
       this.#fail(failure)
       throw failure

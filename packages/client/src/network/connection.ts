@@ -233,7 +233,8 @@ export class Connection {
     this.#overdue += 1
     const { clock, requestTimeoutMs, address } = this.#options
     const [oldest = call] = this.#inFlight.values()
-    // Allow for long polls and for inexact timers.
+    // Use the oldest request's timeout if it is longer, as for a long poll, and subtract 10%
+    // because timers are inexact.
     const limitMs = 0.9 * Math.max(requestTimeoutMs, oldest.timeoutMs)
     const silentMs = Math.round(clock.monotonicMs() - this.#oldestAtMs)
     if (silentMs < limitMs) return

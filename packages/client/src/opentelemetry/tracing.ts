@@ -84,7 +84,8 @@ function startProcess(tracer: Tracer, event: ProcessEvent): Span {
     ...(isOne && typeof first.key === 'string' ? { 'messaging.kafka.message.key': first.key } : {}),
     ...(isOne && first.value === null ? { 'messaging.kafka.message.tombstone': true } : {}),
   }
-  // Do not use the active context: it belongs to the caller of `run` and ended long ago.
+  // Do not use the active context as the parent: it belongs to the caller of `run` and ended long
+  // ago.
   const parent = isOne ? contextOf(first) : ROOT_CONTEXT
   const links = messages.flatMap(linkTo)
   const options = { kind: SpanKind.CONSUMER, attributes, links }

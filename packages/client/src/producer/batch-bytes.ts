@@ -48,11 +48,11 @@ export class BatchBytes implements RecordSink {
   }
 
   growthFor(recordBytes: number): number {
-    return present(this.#builder, 'a batch must not grow after it was sent').growthFor(recordBytes)
+    return present(this.#builder, 'cannot append: the batch was sent').growthFor(recordBytes)
   }
 
   append(record: NewRecord): void {
-    const builder = present(this.#builder, 'a batch must not grow after it was sent')
+    const builder = present(this.#builder, 'cannot append: the batch was sent')
     builder.append(record)
     this.#recordCount += 1
     this.#sizeInBytes = builder.sizeInBytes
@@ -60,12 +60,12 @@ export class BatchBytes implements RecordSink {
   }
 
   /**
-   * Returns the bytes to send. A socket may still be writing the previously returned bytes, so they
-   * are copied before being stamped with a new sequence.
+   * Returns the bytes to send. If the batch has a new sequence number, the bytes are copied before
+   * the number is written into them, because a socket may still be writing the old bytes.
    */
   finish({ settings, identity, baseSequence, numbering }: Batch<BatchBytes, unknown>): Uint8Array {
     if (this.#finished === undefined) {
-      const builder = present(this.#builder, 'a batch must be built only once')
+      const builder = present(this.#builder, 'cannot build a batch a second time')
       this.#builder = undefined
       this.#finished = builder.build({
         compression: settings.compression,
@@ -84,7 +84,7 @@ export class BatchBytes implements RecordSink {
 
   /** Returns a new batch with the records at `indexes`, which must be ascending. */
   pick(indexes: readonly number[]): BatchBytes {
-    const finished = present(this.#finished, 'a batch must have been sent before it is split')
+    const finished = present(this.#finished, 'cannot split a batch that was never sent')
     const share = indexes.length / this.#recordCount
     const picked = new BatchBytes(Math.ceil(this.#sizeInBytes * share))
     const cursor = openRecords(finished, readBatchHeader(finished), this.#sizeInBytes)
@@ -95,7 +95,7 @@ export class BatchBytes implements RecordSink {
       const { key, value, timestamp } = cursor
       picked.append({ key, value, timestamp, headers: cursor.headers() })
     }
-    assert(at === indexes.length, 'every selected index must be in the batch')
+    assert(at === indexes.length, 'cannot split a batch: a selected record index is not in it')
     return picked
   }
 }

@@ -218,7 +218,8 @@ export class Intake implements Disposable {
       try {
         info = await this.#find(topic, signal)
       } catch (error) {
-        // Keep trying: each call expires at its own deadline, and some may have just arrived.
+        // Keep trying after a transient error: each send call expires at its own deadline, and some
+        // calls may have just arrived.
         if (isTransient(error)) continue
         topic.isRequesting = false
         this.#failWaiting(topic, error)
@@ -280,7 +281,7 @@ function expire(calls: readonly SendCall[], nowMs: number, before: Failure | und
   }
 }
 
-/** Whether a metadata error is transient. An unknown topic is final. */
+/** Whether a metadata error is transient. UNKNOWN_TOPIC_OR_PARTITION counts as permanent. */
 function isTransient(error: unknown): boolean {
   return KafkaError.is(error) && error.retriable && error.code !== 'UNKNOWN_TOPIC_OR_PARTITION'
 }

@@ -21,7 +21,7 @@ const newProducer = {
 export interface IdentificationOptions {
   readonly core: ClientCore
   readonly accumulator: Accumulator<BatchBytes, SendCall>
-  /** Called when the background attempts end, with or without an id. */
+  /** Called when the background attempts to obtain a producer id end, successfully or not. */
   readonly onOver: () => void
 }
 

@@ -268,7 +268,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     call: SendCall,
     signal: AbortSignal | undefined,
   ): Promise<RecordMetadata[]> {
-    // Already rejected together with an earlier call of the same `sendBatch`.
+    // This call was already rejected together with an earlier call of the same `sendBatch`.
     if (call.isOver) return call.promise
     call.generation = this.#flushes.begun()
     if (signal !== undefined) this.#listen(call, signal)

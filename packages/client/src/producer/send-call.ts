@@ -114,7 +114,7 @@ export class SendCall implements CallFrame {
     this.#open += 1
   }
 
-  /** Adds each header to every record that has none of that name. */
+  /** Adds each header to every record that does not already have a header with that name. */
   addHeaders(headers: Readonly<Record<string, string>>): void {
     const names = Object.keys(headers)
     if (names.length === 0) return

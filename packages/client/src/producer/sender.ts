@@ -1,5 +1,6 @@
-// Drives the accumulator, which makes the decisions: sends its batches, feeds it the responses,
-// settles the callers' promises, and requests producer ids and metadata when needed.
+// Does the I/O for the accumulator, which makes the decisions. The sender sends the accumulator's
+// batches, passes the responses back, settles the callers' promises, and requests producer ids and
+// metadata when needed.
 
 import { present } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
@@ -80,9 +81,9 @@ export class Sender implements Disposable {
   }
 
   /**
-   * Resolves when the brokers have read the requests with acks 0, or cannot be reached. Closing a
-   * connection earlier would discard those requests. A broker serves one connection in order, so a
-   * response to any later request proves that they were read.
+   * Resolves when each broker has read the acks=0 requests sent to it, or cannot be reached.
+   * Closing a connection earlier would discard those requests. A broker serves one connection in
+   * order, so a response to any later request proves that the broker has read the earlier ones.
    */
   async confirmReceipt(signal: AbortSignal): Promise<void> {
     const options = { lane: 'produce', maxVersion: 3, signal } as const
@@ -222,7 +223,7 @@ export class Sender implements Disposable {
     this.wake()
   }
 
-  /** Leader hints of Produce v10 (KIP-951). */
+  /** Applies the leader hints in a Produce response (version 10 and later, KIP-951). */
   #learnLeaders(response: ProduceResponse, find: ReturnType<typeof produceRequest>['find']): void {
     for (const { name, topicId, partitionResponses } of response.responses) {
       for (const { index, currentLeader } of partitionResponses) {
@@ -276,8 +277,8 @@ export class Sender implements Disposable {
   }
 
   #setTimer(atMs: number, nowMs: number): void {
-    // Keep a timer that fires earlier: waking too soon is cheaper than resetting the timer for each
-    // record.
+    // Keep the existing timer if it fires earlier: waking too soon is cheaper than resetting the
+    // timer for each record.
     if (this.#timer !== undefined && this.#timerAtMs <= atMs) return
     this.#timer?.cancel()
     this.#timer = undefined
@@ -329,7 +330,7 @@ function notifyOwners({ queue, batch, outcome }: Settlement<BatchBytes, SendCall
   const { baseOffset, logAppendTimeMs } = outcome
   const dropped = outcome.dropped?.length ? new Set(outcome.dropped) : undefined
   for (let index = 0; index < owners.length; index++) {
-    const owner = present(owners[index], 'a record must belong to a send call')
+    const owner = present(owners[index], 'a record in a batch has no send call')
     const offset = baseOffset < 0 ? -1 : baseOffset + index
     owner.stored(
       places[index] as number,
@@ -341,7 +342,7 @@ function notifyOwners({ queue, batch, outcome }: Settlement<BatchBytes, SendCall
   }
 }
 
-/** Adds a message to a size error, because some brokers send none. */
+/** Adds an error message to a "batch too large" failure, because some brokers send no message. */
 function withSize(failure: Failure, { sentBytes }: BatchBytes): Failure {
   const { code, message } = failure
   if (message !== undefined || !tooLarge.has(code)) return failure

@@ -100,7 +100,7 @@ export class DeadLetters<Data = unknown> {
     throw new KafkaError(first.code, message, { errors: refused })
   }
 
-  /** Discards dead letters, and resolves with their number. */
+  /** Discards the selected dead letters, and resolves with the number discarded. */
   async remove(which: DeadLetterSelection): Promise<number> {
     let count = 0
     await this.#handle(which, async records => {

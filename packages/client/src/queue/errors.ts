@@ -7,7 +7,10 @@ export class UnrecoverableError extends Error {
   override readonly name = 'UnrecoverableError'
 }
 
-/** Compares names, because the error may come from a thread or another copy of this package. */
+/**
+ * Compares the error's name instead of its class, because the error may come from a thread or from
+ * another copy of this package.
+ */
 export function isUnrecoverable(error: unknown): boolean {
   return error instanceof Error && error.name === 'UnrecoverableError'
 }

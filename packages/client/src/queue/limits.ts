@@ -33,8 +33,8 @@ export const defaultDeadLetterRetentionMs = 14 * dayMs
 export const defaultDedupMs = dayMs
 
 /**
- * For how long after a dead letter is redriven the brokers drop another redrive of it as a
- * duplicate. This only has to cover redrives that ran concurrently or were interrupted; completed
+ * After a dead letter is redriven, the brokers drop further redrives of it as duplicates for this
+ * long. This period only has to cover redrives that ran concurrently or were interrupted; completed
  * redrives are recorded in the control topic.
  */
 export const redriveDedupMs = 7 * dayMs
@@ -58,8 +58,8 @@ export const rememberedBytes = 16 * 1024 * 1024
 export const idleReaderMs = 30_000
 
 /**
- * How long a worker holds back jobs while it cannot read cancellations. It is longer than a
- * failover takes.
+ * How long a worker holds back jobs while it cannot read cancellations. This period is longer than
+ * a failover takes.
  */
 export const cancellationWaitMs = 20_000
 

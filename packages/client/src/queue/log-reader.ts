@@ -161,8 +161,8 @@ export function pageOf({ batches }: ReturnType<typeof fetchedRecords>, from: num
       }
     } catch (error) {
       if (!(error instanceof RecordsError)) throw error
-      // End the page here: the batch may have been decompressed up to the size limit before it
-      // failed.
+      // End the page here: the unreadable batch may have been decompressed up to the size limit
+      // before the error occurred.
       pageBytes = maxPageBytes
     }
     if (pageBytes >= maxPageBytes) return { records, nextOffset }

@@ -28,7 +28,10 @@ const ofJob = (name: string): string => `set it for the job: queue.add(name, dat
 const removed = 'remove it: finished jobs are deleted automatically, and dead letters expire'
 const locks = 'remove it: locks are renewed automatically, and jobs of a crashed worker run again'
 
-/** What to do about an option that belongs elsewhere, or that BullMQ or pg-boss has. */
+/**
+ * Advice for the error message about an option that belongs to another call, or that exists only in
+ * BullMQ or pg-boss.
+ */
 const advice: ReadonlyMap<string, string> = new Map([
   ...settingNames.map(name => [name, ofQueue(name)] as const),
   ...jobOptionNames.map(name => [name, ofJob(name)] as const),

@@ -1,9 +1,9 @@
 // Creates, updates, lists and deletes the topics and configs of queues. Every step is idempotent,
 // so any number of processes may open a new queue at once, or complete what another one began.
 //
-// The order matters. The dead letter topic comes first, and marks the name as a queue's. The group
-// configs come before the job topics, so that a broker that knows a job topic also knows that the
-// group starts at its first record.
+// The order matters. The dead letter topic is created first, and marks the name as belonging to a
+// queue. The group configs are written before the job topics are created, so that a broker that
+// knows a job topic also knows that the group starts at the first record of that topic.
 
 import { queueTopicConfigs } from '@klamm/protocol'
 import { type AdminCallOptions, settleOne } from '../admin/call.ts'
@@ -43,14 +43,14 @@ type SetupOptions = SettingOptions & Pick<QueueOptions, 'create' | 'signal'>
 
 interface Stored {
   readonly states: TopicStates
-  /** Undefined where the topic is missing, or the user may not describe the configs. */
+  /** An entry is undefined if its topic is missing or the user may not describe the configs. */
   readonly configs: Partial<Record<TopicRole | 'group', StoredConfigs | undefined>>
 }
 
 export interface OpenedQueue {
   /**
-   * Whether jobs may have a key (`ordered`) and a priority (`priorities`). Each is true if the user
-   * lacks the permission to find out.
+   * Whether jobs may have a key (`ordered`) and a priority (`priorities`). Each flag is also true
+   * if the user lacks the permission to check the setting.
    */
   readonly ordered: boolean
   readonly priorities: boolean
@@ -198,7 +198,8 @@ async function createMissing(
       const numPartitions = { normal: partitions, control: 2 }[role as string] ?? 1
       return { ...topic, numPartitions, replicationFactor }
     }
-    // A broker can order jobs by priority only among the partitions that it leads.
+    // Use the same replicas as the normal topic, because a broker can order jobs by priority only
+    // among the partitions that it leads.
     const normal = await core.metadata.topic(name, { signal })
     return { ...topic, replicaAssignment: normal.partitions }
   }
@@ -253,7 +254,10 @@ async function alter(
   if (changed.length > 0) await alterConfigs(core, { resources: changed }, { signal })
 }
 
-/** Services often share the code that opens a queue, but not the permission to configure it. */
+/**
+ * Alters the group configs, and continues if access is denied. Services often share the code that
+ * opens a queue, but not the permission to configure the queue.
+ */
 async function alterIfAllowed(
   { core, name }: QueueContext,
   configs: Configs,

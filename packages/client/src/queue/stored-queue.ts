@@ -34,7 +34,8 @@ export type TopicStates = Readonly<Record<TopicRole, TopicState>>
 
 /** Throws ERR_UNSUPPORTED_VERSION if the cluster cannot hold a queue. */
 export async function isKlammCluster(queue: QueueAddress, signal?: AbortSignal): Promise<boolean> {
-  // A broker that is starting reports stale feature levels, but refuses Metadata until it is ready.
+  // Send a Metadata request first. A broker that is starting reports stale feature levels, but
+  // rejects Metadata requests until it is ready.
   await topicStates(queue, { signal })
   const features = await describeFeatures(queue.core, { signal })
   const levelOf = (feature: string) => features.find(({ name }) => name === feature)?.level

@@ -26,7 +26,10 @@ export interface AcquiredSink {
   /** These offsets hold no record: compaction removed them, or they are transaction markers. */
   onGap(firstOffset: number, lastOffset: number): void
   onUnreadable(firstOffset: number, lastOffset: number, error: RecordsError): void
-  /** The response lacks the batches of these offsets. Reporting them as gaps would lose records. */
+  /**
+   * The response lacks the batches of these offsets. Reporting the offsets as gaps would lose
+   * records.
+   */
   onMissing(firstOffset: number, lastOffset: number): void
 }
 
@@ -98,7 +101,7 @@ class AcquiredOffsets {
     this.next = this.#ranges[0]?.firstOffset ?? Number.POSITIVE_INFINITY
   }
 
-  /** Takes the offset `next` and returns its delivery count. */
+  /** Advances past the offset `next`, and returns the delivery count of that offset. */
   takeNext(): number {
     const deliveryCount = this.#ranges[this.#index]?.deliveryCount ?? 0
     this.#moveTo(this.next + 1)

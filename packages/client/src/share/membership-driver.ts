@@ -45,7 +45,10 @@ export class MembershipDriver {
     this.#memberId = uuidFrom(core.env.random)
   }
 
-  /** Sends heartbeats until the signal aborts. Always rejects: with a KafkaError if it is fatal. */
+  /**
+   * Sends heartbeats until the signal aborts or a fatal error occurs. Never resolves; a fatal error
+   * rejects the promise with a KafkaError.
+   */
   async run(
     signal: AbortSignal,
     onHeartbeat: (member: Member, assignment: readonly AssignedTopic[]) => void,
@@ -79,7 +82,10 @@ export class MembershipDriver {
     this.#wake.notify()
   }
 
-  /** Tries once: if it fails, the coordinator removes the member when its session times out. */
+  /**
+   * Tries once to leave the group. If the request fails, the coordinator removes the member when
+   * the member's session times out.
+   */
   async leave(signal: AbortSignal): Promise<void> {
     if (this.#member === undefined) return
     await this.#send({ memberEpoch: -1, isFull: false, timeoutMs: leaveTimeoutMs }, signal)
@@ -123,8 +129,8 @@ export class MembershipDriver {
     if (KafkaError.is(cause) && cause.code !== 'ERR_UNSUPPORTED_VERSION') return cause
     const why = this.#errorMessage ? `${error} (${this.#errorMessage})` : error
     const what = `membership in share group ${this.#options.groupId} failed: ${why}`
-    // Klamm returns this error code for several limits, and its message already has specific
-    // advice.
+    // Klamm returns GROUP_MAX_SIZE_REACHED for several limits, and the broker's message already has
+    // specific advice.
     const isExplained = error === 'GROUP_MAX_SIZE_REACHED' && this.#member?.isKlamm === true
     const message = isExplained || advice[error] === undefined ? what : `${what}: ${advice[error]}`
     return new KafkaError(codeOf(error), message, { fatal: true, retriable: false, cause })

@@ -160,7 +160,7 @@ export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * Closes gracefully: stops fetching, waits for running handlers, sends the last acknowledgements
    * and leaves the group. After `timeoutMs` (default: 10 s) it aborts the signals of the remaining
    * messages, which are delivered again, and waits at most another second for the brokers. Safe to
-   * call more than once. A handler that awaits it waits for the whole timeout.
+   * call more than once. A handler that awaits `close` waits for the whole timeout.
    */
   async close({ timeoutMs = closeTimeoutMs }: { readonly timeoutMs?: number } = {}): Promise<void> {
     checkCloseTimeout(timeoutMs)

@@ -38,7 +38,8 @@ export interface ShareRunOptions<K = Buffer, V = Buffer> {
   readonly concurrency?: number | undefined
   /**
    * With `false`, a message stays locked after its handler returns, and must be acknowledged later.
-   * It then no longer counts towards `concurrency`. Default: `true`.
+   * Once the handler has returned, the message no longer counts towards `concurrency`. Default:
+   * `true`.
    */
   readonly autoAccept?: boolean | undefined
   /** Closes the consumer gracefully. */

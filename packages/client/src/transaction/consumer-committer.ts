@@ -31,7 +31,8 @@ export function consumerCommitter<K, V>(
     isLive: true,
     async member(wasRejected, signal) {
       const member = await consumer.groupMetadata({ signal })
-      // A revocation waits for the handler, so retrying during a revocation would delay the group.
+      // A revocation waits for the running handler, so retrying a rejected commit during a
+      // revocation would delay the group's rebalance.
       const lost = owners.find(({ state, fetch }) => {
         return state === 'removed' || (wasRejected && state === 'revoking') || fetch.isRecreated
       })

@@ -29,7 +29,7 @@ export const requestVersions = {
   2: { produce: undefined, txnOffsetCommit: 5, endTxn: 5 },
 } as const
 
-/** Later versions of AddPartitionsToTxn are for brokers. */
+/** The last version of AddPartitionsToTxn for clients; only brokers send later versions. */
 const lastClientVersion = 3
 
 /** Before this version (Kafka 2.5), InitProducerId cannot bump an epoch. */

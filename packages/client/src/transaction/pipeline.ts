@@ -59,7 +59,10 @@ export type PipelineInput<K, V> = Pick<
 /** No more messages are added to a transaction after this many ms, as in Kafka Streams. */
 const commitIntervalMs = 100
 
-/** The output of a crashed instance blocks `read_committed` consumers until this timeout. */
+/**
+ * The default transaction timeout. The uncommitted output of a crashed instance blocks
+ * `read_committed` consumers until this timeout expires.
+ */
 const defaultTimeoutMs = 10_000
 
 /** Throws ERR_INVALID_ARGUMENT. */
@@ -105,7 +108,7 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
     this.#producer = producer
   }
 
-  /** Health, lag, events and pausing. */
+  /** The pipeline's consumer, for checking health and lag, listening to events, and pausing. */
   get consumer(): PipelineInput<K, V> {
     return this.#consumer
   }

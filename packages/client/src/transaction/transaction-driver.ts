@@ -38,7 +38,7 @@ export class TransactionDriver {
   readonly core: ClientCore
   readonly settings: TransactionSettings
   readonly backoff: BackoffOptions
-  /** The error of the last request to the coordinator, unless it succeeded. */
+  /** The error of the last request to the coordinator; undefined if that request succeeded. */
   lastError: KafkaError | undefined
   readonly #options: DriverOptions
   readonly #machine = new TransactionMachine<KafkaError>()
@@ -60,7 +60,7 @@ export class TransactionDriver {
    * The transactional id, producer id, epoch and transaction version of the current transaction.
    */
   get session(): Session {
-    const identity = present(this.#machine.identity, 'a transaction must have a producer id')
+    const identity = present(this.#machine.identity, 'the transaction has no producer id')
     const { transactionalId } = this.settings
     return { transactionalId, identity, version: this.#machine.version }
   }
@@ -130,11 +130,12 @@ export class TransactionDriver {
   }
 
   /**
-   * Whether a batch may be sent to the partition now. Call `kick` after a series of these calls.
+   * Whether a batch may be sent to the partition now. After a series of these calls, call `kick` to
+   * send the request that adds any new partitions to the transaction.
    */
   readonly admits = (partition: Partition): boolean => this.#machine.admitPartition(partition)
 
-  /** Resolves when the group's offsets may be committed. `signal` is the transaction's. */
+  /** Resolves when the group's offsets may be committed. `signal` is the transaction's signal. */
   async addGroup(groupId: string, signal: AbortSignal): Promise<void> {
     for (;;) {
       if (signal.aborted) throw abortedError(signal)

@@ -32,9 +32,9 @@ export interface TransactionScope<K = RawData, V = RawData> {
   sendBatch(batch: ProducerBatch<K, V>): Promise<RecordMetadata[]>
   enqueue(record: SingleRecord<K, V>): Promise<RecordMetadata>
   /**
-   * Commits offsets, each the next one to read, together with the transaction. Pass the consumer
-   * that read the messages: the transaction then aborts if their partitions have moved to another
-   * member. With a group id, there is no such check.
+   * Commits offsets together with the transaction; each offset is that of the next message to read.
+   * Pass the consumer that read the messages: the transaction then aborts if the partitions have
+   * moved to another member. If you pass a group id instead, there is no such check.
    */
   sendOffsets(consumer: OffsetsOwner, offsets: readonly OffsetToCommit[]): Promise<void>
 }
@@ -199,7 +199,7 @@ export class OpenTransaction<K, V> implements Transaction<K, V> {
   #write<T>(start: () => Promise<T>): Promise<T> {
     if (this.signal.aborted) {
       const refused = Promise.reject(this.signal.reason)
-      // The commit reports the failure, so this need not be awaited.
+      // The commit reports the failure, so the caller need not await this promise.
       refused.catch(() => {})
       return refused
     }

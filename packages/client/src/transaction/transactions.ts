@@ -29,7 +29,7 @@ export class Transactions<K, V> {
       this.#latest = opened
       return opened.onOutcome
     })
-    return present(opened, '`begin` must have opened a transaction')
+    return present(opened, '`begin` did not open a transaction')
   }
 
   async run<T>(

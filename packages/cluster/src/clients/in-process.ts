@@ -1,5 +1,5 @@
-// In-process clients reach the brokers without sockets: each broker also listens on an in-process
-// network, to which its advertised address is redirected.
+// In-process clients reach the brokers without sockets. Each broker also listens on an in-process
+// network, and a client's connections to the broker's advertised address are redirected there.
 
 import {
   type Address,

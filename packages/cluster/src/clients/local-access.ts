@@ -1,5 +1,6 @@
 // Describes a cluster's access restrictions, and lets a program in the same process authenticate as
-// one of its users. In-process connections cannot do that: they always act as the cluster's owner.
+// one of the cluster's users. In-process connections cannot authenticate as a user: they always act
+// as the cluster's owner.
 
 import { addressText, type Network, NetworkError } from '@klamm/base/env'
 import { SocketNetwork } from '@klamm/base/node'

@@ -1,4 +1,4 @@
-// Presents an in-process stream to a broker as a Node socket, for KafkaJS's `socketFactory`.
+// Wraps an in-process connection to a broker in a Node socket, for KafkaJS's `socketFactory`.
 
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
@@ -18,7 +18,8 @@ export function socketFactoryOn(network: Network): SocketFactory {
   return ({ host, port, onConnect }) => {
     const socket: Duplex = new ProcessSocket(network, { kind: 'tcp', host, port })
     socket.once('connect', onConnect)
-    // Only a Duplex: the Socket methods that it adds are no-ops without a real network.
+    // The object is only a Duplex. Its additional Socket methods are no-ops, because there is no
+    // real network.
     return socket as Socket
   }
 }
@@ -28,7 +29,7 @@ class ProcessSocket extends Duplex {
   readonly #network: Network
   readonly #address: Address
   #stream: ByteStream | undefined
-  /** Closed by the broker. Buffered data may still be unread. */
+  /** True once the broker has closed the connection. Buffered data may still be unread. */
   #isClosed = false
   /** The callback of a write that waits for the stream to drain. */
   #drained: (() => void) | undefined

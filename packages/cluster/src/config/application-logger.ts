@@ -14,7 +14,10 @@ const levels = new Map<unknown, LogLevel>([
   ['silent', 'silent'],
 ])
 
-/** Without a logger, lines go to standard error. Throws ConfigError if it is not a logger. */
+/**
+ * Returns the function that writes log lines: to `logger`, or to standard error if there is none.
+ * Throws ConfigError if `logger` lacks the required methods.
+ */
 export function logWriter(logger: ApplicationLogger | undefined): (line: string) => void {
   if (logger === undefined) return standardError.write
   const missing = methods.filter(method => typeof logger?.[method] !== 'function')
@@ -25,7 +28,7 @@ export function logWriter(logger: ApplicationLogger | undefined): (line: string)
   )
 }
 
-/** The level that brokers must log at for this logger, if it has one. */
+/** The level at which brokers must log for this logger; undefined if the logger has no level. */
 export function levelOf(logger: ApplicationLogger | undefined): LogLevel | undefined {
   return levels.get(logger?.level)
 }

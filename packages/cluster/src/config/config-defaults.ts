@@ -1,8 +1,8 @@
 // The broker configs whose defaults differ from Kafka's.
 
 /**
- * Detects a failed broker in 3 s instead of 9 s: the brokers share one host, and KafkaJS clients
- * exhaust their default retries after about 9 s.
+ * With these defaults, a failed broker is detected in 3 s instead of Kafka's 9 s: the brokers share
+ * one host, and KafkaJS clients exhaust their default retries after about 9 s.
  */
 export function defaultConfig(brokers: number): readonly (readonly [string, string])[] {
   return [

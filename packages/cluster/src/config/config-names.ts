@@ -80,7 +80,8 @@ const maxListedNames = 20
  * it is similar, not counting the `prefix` that all names share.
  */
 export function unknownName(given: string, names: readonly string[], prefix = ''): string {
-  // After a mistyped separator, the name includes the value, which can be a password.
+  // If the separator was mistyped, `given` also contains the value, which can be a password. Show
+  // only the part before the separator.
   const [head = ''] = given.split(/[=:\s]/, 1)
   const name = excerpt(head)
   const problem = `unknown name '${name}${head === given ? '' : '...'}'`

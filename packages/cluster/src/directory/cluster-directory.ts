@@ -49,7 +49,7 @@ export class ClusterDirectory implements AsyncDisposable {
 
   /**
    * Locks the directory, creating it if needed. Throws ConfigError, without changing anything, if
-   * it is in use, holds other data, or holds a cluster with a different layout.
+   * the directory is in use, holds other data, or holds a cluster with a different layout.
    */
   static async open(path: string, spec: CheckedSpec, random: Random): Promise<ClusterDirectory> {
     await makeDirectory(path)
@@ -93,7 +93,7 @@ async function take(path: string): Promise<ProcessLock> {
   }
 }
 
-/** Needs no lock. Undefined when there is no cluster here yet. */
+/** Reads cluster.json, which needs no lock. Returns undefined if `path` holds no cluster yet. */
 export async function readClusterRecord(path: string): Promise<ClusterRecord | undefined> {
   let text: string
   try {

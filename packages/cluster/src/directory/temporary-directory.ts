@@ -2,9 +2,9 @@
 // directory and for the sockets of broker processes. Also removes the directories that a killed
 // process left behind.
 //
-// The owner locks its directory and only then marks it. A marked directory whose lock is free is
-// therefore abandoned, whatever PID namespace its owner was in. The mark is deleted last, so that a
-// removal that is interrupted is repeated.
+// The owner locks its directory and only then writes a marker file. A marked directory whose lock
+// is free is therefore abandoned, whatever PID namespace its owner was in. The marker file is
+// deleted last, so that the next cleanup repeats an interrupted removal.
 
 import { readdirSync, rmSync } from 'node:fs'
 import { lstat, mkdtemp, opendir, readdir, rm, writeFile } from 'node:fs/promises'
@@ -112,7 +112,7 @@ async function isMarkedAndOwn(path: string): Promise<boolean> {
   if (!namePattern.test(basename(path))) return false
   const found = await lstat(path)
   if (!found.isDirectory()) return false
-  // Windows has no user ids, but a temporary directory for each user.
+  // Windows has no user ids to compare; instead, each user has a separate temporary directory.
   const uid = process.geteuid?.()
   if (uid !== undefined && (found.uid !== uid || (found.mode & 0o077) !== 0)) return false
   return (await lstat(join(path, markName))).isFile()
@@ -136,7 +136,7 @@ async function remove(path: string, lock: Disposable | undefined): Promise<void>
     const names = (await unlessRefused(() => readdir(path))) ?? []
     for (const name of names.filter(isContent)) await rm(join(path, name), everything)
   } finally {
-    // Windows does not delete a file that is open.
+    // Release the lock first, because Windows cannot delete a file that is open.
     lock?.[Symbol.dispose]()
   }
   await rm(path, { ...everything, maxRetries: 2 })
@@ -148,8 +148,8 @@ function removeAllAtExit(): void {
       for (const name of readdirSync(path).filter(isContent)) rmSync(join(path, name), everything)
       rmSync(path, everything)
     } catch (error) {
-      // Broker threads are still writing files; the next cleanup of abandoned directories removes
-      // them.
+      // Removal can fail while broker threads are still writing files. The next cleanup of
+      // abandoned directories removes what is left.
       if (!isRefusal(error)) throw error
     }
   }

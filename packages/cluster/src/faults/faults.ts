@@ -18,7 +18,7 @@ interface FaultsOptions {
   /** Creates an admin client for the cluster; the caller closes it. */
   readonly admin: () => Admin
   readonly brokerIds: () => readonly number[]
-  /** The id that the next added broker gets; faults can be set for it beforehand. */
+  /** The id that the next added broker gets. Faults can be set for a broker before it is added. */
   readonly nextBrokerId: () => number
   /** False for a broker that is stopped, killed or paused. */
   readonly isRunning: (brokerId: number) => boolean
@@ -99,8 +99,8 @@ export class Faults {
   }
 
   /**
-   * Moves the leadership of a partition to a broker. If that broker has no replica, it first
-   * replaces the last replica. Resolves when it is the leader.
+   * Moves the leadership of a partition to a broker. If that broker has no replica, the partition's
+   * last replica is first reassigned to it. Resolves when the broker is the leader.
    */
   async moveLeader({ topic, partition = 0, to }: LeaderMove): Promise<void> {
     checkText('topic', topic)

@@ -88,7 +88,7 @@ export class MovableClock implements Clock {
   #fire(pending: Pending): void {
     pending.real.cancel()
     const isPending = this.#pending.delete(pending)
-    assert(isPending, 'a timer must fire only once')
+    assert(isPending, 'a timer fired again or after it was cancelled')
     pending.run()
   }
 

@@ -15,7 +15,7 @@ const waitLimitMs = 30_000
 
 const pollMs = 50
 
-/** Resolves when the broker leads. Throws ConfigError, or the admin's KafkaError. */
+/** Resolves when broker `to` is the leader. Throws ConfigError, or the admin's KafkaError. */
 export async function moveLeader(
   mover: Mover,
   { topic, partition, to }: { topic: string; partition: number; to: number },
@@ -59,7 +59,10 @@ async function waitFor({ clock }: Mover, failure: string, holds: () => Promise<b
   const deadlineMs = clock.monotonicMs() + waitLimitMs
   while (!(await holds())) {
     if (clock.monotonicMs() > deadlineMs) {
-      throw new ConfigError(`${failure} after ${waitLimitMs / 1_000} s; heal its faults first`)
+      throw new ConfigError(
+        `${failure} after ${waitLimitMs / 1_000} s; ` +
+          'if a fault was injected into this broker, heal that fault first',
+      )
     }
     await clock.sleep(pollMs)
   }

@@ -140,7 +140,7 @@ function resourceOf({ type, name }: Resource): ConfigResource {
 
 function resultOf(resource: Resource | undefined): ResourceResult {
   const { type = ConfigResourceTypes.UNKNOWN, name = '' } = resource ?? {}
-  // KafkaJS returns null, although its types declare a string.
+  // KafkaJS returns a null `errorMessage`, although its types declare a string.
   return { errorCode: 0, errorMessage: null as never, resourceName: name, resourceType: type }
 }
 

@@ -141,7 +141,10 @@ export async function resetOffsets(
   await ofIdleGroup(groupId, () => admin.resetOffsets({ groupId, topic, to }))
 }
 
-/** Runs `set`, and explains the error that means the group still has members. */
+/**
+ * Runs `set`. If it fails with UNKNOWN_MEMBER_ID, which means that the group still has members,
+ * throws an error that explains this.
+ */
 async function ofIdleGroup(groupId: string, set: () => Promise<unknown>): Promise<void> {
   try {
     await set()

@@ -107,8 +107,8 @@ export class ActiveBatch {
   }
 
   /**
-   * Commits if due, as KafkaJS does after each message, and yields in case the handler is
-   * CPU-bound.
+   * Called after each message. Commits offsets if a commit is due, as KafkaJS does, and yields to
+   * the event loop in case the handler is CPU-bound.
    */
   async messageDone(): Promise<void> {
     const { autoCommit = true } = this.#deps.config
@@ -116,7 +116,10 @@ export class ActiveBatch {
     if (this.#yielder.isDue()) await this.#yielder.yieldNow()
   }
 
-  /** Commits after each batch as KafkaJS does, but without waiting. Events report failures. */
+  /**
+   * Commits offsets after each batch as KafkaJS does, but does not wait for the commit. A failed
+   * commit is reported through an event.
+   */
   commitInBackground(): void {
     const { config, consumer } = this.#deps
     if (config.autoCommit === false) return

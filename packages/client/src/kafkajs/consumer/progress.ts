@@ -28,8 +28,8 @@ export class Progress {
   }
 
   /**
-   * Discards the partition's resolved offset if it is beyond the new batch's `firstOffset`, because
-   * it then belongs to a deleted topic of the same name.
+   * Discards the partition's resolved offset if it is beyond the new batch's `firstOffset`. Such an
+   * offset belongs to a deleted topic of the same name.
    */
   batchStarted(topic: string, partition: number, firstOffset: number): void {
     const key = `${topic}-${partition}`

@@ -71,14 +71,14 @@ export class Session {
   }
 
   /**
-   * Waits for running handlers, commits, leaves the group, and closes the connections. Resolves
-   * earlier for a handler that calls it, as the native `close` does.
+   * Waits for running handlers, commits, leaves the group, and closes the connections. If a handler
+   * calls this method, the promise resolves earlier, as with the native `close`.
    */
   async stop(): Promise<void> {
     this.#isStopped = true
     const closed = this.consumer.close({ timeoutMs: foreverMs })
     // As in KafkaJS, handlers have no time limit; once they finish, the default close timeout
-    // applies. A failure is reported by `closed`.
+    // applies. The error is ignored here because the promise `closed` reports it.
     this.#idle.then(() => this.consumer.close()).catch(() => {})
     await closed
     if (this.#hasReportedStop) return

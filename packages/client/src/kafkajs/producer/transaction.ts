@@ -69,7 +69,8 @@ export function kafkaJsTransaction(
         }
       }),
     async abort() {
-      // Applications usually call `abort` after a failed commit; throwing would hide that error.
+      // Applications usually call `abort` after a failed commit; throwing here would hide the
+      // commit's error.
       if (state === 'commitFailed') return
       await whileActive(() => {
         state = 'ended'

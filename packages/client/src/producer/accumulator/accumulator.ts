@@ -1,6 +1,6 @@
-// Holds a producer's records from `send` until acknowledgement: batches per partition, what to send
-// when and to which broker, memory and deadlines. It does no I/O and reads no clock; the producer's
-// sender drives it.
+// Holds a producer's records from `send` until they are acknowledged. The accumulator batches them
+// per partition, decides when to send each batch and to which broker, and enforces the memory limit
+// and the deadlines. It does no I/O and reads no clock; the producer's sender drives it.
 
 import { type BackoffOptions, backoffMs, type Random } from '@klamm/base'
 import { Batch, type BatchSettings, type ProducerIdentity, type RecordSink } from './batch.ts'
@@ -149,7 +149,8 @@ export class Accumulator<S extends RecordSink, T> {
     const shipments: Shipment<S, T>[] = []
     const served: PartitionQueue<S, T>[] = []
     this.#wakeAtMs = Number.POSITIVE_INFINITY
-    // Recomputed below, because the batches that needed a producer id may have expired.
+    // Reset the flag and recompute it below, because the batches that needed a producer id may have
+    // expired.
     this.#wantsIdentity = false
     for (const queue of this.#active) {
       if (this.#ship(queue, rules, nowMs, leaders, shipments)) served.push(queue)
@@ -248,9 +249,7 @@ export class Accumulator<S extends RecordSink, T> {
     }
   }
 
-  /**
-   * Drops each unsent batch for which all the send calls with records in it have stopped waiting.
-   */
+  /** Drops an unsent batch if every send call that has records in the batch has stopped waiting. */
   dropUnwanted(isGone: (owner: T) => boolean): void {
     for (const queue of [...this.#active]) {
       for (const batch of queue.unsent()) {
@@ -361,7 +360,10 @@ export class Accumulator<S extends RecordSink, T> {
     this.#replace(queue, batch, [others], false)
   }
 
-  /** Replaces a batch with `parts`. `isComplete` is true if they hold all of its records. */
+  /**
+   * Replaces a batch with smaller batches, one for each list in `indexes`. `isComplete` is true if
+   * together they hold all records of the original batch.
+   */
   #replace(
     queue: PartitionQueue<S, T>,
     batch: Batch<S, T>,
@@ -399,5 +401,8 @@ export class Accumulator<S extends RecordSink, T> {
   }
 }
 
-/** The outcome of a batch that is known to be stored only because a later one was acknowledged. */
+/**
+ * The outcome of a batch whose offset is unknown: only the acknowledgement of a later batch shows
+ * that this batch was stored.
+ */
 const storedAtUnknownOffset = { kind: 'stored', baseOffset: -1, logAppendTimeMs: -1 } as const

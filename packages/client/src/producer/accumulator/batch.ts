@@ -42,10 +42,11 @@ export interface ProducerIdentity {
 export type BatchState = 'open' | 'closed' | 'inFlight' | 'waiting' | 'settled'
 
 /**
+ * Why a batch may be in the log even though the broker returned a sequence error:
  * - `timeout`, `failure`: another batch of the partition timed out or failed with an unknown
- *   outcome. A request delayed on an old connection can still fill the gap and store both.
- * - `split`: it is part of a batch that may be stored as a whole, and brokers only recognize whole
- *   batches.
+ *   outcome. A request delayed on an old connection can still fill the gap and store both batches.
+ * - `split`: the batch is part of a larger batch that may be stored as a whole, and brokers only
+ *   recognize whole batches as duplicates.
  */
 export type Ambiguity = 'timeout' | 'failure' | 'split'
 
@@ -86,7 +87,7 @@ export class Batch<S extends RecordSink, T> {
   attempts = 0
   /** Earliest time of the next attempt. */
   retryAtMs = 0
-  /** Epoch of the leader that it was last sent to; -1 if unknown. */
+  /** The epoch of the leader to which this batch was last sent; -1 if unknown. */
   leaderEpoch = -1
   /** An attempt with the current sequence may already be stored, or may be stored later. */
   mayBeStored = false

@@ -22,7 +22,7 @@ export class Memory {
     return this.#usedBytes
   }
 
-  /** Whether `bytes` more fit within the limit. Always true while no memory is in use. */
+  /** Whether another `bytes` bytes fit within the limit. Always true while no memory is in use. */
   hasCapacity(bytes: number): boolean {
     return this.#usedBytes === 0 || this.#usedBytes + bytes <= this.#limitBytes
   }
@@ -44,6 +44,6 @@ export class Memory {
   release(batch: Batch<RecordSink, unknown>): void {
     this.#usedBytes -= batch.countedBytes
     batch.countedBytes = 0
-    assert(this.#usedBytes >= 0, 'used memory must not be negative')
+    assert(this.#usedBytes >= 0, 'the producer buffer usage became negative')
   }
 }

@@ -29,8 +29,9 @@ export interface SendRules {
 const maxProducerEpoch = 0x7fff
 
 /**
- * How long after its last acknowledgement a leader is assumed to still hold the producer's state,
- * in ms. Brokers expire an idle producer after `producer.id.expiration.ms`, a day by default.
+ * For how long after its last acknowledgement a leader is assumed to still hold the producer's
+ * state, in ms. Brokers expire an idle producer after `producer.id.expiration.ms`, a day by
+ * default.
  */
 const provenForMs = 60_000
 
@@ -67,9 +68,10 @@ export class PartitionQueue<S extends RecordSink, T> {
   #nextFollowsGap = false
   /**
    * The time and leader epoch at which a leader last accepted a batch with the current producer id
-   * and epoch. Until a leader has done so, only one batch may be in flight. A log without producer
-   * state accepts any first sequence, so if it accepted a later batch, an earlier batch that was
-   * rejected for another reason could never be appended (KAFKA-14920).
+   * and epoch. Until a leader has done so, only one batch may be in flight. The reason is that a
+   * log without producer state accepts any first sequence number. With two batches in flight, the
+   * leader could reject the first for an unrelated reason and accept the second; the first could
+   * then never be appended (KAFKA-14920).
    */
   #proof: Proof = unproven
 
@@ -132,8 +134,8 @@ export class PartitionQueue<S extends RecordSink, T> {
   }
 
   /**
-   * Returns the batch to send now, if any. `leaderEpoch` is the current leader's: a retry to a new
-   * leader skips the backoff.
+   * Returns the batch to send now, if any. `leaderEpoch` is the epoch of the partition's current
+   * leader. If the leader has changed, a retry skips the backoff.
    */
   next(nowMs: number, rules: SendRules, leaderEpoch: number): Batch<S, T> | undefined {
     const head = this.#started[0]
@@ -189,8 +191,9 @@ export class PartitionQueue<S extends RecordSink, T> {
   }
 
   /**
-   * Handles an out-of-order sequence error. It is expected if an earlier batch still has to be
-   * sent. Otherwise there is a gap, or the broker has lost records: the batches need new sequences.
+   * Handles an out-of-order sequence error. The error is expected if an earlier batch still has to
+   * be sent. Otherwise the sequence numbers have a gap or the broker has lost records, and the
+   * batches need new sequence numbers.
    */
   outOfSequence(batch: Batch<S, T>, retryAtMs: number): void {
     this.retry(batch, retryAtMs)
@@ -221,8 +224,8 @@ export class PartitionQueue<S extends RecordSink, T> {
   }
 
   /**
-   * Replaces a batch with smaller ones, which keep its sequences if no record is missing
-   * (`isComplete`). `parts` must not be empty.
+   * Replaces a batch with smaller batches. These keep the original sequence numbers if no record is
+   * missing (`isComplete`). `parts` must not be empty.
    */
   replace(batch: Batch<S, T>, parts: readonly Batch<S, T>[], isComplete: boolean): void {
     this.#removeInFlight(batch)
@@ -236,7 +239,7 @@ export class PartitionQueue<S extends RecordSink, T> {
       part.baseSequence = sequence
       sequence = addToSequence(sequence, part.recordCount)
     }
-    const first = present(parts[0], 'a split batch must have parts')
+    const first = present(parts[0], 'a batch was split into zero parts')
     first.followsGap = batch.isIdempotent && (batch.followsGap || !isComplete)
     this.#started.splice(this.#started.indexOf(batch), 1, ...parts)
     this.#check()
@@ -315,15 +318,19 @@ export class PartitionQueue<S extends RecordSink, T> {
     if (!isProven || this.#nextFollowsGap || this.#started.length >= maxInFlight) return undefined
     if (this.#identity?.producerId !== identity?.producerId) return undefined
     if (identity?.isTransactional === true && identity !== this.#identity) return undefined
-    // Send nothing behind a batch that follows a gap, which may be rejected, or behind a retried
-    // batch, which the broker recognizes as a duplicate only if it is among the last five.
+    // Send no new batch while an earlier batch follows a gap or has been retried. The broker may
+    // reject a batch that follows a gap, and it recognizes a retried batch as a duplicate only if
+    // that batch is among the producer's last five.
     if (this.#started.some(({ followsGap, attempts }) => followsGap || attempts > 1)) {
       return undefined
     }
     return isReady(batch, nowMs, rules, false) ? batch : undefined
   }
 
-  /** Send one batch at a time: a broker would reject the batches that follow a missing batch. */
+  /**
+   * Returns the batch to retry now, if any. Retries are sent one at a time, because a broker would
+   * reject the batches that follow a missing batch.
+   */
   #repeat(
     head: Batch<S, T>,
     nowMs: number,
@@ -375,14 +382,14 @@ export class PartitionQueue<S extends RecordSink, T> {
   }
 
   #removeInFlight(batch: Batch<S, T>): void {
-    assert(batch.state === 'inFlight', 'a completed batch must be in flight', () => this.#name)
+    assert(batch.state === 'inFlight', 'the completed batch was not in flight', () => this.#name)
     this.#inFlight -= 1
   }
 
   /** Removes the batch from `#started` and returns the one after it. */
   #remove(batch: Batch<S, T>): Batch<S, T> | undefined {
     const index = this.#started.indexOf(batch)
-    assert(index >= 0, 'the batch must be in its queue', () => this.#name)
+    assert(index >= 0, 'cannot remove a batch that is not among the sent batches', () => this.#name)
     batch.state = 'settled'
     this.#started.splice(index, 1)
     this.#check()
@@ -390,8 +397,8 @@ export class PartitionQueue<S extends RecordSink, T> {
   }
 
   #check(): void {
-    assert(this.#inFlight >= 0, 'a batch must not complete twice', () => this.#name)
-    assert(this.#inFlight <= this.#started.length, 'in-flight batches must have been started')
+    assert(this.#inFlight >= 0, 'the in-flight batch count became negative', () => this.#name)
+    assert(this.#inFlight <= this.#started.length, 'more batches are in flight than were sent')
   }
 
   get #name(): string {

@@ -1,5 +1,6 @@
-// When batches may be sent again under a new producer epoch or id. A broker cannot recognize such a
-// batch as a retry, so the old copy must be absent from the log and unable to arrive later.
+// Decides when batches may be sent again under a new producer epoch or id. A broker cannot
+// recognize such a batch as a retry, so the old copy must be absent from the log and unable to
+// arrive later.
 //
 // Each function takes the batches of one partition that were sent at least once, oldest first.
 

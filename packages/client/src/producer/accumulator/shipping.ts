@@ -41,7 +41,7 @@ export class Shipping<S extends RecordSink, T> {
     this.#limits = limits
   }
 
-  /** When the broker's throttling ends; in the past if it is not throttling. */
+  /** The time at which the broker's throttling ends; a time in the past if it is not throttling. */
   mutedUntilMs(brokerId: number): number {
     return this.#broker(brokerId).mutedUntilMs
   }
@@ -75,7 +75,7 @@ export class Shipping<S extends RecordSink, T> {
     const broker = this.#broker(brokerId)
     broker.inFlight -= 1
     broker.mutedUntilMs = Math.max(broker.mutedUntilMs, mutedUntilMs)
-    assert(broker.inFlight >= 0, 'a Produce request must complete only once')
+    assert(broker.inFlight >= 0, 'the count of in-flight Produce requests became negative')
   }
 
   #broker(brokerId: number): BrokerState {

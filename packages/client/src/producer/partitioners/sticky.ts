@@ -35,7 +35,8 @@ export class StickyPartitioner implements Partitioner {
   }
 
   /**
-   * Picks the less backlogged of two random partitions: slow brokers get less but are not starved.
+   * Picks two random partitions and returns the one with fewer queued bytes. Slow brokers thus
+   * receive fewer records, but are not starved.
    */
   #choose(partitions: PartitionsView, current: number): number {
     const first = this.#another(partitions, current)

@@ -51,8 +51,8 @@ export class EventWriter {
   }
 
   /**
-   * Waits briefly for pending events to be stored. The queue's producer keeps delivering any that
-   * take longer.
+   * Waits briefly for pending events to be stored. If that takes longer, the queue's producer
+   * continues to deliver the events in the background.
    */
   async flush(): Promise<void> {
     this.#sendCompleted()

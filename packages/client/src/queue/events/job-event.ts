@@ -64,7 +64,7 @@ export function eventsIn({ offset, key, value, headers }: StoredRecord): JobEven
   if (type === undefined || key === null) return []
   const addedAt = numberHeader(headers, addedHeader)
   const error = headerText(headers, jobHeaders.error)
-  // Copied, because a view would keep the whole response in memory.
+  // Copy the value, because a view would keep the whole fetch response in memory.
   const own = value === null ? undefined : Uint8Array.from(value)
   return [{ type, id: textOf(key), addedAt, offset, value: own, error }]
 }
@@ -94,7 +94,7 @@ export function cancels(event: JobEvent | undefined, addedAt: number | undefined
 }
 
 export interface CurrentEvents {
-  /** Undefined while the job is not finished. */
+  /** The event that finished the job; undefined while the job is not finished. */
   readonly final: JobEvent | undefined
   readonly progress: JobEvent | undefined
 }

@@ -101,7 +101,8 @@ export class JobWatcher<Result> {
         if (final === undefined) await changed.promise
         else if (final.type !== 'dead' || final === confirmed) return final
         else {
-          // The dead letter may have been redriven since, which is recorded in the events topic.
+          // The dead letter may have been redriven in the meantime. The events topic records
+          // redrives, so read that topic to its end first.
           await readers.events.cover()
           confirmed = final
         }

@@ -24,7 +24,10 @@ export interface RunSettings {
   readonly timeoutMs: number | undefined
 }
 
-/** Creates its signal on first use: an AbortController costs more than the rest of an empty job. */
+/**
+ * A job context that creates its abort signal on first use, because an AbortController costs more
+ * than all other processing of an empty job.
+ */
 class LazyContext implements JobContext {
   #controller: AbortController | undefined
 

@@ -1,5 +1,5 @@
-// Runs in a thread of the pool: imports a handler's module and calls it for one job at a time. It
-// imports nothing else, so that threads start quickly.
+// Runs in a thread of the pool: imports a handler's module and calls the handler for one job at a
+// time. This file imports nothing else, so that threads start quickly.
 
 import type { MessagePort } from 'node:worker_threads'
 import type { Job, JobHandler } from '../types.ts'

@@ -1,5 +1,6 @@
-// Runs a handler that is given as a module in a Piscina pool. Each running job has a thread of its
-// own, so that terminating one fails no other job. Piscina is loaded with the first such worker.
+// Uses a Piscina thread pool to run a handler that is given as a module. Each running job has its
+// own thread, so that terminating a thread fails no other job. Piscina is loaded only when the
+// first worker with such a handler needs it.
 
 import { isAbsolute } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -121,7 +122,8 @@ export class ThreadPool implements AsyncDisposable {
 
   #task({ job }: JobRun<unknown, unknown>, port: ThreadTask['port']): ThreadTask {
     const { updateProgress: _, data, ...fields } = job
-    // Sending a view to a thread would copy the whole fetch response that it points into.
+    // Copy the bytes: sending a view to a thread would copy the whole fetch response that the view
+    // points into.
     const own = data instanceof Uint8Array ? Uint8Array.from(data) : data
     return { module: this.#module, job: { ...fields, data: own }, port }
   }

@@ -20,19 +20,19 @@ export interface SharePartitionId {
   readonly partition: number
 }
 
-/** `M` is whatever the driver attaches to a record. */
+/** `M` is the type of the message that the driver attaches to an acquired record. */
 export class Acquisition<M> {
   readonly owner: AcquisitionOwner<M>
   readonly offset: number
   /** Inclusive. */
   readonly lastOffset: number
   message: M | undefined
-  /** The application's decision; undefined while it still processes the record. */
+  /** The application's decision; undefined while the application is still processing the record. */
   acknowledgement: Acknowledgement | undefined
   /** The acknowledgement that the request in flight carries for this lock. */
   sent: Acknowledgement | undefined
   isQueued = false
-  /** The acknowledgement was confirmed, or `loss` is set. */
+  /** True once the acknowledgement was confirmed or `loss` is set. */
   isFinished = false
   loss: Loss | undefined
   /** The acknowledgement failed, but may have taken effect. */

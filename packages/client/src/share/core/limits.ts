@@ -14,9 +14,9 @@ export const reservationMs = 200
 
 /**
  * How long a fetch may wait at an Apache Kafka broker while the member holds locks there, in ms.
- * Kafka does not read an acknowledgement that is queued behind a waiting fetch. Sending it on a
- * second connection would advance the session epoch, which would fail the fetch after it has
- * acquired records.
+ * Kafka does not read an acknowledgement that is queued behind a waiting fetch. Sending the
+ * acknowledgement on a second connection would advance the session epoch, and the waiting fetch
+ * would then fail after it has acquired records.
  */
 export const waitWithLocksMs = 50
 

@@ -178,7 +178,9 @@ export class PartitionLocks<M> implements AcquisitionOwner<M> {
     }
   }
 
-  /** Gives up all locks. Acknowledgements in flight still get their result. */
+  /**
+   * Gives up all locks, except those whose acknowledgement is in flight and still gets a result.
+   */
   loseAll(loss: Loss): void {
     for (const acquisition of this.#held.values()) {
       if (!isDecisionInFlight(acquisition)) this.#finish(acquisition, loss)

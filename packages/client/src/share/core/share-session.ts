@@ -135,7 +135,7 @@ export class ShareSession<M> {
     return false
   }
 
-  /** Requires `canFetch`. */
+  /** Plans the next fetch. The caller must check `canFetch` first. */
   takeFetch(maxRecords: number, waitMs: number, nowMs: number): FetchPlan<M> {
     const mustBeBrief =
       !this.#options.endsWaitOnRequest && this.allLocks().some(locks => locks.hasUnsent)
@@ -188,7 +188,7 @@ export class ShareSession<M> {
     return plan === this.#fetch || plan === this.#acknowledge
   }
 
-  /** Call it after the response's partitions have been applied. */
+  /** Completes the fetch. Call this after applying the result of each partition in the response. */
   onFetched(recordCount: number): void {
     this.hasBacklog = recordCount >= (this.#fetch?.maxRecords ?? 1)
     this.#fetch = undefined

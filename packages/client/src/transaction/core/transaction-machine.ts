@@ -131,7 +131,7 @@ export class TransactionMachine<P extends Problem> {
   }
 
   begin(): void {
-    assert(this.#phase === 'ready', "the phase must be 'ready' to begin a transaction")
+    assert(this.#phase === 'ready', "cannot begin a transaction: the phase is not 'ready'")
     this.#phase = 'open'
     this.#partitions.clear()
     this.#newPartitions.clear()
@@ -143,7 +143,10 @@ export class TransactionMachine<P extends Problem> {
     this.#rejection = undefined
   }
 
-  /** Whether a batch may be sent to the partition now. If not, the partition will be added. */
+  /**
+   * Whether a batch may be sent to the partition now. If the only obstacle is that the partition is
+   * not yet in the transaction, queues the partition for AddPartitionsToTxn.
+   */
   admitPartition({ topic, partition }: Partition): boolean {
     if (!this.#admit()) return false
     if (this.#version === 2) return true
@@ -161,9 +164,9 @@ export class TransactionMachine<P extends Problem> {
     return false
   }
 
-  /** All records and offsets of the transaction must have been acknowledged. */
+  /** Starts the commit. Call this only after all records and offsets have been acknowledged. */
   commit(): void {
-    assert(this.#phase === 'open', 'a transaction must be open to be committed')
+    assert(this.#phase === 'open', 'cannot commit: no transaction is open')
     if (this.#hasStarted) this.#phase = 'committing'
     else this.#end({ kind: 'committed' }, 'ready')
   }
@@ -265,7 +268,7 @@ export class TransactionMachine<P extends Problem> {
 
   /** Returns the request in flight, unless the producer has failed meanwhile. */
   #completed(): CoordinatorRequest | undefined {
-    const request = present(this.#inFlight, 'a request must be in flight when a response arrives')
+    const request = present(this.#inFlight, 'a response arrived with no request in flight')
     this.#inFlight = undefined
     return this.#phase === 'failed' ? undefined : request
   }
@@ -274,7 +277,8 @@ export class TransactionMachine<P extends Problem> {
     if (kind === 'abort') this.fail(cause)
     else if (kind !== 'commit') this.abort(cause)
     else if (this.#isInDoubt) {
-      // The coordinator accepts the abort only if the earlier attempt did not commit.
+      // Abort to learn the outcome: the coordinator accepts the abort only if the earlier commit
+      // attempt did not succeed.
       this.#rejection = cause
       this.#phase = 'aborting'
     } else this.#end({ kind: 'aborted', cause }, 'aborting')

@@ -1,5 +1,5 @@
-// Parses the text of a YAML configuration file within fixed limits. Errors give a line and a column
-// and never quote the text, as the parser's own messages do: the text contains passwords.
+// Parses the text of a YAML configuration file within fixed limits. Errors give a line and a
+// column. Unlike the parser's own messages, they never quote the file, which contains passwords.
 
 import { Buffer } from 'node:buffer'
 import { ConfigError } from '@klamm/base/env'
@@ -28,7 +28,7 @@ export const maxYamlDepth = 32
 
 export interface YamlDocument {
   readonly text: string
-  /** Undefined: the file is empty or has only comments. */
+  /** Undefined if the file is empty or has only comments. */
   readonly root: ParsedNode | undefined
   /** Creates the error for a problem at the character `offset` in the YAML text. */
   errorAt(offset: number, problem: string): ConfigError
