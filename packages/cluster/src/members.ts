@@ -58,7 +58,7 @@ export class Members {
     const record = newRecord(spec, random)
     const save = async (): Promise<void> => {}
     if (spec.mode === 'inline') return new Members(spec, { path: undefined, save }, record, random)
-    // A killed thread or process loses its memory, so data that must survive it is kept in files.
+    // A killed thread or process loses its memory, so store the data in temporary files.
     const directory = stack.use(await TemporaryDirectory.create())
     // In process mode the brokers outlive this process briefly and remove the directory themselves.
     if (spec.mode === 'worker') directory.removeAtExit()

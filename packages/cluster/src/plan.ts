@@ -13,7 +13,7 @@ export interface BrokerPlan {
 /** Assigns brokers to zones round-robin: brokers 1, 2 and 3 are in the first three zones. */
 export function planCluster({ zones, brokersPerZone }: CheckedSpec): readonly BrokerPlan[] {
   const count = zones.length * brokersPerZone
-  // The first brokers are in different zones, so the voters are too.
+  // The first brokers become the voters, so round-robin also spreads the voters over the zones.
   const voters = voterCount(count)
   return Array.from({ length: count }, (_, i) => ({
     brokerId: i + 1,

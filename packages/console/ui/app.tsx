@@ -101,7 +101,7 @@ function Screen({ path: [id = 'overview', name, ...rest] }: { path: readonly str
   if (section !== undefined && name === undefined) return <section.Screen />
   if (name !== undefined && rest.length === 0) {
     if (id === 'groups') return <GroupScreen groupId={name} />
-    // These names become part of a request's path, where `..` would select another route.
+    // Topic and queue names become part of a request's path, where `..` would select another route.
     const isTopicName = /^(?!\.\.?$)[\w.-]+$/.test(name)
     if (id === 'topics' && isTopicName) return <TopicScreen topic={name} />
     if (id === 'queues' && isTopicName) return <QueueScreen name={name} />

@@ -2,10 +2,10 @@
 // Raft state must not vote under its old identity (RAFT-16), so new voters agree in two rounds:
 //    empty    until all other voters are seen empty or waiting; `waiting` is then persisted
 //    waiting  until all other voters are seen waiting or started; then the broker starts
-// A started voter has seen all others waiting, so an empty directory next to it has lost its data:
-// that broker joins as a new replica and becomes a voter again once it has caught up. Any
-// observation by this process counts: it came after the loss, and a voter not started by then holds
-// no promises.
+// A started voter has seen all others waiting, so an empty voter that meets one has lost its data.
+// The empty voter joins as a new replica and is a voter again once it has caught up. Any state
+// that this process has observed is safe to use: it was observed after the data loss, and a voter
+// that had not started by then holds no Raft promises.
 
 import { type Clock, type Logger, NetworkError, Notifier } from '@klamm/base/env'
 import type { BootstrapState } from './handshake.ts'
@@ -16,7 +16,7 @@ const pauseMs = { first: 50, more: 5, most: 300 }
 /** Voters that have not responded are logged once per this many polling rounds. */
 const logEveryRounds = 30
 
-/** `ask`: undecided, poll again. `note`: persist the state `waiting`. */
+/** `ask`: undecided, so poll again. `note`: persist the bootstrap state `waiting`. */
 export type Step = 'ask' | 'note' | 'start' | 'join'
 
 /** `others` has the other voters' bootstrap states; undefined for one that has not responded. */
@@ -36,9 +36,9 @@ export interface BootstrapOptions {
   readonly others: readonly number[]
   /** False: an empty voter only joins an existing cluster. Default: true. */
   readonly mayBootstrap?: boolean
-  /** Must be listening already. Its handshakes carry this voter's bootstrap state. */
+  /** The network must already be listening. Its handshakes carry this voter's bootstrap state. */
   readonly network: Pick<PeerHosts, 'standing' | 'onCall' | 'ask'>
-  /** Persists that this voter is waiting. */
+  /** Persists this voter's bootstrap state as `waiting`. */
   readonly note: () => Promise<void>
   readonly clock: Pick<Clock, 'setTimer'>
   readonly log: Logger
@@ -89,8 +89,8 @@ export async function bootstrapWithVoters(
 }
 
 /**
- * Polls every other voter, and resolves with the ids of those that did not respond. That is not an
- * error, because a voter is briefly unreachable while it starts.
+ * Polls every other voter, and resolves with the ids of those that did not respond. A missing
+ * response is not an error, because a voter is briefly unreachable while it starts.
  */
 async function pollAll(
   { others, network, signal }: BootstrapOptions,
@@ -101,8 +101,8 @@ async function pollAll(
       const before = seen.get(id)
       try {
         const standing = await network.ask(id, signal)
-        // An `empty` response must not overwrite a state that the voter sent meanwhile, which may
-        // be newer.
+        // While this poll was in flight, the voter may have sent a newer state in a poll of its
+        // own. An `empty` response must not overwrite that state.
         if (seen.get(id) === before || standing !== 'empty') seen.set(id, standing)
         return []
       } catch (error) {

@@ -21,7 +21,10 @@ import type { PeerHosts } from './peer-hosts.ts'
 import { type PeerNetworkOptions, peerNetwork } from './peer-network.ts'
 
 export interface HostBrokerOptions extends Pick<PeerNetworkOptions, 'log' | 'lookup'> {
-  /** Ends the wait for the other voters of a new cluster; `opened` rejects with its reason. */
+  /**
+   * Aborts the wait for the other voters of a new cluster; `opened` then rejects with
+   * `signal.reason`.
+   */
   readonly signal?: AbortSignal
 }
 
@@ -198,7 +201,7 @@ export class HostBroker {
     if (this.#broker !== undefined)
       return missing === '' ? undefined : `waiting for a majority of the voters${missing}`
     return this.#settings.mayBootstrap !== false
-      ? `the data directory is empty: waiting for all voters of a new cluster, or one of the existing cluster${missing}`
+      ? `the data directory is empty: waiting for all voters of a new cluster, or one voter of the existing cluster${missing}`
       : `the data directory is empty and bootstrap is false: waiting for a voter that has data${missing}`
   }
 
@@ -217,7 +220,10 @@ export class HostBroker {
   }
 }
 
-/** Checked first, because a new broker opens its storage only after the bootstrap handshake. */
+/**
+ * Detects an unusable data directory at startup. A new broker would otherwise detect it only after
+ * the bootstrap handshake, when it opens its storage.
+ */
 async function checkWritable(directory: string): Promise<void> {
   try {
     await mkdir(directory, { recursive: true, mode: 0o700 })
@@ -230,7 +236,10 @@ async function checkWritable(directory: string): Promise<void> {
   }
 }
 
-/** Checked first, because a new broker opens its client ports only after the bootstrap. */
+/**
+ * Detects a client port that is in use at startup. A new broker would otherwise detect it only
+ * after the bootstrap handshake, when it opens its client ports.
+ */
 async function checkPortsAreFree({ listeners }: BrokerSettings): Promise<void> {
   for (const { host, port } of listeners) {
     const listener = await new SocketNetwork()

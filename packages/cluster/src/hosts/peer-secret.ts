@@ -9,7 +9,10 @@ import type { TLSSocket } from 'node:tls'
 import { type Logger, LogThrottle, type Network, NetworkError } from '@klamm/base/env'
 import { nodeClock, SocketNetwork, type SocketNetworkOptions, systemCode } from '@klamm/base/node'
 
-/** Only this cipher suite. In TLS 1.3, a server could ignore the key and present a certificate. */
+/**
+ * The only allowed cipher suite and TLS version. TLS 1.3 is excluded because a server could then
+ * ignore the pre-shared key and present a certificate instead.
+ */
 const suite = {
   ciphers: 'ECDHE-PSK-CHACHA20-POLY1305',
   minVersion: 'TLSv1.2',

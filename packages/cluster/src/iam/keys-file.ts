@@ -23,8 +23,8 @@ const comment = /(?:^|\s)[#;].*/
 const invisible = /[\p{Cc}\p{Cf}\u00a0]/u
 
 /**
- * Reads the file now, and again whenever it has changed before a look-up. If it then cannot be
- * read, the previous keys stay in use. Throws ConfigError.
+ * Reads the keys file now, and reloads it before a look-up if it has changed. If a reload fails,
+ * the previous keys stay in use. Throws ConfigError if the first read fails.
  */
 export function openKeysFile(path: string, log: Pick<Logger, 'info' | 'warn'>): AccessKeys {
   const read = () => {

@@ -11,7 +11,7 @@ export interface AccessKey {
   readonly user: string
 }
 
-/** Access keys by id. A `Map` is one. */
+/** Looks up access keys by id. A `Map` satisfies this interface. */
 export interface AccessKeys {
   get(accessKeyId: string): AccessKey | undefined
 }
@@ -216,7 +216,7 @@ function splitTarget(target: string): { readonly path: string; readonly query: U
   return { path: path || '/', query: new URLSearchParams(target.slice(path.length)) }
 }
 
-/** The canonical value; empty for a missing header. */
+/** Returns a header's value in SigV4's canonical form, or an empty string if it is missing. */
 function headerOf({ headers }: SignedRequest, name: string): string {
   const values = Object.hasOwn(headers, name) ? [headers[name] ?? []].flat() : []
   return values.map(value => value.replaceAll(/\s+/g, ' ').trim()).join(',')

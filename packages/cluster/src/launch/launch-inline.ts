@@ -22,7 +22,8 @@ export class InlineLauncher implements Launcher {
   readonly #peers = new LocalNetwork(this.clock)
   readonly clients = new LocalNetwork(nodeClock)
   /**
-   * The storage of nodes without a data directory. It survives their restarts, like a page cache.
+   * The in-memory storage of nodes that have no data directory. The data survives a node's restart,
+   * as it would in a page cache.
    */
   readonly #memories = new Map<number, MemoryEngine>()
 

@@ -28,7 +28,8 @@ export interface NodeHandle {
   /** Exits immediately, like kill -9, without leadership transfer or flush. */
   kill(): Promise<void>
   /**
-   * The node's current state and metrics. Rejects if it has exited, and waits while it is paused.
+   * Returns the node's current state and metrics. Rejects if the node has exited. If the node is
+   * paused, waits until it resumes.
    */
   report(): Promise<NodeReport>
   /** Replaces the injected faults. Resolves when they are active. */

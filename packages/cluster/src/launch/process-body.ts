@@ -46,7 +46,8 @@ export class ProcessBody implements NodeHost {
 
   pause(): void {
     this.#process.kill('SIGSTOP')
-    // A stopped process would never notice that its parent has exited.
+    // Send SIGCONT when this process exits: a child that is suspended by SIGSTOP would never notice
+    // that its parent has exited.
     process.off('exit', this.#continue).on('exit', this.#continue)
   }
 

@@ -4,7 +4,7 @@
 import type { Logger } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 
-/** Settles as `ending` does, or logs an error and resolves after `limitMs`. */
+/** Waits for `ending`. If it has not settled after `limitMs`, logs an error and resolves. */
 export async function waitForEnd(
   ending: Promise<void>,
   limitMs: number,

@@ -16,7 +16,7 @@ export async function requestNodeState(
   if (node === undefined) return { brokerId, report: undefined }
   const { promise: late, resolve } = Promise.withResolvers<undefined>()
   const timer = clock.setTimer(reportTimeoutMs, () => resolve(undefined))
-  // A broker that exits during the request has no report either.
+  // If the broker exits during the request, its report is undefined, as after a timeout.
   const report = await Promise.race([node.report().catch(() => undefined), late])
   timer.cancel()
   return { brokerId, report }

@@ -128,7 +128,8 @@ async function moveLed(
     }
     await throwIfCancelled(admin, some)
   }
-  // A preferred leader that cannot lead yet is elected automatically later.
+  // Ignore failed elections: if a preferred leader cannot lead yet, it is elected automatically
+  // later.
   await admin.electLeaders({ partitions: moves }, { failures: 'return' })
 }
 

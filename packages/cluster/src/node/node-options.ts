@@ -9,8 +9,8 @@ export interface NodeOptions {
   readonly brokerId: number
   readonly clusterId: string
   /**
-   * Identifies the `Cluster` instance that launched the node. The broker also uses it to identify
-   * the in-process clients of that instance.
+   * Identifies the `Cluster` instance that launched the node. The broker also uses this id to
+   * recognize the in-process clients of that instance.
    */
   readonly runId?: string | undefined
   readonly zone: string
@@ -30,7 +30,7 @@ export interface NodeOptions {
   readonly durability: Durability
   /** Kafka's broker configs, as pairs. */
   readonly config: readonly (readonly [string, string])[]
-  /** Client requests that take longer are logged; undefined disables that. */
+  /** Client requests that take longer than this are logged; undefined disables this logging. */
   readonly slowRequestMs?: number | undefined
   /** The heap limit in process mode; undefined uses Node's default. */
   readonly heapMiB?: number | undefined

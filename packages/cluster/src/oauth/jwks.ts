@@ -31,7 +31,10 @@ const maxJwksBytes = 1024 * 1024
 /** The minimum backoff, which keeps a configured backoff of 0 from flooding the issuer. */
 const minBackoffMs = 100
 
-/** Reads the file for each token, which costs less than the signature check. Throws ConfigError. */
+/**
+ * Reads the JWKS file again for each token; the read costs less than the signature check. Throws
+ * ConfigError.
+ */
 export function fileJwks(url: URL, log: Logger): Jwks {
   const path = fileURLToPath(url)
   let text = readTextFile(path, { maxBytes: maxJwksBytes })
@@ -77,7 +80,8 @@ export class RemoteJwks implements Jwks {
   #fetching: Promise<void> | undefined
 
   constructor(url: URL, options: RemoteJwksOptions, log: Logger) {
-    // Java ignores credentials in a URL. `fetch` rejects them, and its error quotes the password.
+    // Strip credentials from the URL. Java ignores them, whereas `fetch` would reject the URL with
+    // an error that quotes the password.
     this.#url = Object.assign(new URL(url), { username: '', password: '' })
     this.#refreshMs = options.refreshMs
     this.#log = log

@@ -57,7 +57,7 @@ export class ProvisionedCluster {
     this.#directory = join(home, name)
     this.#socket = join(this.#directory, 'control')
     if (Buffer.byteLength(this.#socket) > maxSocketPath) {
-      throw new ConfigError(`${this.#directory}: the path is too long; choose another with --home`)
+      throw new ConfigError(`${this.#directory}: the path is too long for a Unix socket; choose a shorter one with --home`)
     }
   }
 
@@ -147,7 +147,10 @@ export class ProvisionedCluster {
     return { count: brokers.length, highestId: nextBrokerId - 1 }
   }
 
-  /** @internal Runs as the cluster's owner. Throws ConfigError if the cluster is not running. */
+  /**
+   * @internal Runs a topic request with the permissions of the cluster's owner. Throws ConfigError
+   * if the cluster is not running.
+   */
   topicRequest<N extends TopicRequestName>(
     name: N,
     argument: TopicArgument<N>,
@@ -190,7 +193,8 @@ export class ProvisionedCluster {
   }
 
   /**
-   * Ensures that the supervisor runs this Klamm version, by requesting a handover if it does not.
+   * If the supervisor runs another Klamm version, requests a handover to this version and waits for
+   * the handover to finish.
    */
   async #ensureSameVersion(): Promise<void> {
     const version = installedVersion()

@@ -46,7 +46,7 @@ const contentSchema = z.object({
   acls: z.array(z.custom<FullAcl>()).readonly(),
   /** When the volumes were last auto-expanded, in ms since 1970. */
   grownMs: z.number().optional(),
-  /** The volume size after that expansion. */
+  /** The volume size after the last auto-expansion. */
   grownBytes: z.number().optional(),
   operations: z.array(operationSchema),
 })
@@ -143,7 +143,7 @@ export class Journal {
   /** Runs `work` as the first pending step. Rejects if `work` rejects. */
   async step(operation: Operation, work: () => Promise<void>): Promise<void> {
     const step = operation.steps.find(({ state }) => state === 'waiting')
-    assert(step !== undefined, 'the operation must have a pending step')
+    assert(step !== undefined, 'cannot run a step: the operation has no pending step left')
     step.state = 'running'
     step.startedMs = this.#clock.wallMs()
     await this.#save()

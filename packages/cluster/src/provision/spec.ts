@@ -71,7 +71,7 @@ const iam = z.strictObject({
 const autoExpand = z.strictObject({
   /** All volumes grow when the fullest one reaches this utilization, in percent. */
   targetUtilization: z.number().int().min(10).max(80),
-  /** The minimum increase. A volume grows by 10% if that is more. */
+  /** The minimum increase per expansion. A volume grows by the larger of this value and 10%. */
   step: size.default(10 * 2 ** 30),
   /** The maximum size of a volume. */
   maximum: size,
@@ -267,7 +267,10 @@ export function checkChange(
   }
 }
 
-/** The spec as it is stored and shown. Applying it again requires adding the passwords back. */
+/**
+ * Returns the spec without secrets, as it is stored and shown. To apply the result again, add the
+ * passwords back.
+ */
 export function withoutSecrets(spec: ProvisionSpec): Omit<ProvisionSpec, 'users'> {
   const { users = [], config = {}, ...others } = spec
   const shown = Object.entries(config).flatMap(([name, value]) => {

@@ -57,7 +57,7 @@ async function inThread(host: BrokerSettings, events: HostEvents): Promise<HostH
     workerData: { host } satisfies HostThreadData,
     name: `klamm broker ${host.brokerId}`,
   })
-  /** Shared by concurrent callers. */
+  /** The pending state request, shared by concurrent callers. */
   let asked: PromiseWithResolvers<NodeState> | undefined
   const onFailure = (brokerId: number, error: Error): void => {
     asked?.resolve({ brokerId, report: undefined, trouble: `it crashed: ${error.message}` })

@@ -13,7 +13,9 @@ export interface HostParent {
   listen(onMessage: (message: ToNode | ToHost) => void): void
 }
 
-/** The parent ends the thread after `notStarted`, `failed` and `stopped`. */
+/**
+ * Runs the broker. The parent ends the thread when it receives `notStarted`, `failed` or `stopped`.
+ */
 export async function runHost(parent: HostParent, settings: BrokerSettings): Promise<void> {
   const log = nodeLogger(settings, parent.log)
   const broker = await HostBroker.start(settings, { log }).catch((error: Error) => {

@@ -88,7 +88,7 @@ export class ServiceBroker implements AsyncDisposable {
     })
   }
 
-  /** Use `startBroker`. */
+  /** Applications call `startBroker` instead of this method. */
   static async start(
     mode: BrokerMode,
     settings: BrokerSettings,
@@ -121,8 +121,9 @@ export class ServiceBroker implements AsyncDisposable {
   }
 
   /**
-   * A client of the whole cluster, with all permissions. It may be used before `ready`. `close`
-   * closes the producers, consumers and admins that are still open. Throws ConfigError after that.
+   * Creates a client of the whole cluster, with all permissions. The client may be used before
+   * `ready`. `close` closes the producers, consumers and admins that are still open. After `close`,
+   * this method throws ConfigError.
    */
   client(options: ServiceClientOptions = {}): Kafka {
     if (this.#clients.isClosed) this.#assertOpen('create a client')
@@ -222,7 +223,7 @@ export class ServiceBroker implements AsyncDisposable {
         this.#hasBeenReady = true
       },
       () => {
-        // The broker crashed, which `onFailure` handles, or was closed.
+        // Nothing to do: either the broker was closed, or it crashed and `onFailure` handles that.
       },
     )
   }

@@ -54,7 +54,8 @@ function withShortSession<K, V>(given: ConsumerOptions<K, V>): ConsumerOptions<K
 export function clientNetwork(settings: BrokerSettings, log: Logger): Network {
   const { listen, advertised, tls } = settings.peers
   const loopback = listen.host === '::' ? '::1' : '127.0.0.1'
-  // The instance's own DNS name may not resolve yet.
+  // Connect to the embedded broker at its bind address, because the instance's own DNS name may not
+  // resolve yet.
   const own = isWildcard(listen.host) ? { ...listen, host: loopback } : listen
   let peers: Promise<PeerHosts> | undefined
   let loadedMs = 0
@@ -69,7 +70,7 @@ export function clientNetwork(settings: BrokerSettings, log: Logger): Network {
   }
   return {
     async listen(address) {
-      throw new NetworkError('unreachable', `a client does not listen on ${addressText(address)}`)
+      throw new NetworkError('unreachable', `cannot listen on ${addressText(address)}: a client network can only connect`)
     },
     async connect(address, signal) {
       const isOwn = addressText(address) === addressText(advertised)

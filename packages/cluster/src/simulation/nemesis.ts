@@ -172,8 +172,9 @@ export class Nemesis {
   }
 
   /**
-   * Only one replica may be corrupted, because corruption is detected only on a read. The broker is
-   * restarted, since it would otherwise serve the data from memory.
+   * Flips bits on the disk of one broker, the same one for the whole run: corruption is detected
+   * only on a read, so at most one replica may be corrupted. The broker is restarted, since it
+   * would otherwise serve the data from memory.
    */
   #flipBits(victim: number, count: number, absenceMs: number): void {
     if (!this.#cluster.isRedundant()) return

@@ -18,7 +18,7 @@ export interface SimClusterOptions {
   readonly config: ReadonlyMap<string, string>
   /** The users of an additional SASL listener. If omitted, there is no such listener. */
   readonly users?: readonly UserCredential[]
-  /** How that listener validates bearer tokens and IAM signatures. */
+  /** How the SASL listener validates bearer tokens and IAM signatures. */
   readonly tokenChecks?: TokenChecks
   readonly storeSizes?: BrokerOptions['storeSizes']
 }
@@ -59,7 +59,7 @@ export class SimCluster {
   }
 
   node(brokerId: number): SimNode {
-    return present(this.#nodes.get(brokerId), 'every broker must have a machine')
+    return present(this.#nodes.get(brokerId), 'no simulated machine has this broker id')
   }
 
   /** The broker, while it runs. */
@@ -85,7 +85,7 @@ export class SimCluster {
   /** Starts a broker asynchronously. It is running once `broker(id)` returns it. */
   start(brokerId: number): void {
     const node = this.node(brokerId)
-    assert(!node.isUp, 'the machine must be down before its broker starts')
+    assert(!node.isUp, 'cannot start the broker: its machine is already up')
     const { incarnation } = node
     const env = node.start()
     if (this.#stoppedCleanly.delete(brokerId)) this.#lastCleanStart.set(brokerId, incarnation + 1)
@@ -93,11 +93,11 @@ export class SimCluster {
       brokerId,
       clusterId: this.#clusterId,
       zone: `zone-${brokerId}`,
-      directoryId: present(this.#directoryIds.get(brokerId), 'every broker must have a directory'),
+      directoryId: present(this.#directoryIds.get(brokerId), 'the broker has no directory id'),
       mayFormat: !this.#replaced.has(brokerId),
       voters: this.brokerIds.map(id => ({
         nodeId: id,
-        directoryId: present(this.#directoryIds.get(id), 'every broker must have a directory'),
+        directoryId: present(this.#directoryIds.get(id), 'a voter has no directory id'),
       })),
       listeners: this.#listenersOf(brokerId),
       firstUsers: this.#options.users ?? [],
@@ -135,7 +135,7 @@ export class SimCluster {
     const broker = this.#brokers.get(brokerId)
     this.#runs(brokerId, undefined)
     // A broker that dies while opening its stores may still have the previous clean shutdown
-    // marker. One that dies while closing them may already have written the new one.
+    // marker. A broker that dies while closing its stores may already have written the new marker.
     const mayHaveProof =
       broker === undefined
         ? this.#lastCleanStart.get(brokerId) === node.incarnation

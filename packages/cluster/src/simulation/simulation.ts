@@ -23,13 +23,13 @@ export interface RunOptions {
   readonly seed: number
   readonly brokerCount: number
   readonly config: ReadonlyMap<string, string>
-  /** Undefined: all kinds. */
+  /** The kinds of fault to inject; undefined means all kinds. */
   readonly faults: readonly FaultKind[] | undefined
   /** The simulated time within which the run must finish, in ms. */
   readonly limitMs: number
 }
 
-/** The machine that runs the test body. It gets no faults. */
+/** The machine that runs the test body. No faults are injected into this machine. */
 const observer = 'observer'
 const diskBytes = 10_000_000_000
 /** The mean lifetime of a program's process, in ms. */
@@ -110,12 +110,12 @@ export class Simulation {
     this.#nemesis = new Nemesis(this.#cluster, conditions, schedule)
   }
 
-  /** The virtual clock of a machine that gets no faults. */
+  /** The virtual clock of a machine into which no faults are injected. */
   get clock(): Clock {
     return this.#env.clock
   }
 
-  /** Creates a client on the machine that gets no faults. */
+  /** Creates a client on the machine into which no faults are injected. */
   client(options: ClientOptions = {}): Kafka {
     return new Kafka({ ...options, brokers: this.#brokers, env: this.#env })
   }

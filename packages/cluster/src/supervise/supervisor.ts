@@ -1,5 +1,5 @@
-// Restarts crashed brokers until they are stopped deliberately. restart-policy.ts decides whether
-// and when; the cluster provides the function that starts a broker.
+// Restarts a crashed broker unless it has been stopped deliberately. restart-policy.ts decides
+// whether and when to restart; the cluster provides the function that starts a broker.
 
 import type { Random } from '@klamm/base'
 import type { Clock, Logger, Timer } from '@klamm/base/env'
@@ -25,7 +25,7 @@ interface Supervised {
   /** The broker will not be restarted: the policy gave up, or it is being stopped. */
   isAbandoned: boolean
   timer: Timer | undefined
-  /** Never rejects. */
+  /** The restart in progress, if any. Never rejects. */
   starting: Promise<void> | undefined
   /** Resolves when the broker runs again; rejects if it will not be restarted. */
   next: PromiseWithResolvers<void>

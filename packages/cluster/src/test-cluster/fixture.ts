@@ -24,7 +24,8 @@ export function useTestCluster(hooks: TestHooks, spec: TestClusterSpec = {}): Te
   })
   afterEach(async () => await cluster?.heal())
   after(async () => {
-    // If the start hook timed out, the cluster may still start, and would keep the process alive.
+    // Wait for the start even if its hook timed out: a cluster that starts late and is not closed
+    // would keep the process alive.
     const started = await starting?.catch(() => undefined)
     cluster = undefined
     await started?.close()

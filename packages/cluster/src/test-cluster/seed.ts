@@ -5,7 +5,7 @@ import type { Kafka, NewTopic, ProducerMessage } from '@klamm/client'
 import { z } from 'zod'
 
 export interface SeededTopic extends Omit<NewTopic, 'topic'> {
-  /** Produced in this order. A string is a value without a key. */
+  /** The records to produce, in order. A string stands for a record with that value and no key. */
   readonly messages?: readonly (string | ProducerMessage)[] | undefined
 }
 

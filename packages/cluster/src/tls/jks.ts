@@ -26,7 +26,8 @@ function keyOf(protectedKey: Buffer, password = ''): KeyObject {
   try {
     return createPrivateKey(decrypt(protectedKey, password))
   } catch (error) {
-    // The library sets `context` when the password is right and it cannot export the key.
+    // The library's error has a `context` property if the password is right but the key cannot be
+    // exported.
     if (!(error instanceof Error && 'context' in error)) throw error
     throw new ConfigError(
       'only RSA and EC keys are supported in JKS; convert the store with: keytool ' +

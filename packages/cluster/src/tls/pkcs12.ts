@@ -63,7 +63,10 @@ const pbes2Algorithms: ReadonlyMap<string, string> = new Map([
   ['1.2.410.200046.1.1.12', 'aria-256-cbc'],
 ])
 
-/** node-forge has the same limit for the old ciphers. keytool uses 10,000 to 100,000 iterations. */
+/**
+ * The maximum number of key derivation iterations. node-forge has the same limit for the old
+ * ciphers. keytool uses 10,000 to 100,000 iterations.
+ */
 const maxIterations = 1_000_000
 
 /** Without a password the MAC is not verified, as in Java. */
@@ -79,8 +82,8 @@ export function readPkcs12(bytes: Buffer, password: string | undefined): StoreCo
       const certificate = new X509Certificate(bufferOf(octetsOf(at(bag, 1, 0, 1, 0))))
       const attributes = childrenOf(childrenOf(bag)[2]).map(attribute => oidOf(at(attribute, 0)))
       const isEntry = [oids.trustedKeyUsage, oids.localKeyId].some(oid => attributes.includes(oid))
-      // OpenSSL sets neither attribute in a store without keys, so all its certificates are
-      // trusted.
+      // OpenSSL sets neither attribute in a store without keys, so trust every certificate in such
+      // a store.
       return stored(certificate, isEntry || key === undefined)
     })
   return { certificates, privateKey: key && (keyPassword => keyOf(key, keyPassword)) }
@@ -118,7 +121,7 @@ function bagsOf(info: Asn1, password: string): readonly Asn1[] {
   const ciphertext = octetsOf(at(encrypted, 2))
   try {
     const bags = parse(decrypt(ciphertext))
-    if (bags.type !== forge.asn1.Type.SEQUENCE) throw new Error('not a sequence')
+    if (bags.type !== forge.asn1.Type.SEQUENCE) throw new Error('the decrypted data is not an ASN.1 sequence')
     return childrenOf(bags)
   } catch (error) {
     throw new StorePasswordError(undefined, { cause: error })
@@ -128,7 +131,7 @@ function bagsOf(info: Asn1, password: string): readonly Asn1[] {
 /** Throws when the padding is wrong. */
 type Decrypt = (ciphertext: string) => string
 
-/** With Node's PBKDF2, which is much faster than that of node-forge. */
+/** Derives the key with Node's PBKDF2, which is much faster than that of node-forge. */
 function pbes2Cipher(parameters: Asn1, password: string): Decrypt {
   const [salt, count, ...optional] = childrenOf(at(parameters, 0, 1))
   const prf = optional.find(({ type }) => type === forge.asn1.Type.SEQUENCE)

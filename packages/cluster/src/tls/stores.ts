@@ -14,7 +14,10 @@ export interface SslConfig {
   (name: `ssl.${string}`): string | undefined
   /** For error messages: the name under which the user set a config, if it differs from Kafka's. */
   readonly nameOf?: (name: `ssl.${string}`) => string
-  /** Whether PEM text wins when a file is configured too. Kafka rejects that combination. */
+  /**
+   * If true, PEM text takes precedence when a file is configured too. Kafka rejects that
+   * combination.
+   */
   readonly prefersText?: boolean
 }
 
@@ -184,7 +187,7 @@ function formatOf(bytes: Buffer): 'JKS' | 'JCEKS' | 'PKCS12' | 'DER' | 'PEM' {
   const start = bytes.toString('hex', 0, 8)
   if (start.startsWith('feedfeed')) return 'JKS'
   if (start.startsWith('cececece')) return 'JCEKS'
-  // An ASN.1 sequence and its length; PKCS12 continues with version 3.
+  // PKCS12 starts with an ASN.1 sequence tag and length, followed by the version number 3.
   if (/^30(?:[0-7].|80|81..|82.{4}|83.{6})020103/.test(start)) return 'PKCS12'
   // One certificate in DER, as Windows and `keytool -exportcert` write it.
   return /^3082.{4}30/.test(start) ? 'DER' : 'PEM'

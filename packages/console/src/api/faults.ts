@@ -5,14 +5,14 @@ import type { ChartEvent } from './overview.ts'
 /** GET /api/v1/faults */
 export interface Faults {
   readonly brokers: readonly FaultyBroker[]
-  /** The last 100, oldest first. */
+  /** The last 100 injected faults, oldest first. */
   readonly events: readonly ChartEvent[]
 }
 
 export interface FaultyBroker {
   readonly brokerId: number
   readonly state: 'running' | 'paused' | 'down'
-  /** Cut off from the other brokers; clients still reach it. */
+  /** Whether the broker is cut off from the other brokers. Clients can still reach it. */
   readonly isIsolated: boolean
   /** The actions that are possible now. Brokers in inline mode cannot be paused. */
   readonly actions: readonly FaultAction[]

@@ -6,8 +6,9 @@ export type GroupType = 'classic' | 'consumer' | 'share' | (string & {})
 /**
  * GET /api/v1/groups?search=&sort=&page=&pageSize=&topic= -> Page<GroupSummary>
  *
- * Sorts by `groupId` (the default), `type`, `state`, `members` or `lag`. The last two, and `topic`,
- * which selects the groups that have offsets in a topic, need at most 2,000 matching groups.
+ * Sorts by `groupId` (the default), `type`, `state`, `members` or `lag`. `topic` selects the groups
+ * that have offsets in a topic. Sorting by `members` or `lag` and filtering by `topic` work only if
+ * at most 2,000 groups match.
  */
 export interface GroupSummary {
   readonly groupId: string
@@ -17,7 +18,10 @@ export interface GroupSummary {
   readonly members: number | null
   /** The number of topics in which the group has offsets. */
   readonly topics: number | null
-  /** The total lag in records; null if the group has no offsets, or a partition's is unknown. */
+  /**
+   * The total lag in records; null if the group has no offsets, or if the lag of any partition is
+   * unknown.
+   */
   readonly lag: number | null
   /** Why some of the numbers are null, such as a missing ACL. */
   readonly error: string | null
@@ -32,8 +36,8 @@ export interface GroupDetail extends GroupSummary {
   /** The first 1,000 topics in which the group has offsets, by name. */
   readonly topicLags: readonly TopicLag[]
   /**
-   * Oldest first, at most 360 points. A point is added when this group is shown here or in the
-   * list, at most once every 2 s, so poll to extend it.
+   * The lag history, oldest first, with at most 360 points. A point is added when this group is
+   * requested here or in the group list, at most once every 2 s. Poll to extend the history.
    */
   readonly history: readonly LagPoint[]
 }
@@ -63,7 +67,7 @@ export interface GroupMember {
   readonly host: string
   /** The number of assigned partitions. */
   readonly partitions: number
-  /** The first 100 of them. */
+  /** The first 100 assigned partitions. */
   readonly assignment: readonly { readonly topic: string; readonly partitions: readonly number[] }[]
 }
 
@@ -93,8 +97,8 @@ export interface ResetPreviewQuery {
   readonly partitions?: string
   readonly to: 'earliest' | 'latest' | 'time' | 'offset'
   /**
-   * For `time`, in ms since the epoch: the first record at or after it. For `offset`, the offset,
-   * which is moved into the log of each partition.
+   * For `time`: a timestamp in ms since the epoch, which selects the first record at or after that
+   * time. For `offset`: the offset, which is clamped to each partition's start and end offsets.
    */
   readonly value?: string
 }
@@ -107,7 +111,7 @@ export interface ResetRequest {
 }
 
 export interface ResetPreview {
-  /** The number of group members. Offsets can be reset only if it is 0. */
+  /** The number of group members. Offsets can be reset only if the group has no members. */
   readonly members: number
   readonly partitions: readonly PartitionReset[]
 }

@@ -8,7 +8,10 @@ export type Format = 'json' | 'text' | 'msgpack' | 'hex'
 export interface Payload {
   /** `hex` if the bytes are not valid in the requested format; `problem` then says so. */
   readonly format: Format
-  /** JSON is as it was produced, and msgpack is shown as JSON. Hex is lower case without spaces. */
+  /**
+   * JSON is shown exactly as produced, and msgpack is converted to JSON. Hex is lower case without
+   * spaces.
+   */
   readonly text: string
   readonly sizeBytes: number
   /**
@@ -25,7 +28,7 @@ export interface Message {
   readonly key: Payload | null
   /** Null for a tombstone. */
   readonly value: Payload | null
-  /** In the order produced; a name can repeat. At most 100 of the `headerCount`. */
+  /** The first 100 headers, in the order produced. A name can repeat. */
   readonly headers: readonly { readonly name: string; readonly value: Payload | null }[]
   readonly headerCount: number
 }
@@ -35,7 +38,10 @@ export interface Message {
  */
 export interface Filter {
   readonly field: 'key' | 'value' | 'header'
-  /** For `header`, its name. Otherwise a path into JSON or msgpack, such as `items.0.price`. */
+  /**
+   * For `header`, the header's name. Otherwise a path into JSON or msgpack, such as
+   * `items.0.price`.
+   */
   readonly path?: string
   /** `contains` ignores case. `lt` and `gt` compare numbers. A tombstone has no value. */
   readonly op: 'contains' | 'equals' | 'startsWith' | 'lt' | 'gt' | 'exists'
@@ -45,7 +51,7 @@ export interface Filter {
 }
 
 export interface FormatQuery {
-  /** Default: `auto`, the first of JSON, text, msgpack and hex that fits. */
+  /** Default: `auto`, which tries JSON, text, msgpack and hex, in that order. */
   readonly keyFormat?: Format | 'auto'
   readonly valueFormat?: Format | 'auto'
 }
@@ -113,7 +119,10 @@ export interface TailEvents {
 // GET /api/v1/topics/:topic/messages/:partition/:offset/key and .../value download the raw bytes.
 
 export interface PayloadInput {
-  /** `json` is checked and sent as typed. `msgpack` takes JSON text. Hex may contain spaces. */
+  /**
+   * `json` text is validated and sent unchanged. `msgpack` converts JSON text to msgpack. Hex may
+   * contain spaces.
+   */
   readonly format: Format
   readonly text: string
 }

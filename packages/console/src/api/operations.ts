@@ -62,7 +62,7 @@ export interface OpenTransaction {
   readonly startedAt: number | null
   readonly timeoutMs: number | null
   readonly partitionCount: number
-  /** The first 20, as `topic-partition`. */
+  /** The first 20 partitions of the transaction, as `topic-partition`. */
   readonly partitions: readonly string[]
 }
 

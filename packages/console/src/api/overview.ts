@@ -9,7 +9,10 @@ export interface Overview {
   readonly zones: readonly Zone[]
   /** The leader of the metadata quorum; null if unknown. */
   readonly controllerId: number | null
-  /** Counts of what the user may describe. Partitions include those of internal topics. */
+  /**
+   * The numbers of topics and partitions that the user may describe. Partitions include those of
+   * internal topics.
+   */
   readonly topics: number
   readonly partitions: number
   readonly offlinePartitions: number

@@ -29,7 +29,7 @@ export interface AclsPage extends Page<Acl> {
   readonly isEnforced: boolean
 }
 
-/** The body of POST /api/v1/acls, which creates it, and of DELETE /api/v1/acls. */
+/** An ACL. It is the body of POST /api/v1/acls (create) and DELETE /api/v1/acls (delete). */
 export interface Acl {
   /** Such as `User:alice`. */
   readonly principal: string

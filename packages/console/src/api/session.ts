@@ -14,7 +14,10 @@ export interface Session {
   readonly canInjectFaults: boolean
 }
 
-/** POST /api/v1/session, with what `needs` names. Responds with the new `Session`. */
+/**
+ * POST /api/v1/session, with a token or with a user name and password, depending on
+ * `Session.needs`. Responds with the new `Session`.
+ */
 export type SessionRequest =
   | { readonly token: string }
   | { readonly username: string; readonly password: string }

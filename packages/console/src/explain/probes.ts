@@ -101,8 +101,8 @@ async function findTransaction(
 ): Promise<Transaction | undefined> {
   const [found] = await admin.describeProducers([{ topic, partition }])
   const { lastStable } = last(samples)
-  // Compare with `<=`: a transaction may start below the log start offset, but the last stable
-  // offset is never below it.
+  // Use `<=`, not `===`: the last stable offset is clamped to the log start offset, so the open
+  // transaction may start before the last stable offset.
   const producer = found?.producers.find(
     ({ currentTxnStartOffset: start }) => start >= 0 && start <= lastStable,
   )

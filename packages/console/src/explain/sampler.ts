@@ -123,7 +123,8 @@ async function readProgress(
   const byPartition = new Map(positions.map(each => [keyOf(each), each]))
   return (at, { logStart, high }) => {
     const { offset = -1, shareLag } = byPartition.get(keyOf(at)) ?? {}
-    // A queue without a start offset yet begins at the log start; a group's position is unknown.
+    // If there is no offset yet, a queue starts at the log start offset, whereas the position of
+    // any other group is unknown.
     if (offset < 0 && subject.queue === undefined) return undefined
     const position = offset < 0 ? logStart : offset
     const lag = shareLag ?? Math.max(0, high - Math.max(position, logStart))

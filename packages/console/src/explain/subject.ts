@@ -23,7 +23,10 @@ const wrongName = [
 
 const essential = { isEssential: true }
 
-/** Rejects if the subject does not exist. If it cannot be described, it has no topics. */
+/**
+ * Rejects if the group, queue or topic does not exist. If it cannot be described, the result lists
+ * no topics.
+ */
 export async function findSubject(
   observer: Observer,
   kind: ExplainKind,

@@ -3,7 +3,7 @@
 
 import type { ClientCore } from '@klamm/client/internal'
 
-/** Long enough for a new leader to take over, in ms. */
+/** The call timeout in ms, long enough for a new leader to take over. */
 const timeoutMs = 5_000
 
 /** The result shares the connections of `core`: do not close it. */

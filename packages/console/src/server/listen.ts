@@ -24,8 +24,8 @@ export interface ConsoleServer extends AsyncDisposable {
 const defaultPort = 9480
 
 /**
- * Each browser opens up to six connections. The limit leaves file descriptors free for brokers that
- * run in the same process.
+ * The maximum number of HTTP connections; each browser opens up to six. The limit leaves file
+ * descriptors free for brokers that run in the same process.
  */
 const maxConnections = 256
 

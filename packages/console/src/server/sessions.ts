@@ -58,7 +58,7 @@ export class Sessions {
     return hasCookie || isSame(c.req.header('authorization') ?? '', `Bearer ${token}`)
   }
 
-  /** Sets the cookie if the token is right. */
+  /** Checks the given token and, if it is correct, sets the token cookie. */
   acceptToken(c: MountedContext, given: string): boolean {
     const { token } = this.#settings
     if (token === undefined) return true

@@ -173,7 +173,8 @@ function drawEvents(
     ctx.lineTo(x, bbox.top + bbox.height)
   }
   ctx.stroke()
-  // Draw labels over the lines, cycling through four rows, and left of their marker if they fit.
+  // Draw the labels on top of the lines, cycling through four rows. A label goes to the left of its
+  // marker if there is room.
   marks.forEach(({ x, label }, i) => {
     const { width } = ctx.measureText(label)
     const gap = 4 * scale

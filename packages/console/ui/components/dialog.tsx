@@ -39,7 +39,7 @@ interface DialogProps {
   isDestructive?: boolean
   isWide?: boolean
   canSubmit?: boolean
-  /** Returns the text of a toast, if any. An error is shown in the dialog. */
+  /** Resolves with the text of a toast, if any. If it rejects, the dialog shows the error. */
   onSubmit: (form: FormData) => Promise<string | typeof stayOpen> | undefined
   onInput?: () => void
   children: ComponentChildren

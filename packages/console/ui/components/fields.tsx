@@ -66,7 +66,8 @@ export function Select<T extends string>(props: SelectProps<T>) {
       {ids => (
         <select
           class="input"
-          // Not `onChange`: a form that re-renders on `input` would reset the value first.
+          // Use `onInput`, not `onChange`: a form that re-renders on the `input` event would reset
+          // the value before `change` fires.
           onInput={event => onChange?.(event.currentTarget.value as T)}
           {...ids}
           {...attributes}

@@ -14,7 +14,8 @@ export interface Site {
   readonly clock: Clock
   readonly passwordOf: (user: string) => string
   /**
-   * Called when a broker has started with the desired static settings. `zone` is set if it is new.
+   * Called when a broker has started with the desired static settings. `zone` is set if the broker
+   * is new.
    */
   readonly onStarted: (brokerId: number, zone?: string) => void
   readonly onRemoved: (brokerId: number) => void

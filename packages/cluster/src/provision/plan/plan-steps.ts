@@ -96,7 +96,10 @@ export type Step =
   | { readonly kind: 'allow' | 'disallow'; readonly acl: FullAcl }
   | { readonly kind: 'setPassword' | 'removeUser'; readonly user: string }
 
-/** Replication throttles, which reassignment tools set temporarily. They are not removed. */
+/**
+ * Matches the replication throttle configs, which reassignment tools set temporarily. A plan does
+ * not remove these configs, even if the spec omits them.
+ */
 const passing = /\.throttled\.(rate|replicas)$/
 
 /** Returns the steps in execution order. */
@@ -172,7 +175,10 @@ function balanceSteps(brokers: readonly FoundBroker[]): readonly Step[] {
   return isIdle ? [{ kind: 'balance' }] : []
 }
 
-/** Volumes never shrink: a larger one was expanded because the space was needed. */
+/**
+ * Never shrinks a volume: if it is larger than desired, it was expanded because the space was
+ * needed.
+ */
 function volumeSteps({ volumeBytes }: DesiredCluster, found: FoundCluster): readonly Step[] {
   if (found.volumeBytes !== undefined && found.volumeBytes >= volumeBytes) return []
   return [{ kind: 'resizeVolumes', from: found.volumeBytes, bytes: volumeBytes }]

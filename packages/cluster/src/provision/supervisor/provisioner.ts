@@ -186,7 +186,7 @@ export class Provisioner implements AsyncDisposable {
     })
   }
 
-  /** Does not wait for a running operation. */
+  /** Runs a topic request immediately, without waiting for an operation that is in progress. */
   topicRequest(request: TopicRequest): Promise<TopicResult> {
     return runTopicRequest(this.#running().admin, request)
   }
@@ -293,7 +293,7 @@ export class Provisioner implements AsyncDisposable {
     const operation = await this.#journal.begin(kind, steps.map(textOfStep))
     try {
       for (let round = 1; steps.length > 0; round++) {
-        assert(round <= maxRounds, 'the plan must converge on the desired state')
+        assert(round <= maxRounds, `the cluster still differs from its spec after ${maxRounds} rounds`)
         if (round > 1) await this.#journal.extend(operation, steps.map(textOfStep))
         for (const step of steps) {
           await this.#journal.step(operation, () => this.#carryOut(step, spec, wanted))
@@ -331,7 +331,7 @@ export class Provisioner implements AsyncDisposable {
       return
     }
     const [cluster, admin] = [this.#cluster, this.#admin]
-    assert(cluster !== undefined && admin !== undefined, 'the cluster must be running')
+    assert(cluster !== undefined && admin !== undefined, 'cannot run the step: no cluster is running')
     cluster.reconfigure(this.#startSpec(spec))
     const site: Site = {
       cluster,

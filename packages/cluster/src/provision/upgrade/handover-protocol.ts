@@ -37,7 +37,8 @@ export type FromOld =
 
 export type FromNew =
   /**
-   * Reports that the new supervisor can take over or, with `error`, that it cannot and will exit.
+   * Reports that the new supervisor can take over. If `error` is set, the new supervisor cannot
+   * take over and will exit.
    */
   | { readonly kind: 'ready'; readonly error?: string }
   | {

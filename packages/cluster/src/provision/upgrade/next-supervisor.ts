@@ -73,7 +73,9 @@ export interface Inheritance {
   readonly heritage: HandoverState
 }
 
-/** Undefined if the old supervisor does not hand the cluster over. */
+/**
+ * Receives the cluster from the old supervisor. Resolves with undefined if no handover takes place.
+ */
 export async function inherit(directory: string): Promise<Inheritance | undefined> {
   const old = new ProcessChannel<FromNew, FromOld>(process)
   try {

@@ -28,7 +28,7 @@ export class ProcessChannel<Outgoing extends object, Incoming>
       this.#onEnd()
     }
     end.on('disconnect', ended)
-    // For example, the process could not be spawned.
+    // An error, such as a failure to spawn the process, also ends the channel.
     end.on('error', ended)
   }
 

@@ -1,6 +1,7 @@
 // The new supervisor's launcher during a rolling upgrade. It adopts the running brokers and
-// controls them through the old supervisor. Once a broker is stopped, this version starts it. If
-// this version cannot start it, the old supervisor restarts it with the old version.
+// controls them through the old supervisor. Once a broker is stopped, the launcher starts it with
+// the new version. If that start fails, the old supervisor restarts the broker with the old
+// version.
 
 import { type Clock, TimeoutError } from '@klamm/base/env'
 import type { Launcher, NodeEvents, NodeHandle } from '../../launch/launcher.ts'
@@ -158,8 +159,8 @@ export class UpgradeLauncher implements ProcessStarter {
   }
 
   /**
-   * The old supervisor disconnected. Its brokers shut down with it, and the new supervisor restarts
-   * them.
+   * Handles a disconnect of the old supervisor. Its brokers shut down with it, and the new
+   * supervisor restarts them.
    */
   #onDisconnect(): void {
     this.#isDisconnected = true

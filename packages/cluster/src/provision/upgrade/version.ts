@@ -18,7 +18,7 @@ interface Manifest {
 export function installedVersion(): string {
   const root = packageOf(fileURLToPath(import.meta.url))
   const { version, dependencies = {} } = manifestIn(root)
-  // Empty in a release, which bundles all workspace packages into one.
+  // This list is empty in a release, which bundles all workspace packages into one package.
   const others = Object.keys(dependencies).filter(name => name.startsWith('@klamm/'))
   const hash = createHash('sha256').update(`${process.version} ${root}`)
   for (const place of [root, ...others.map(name => join(root, 'node_modules', name))]) {

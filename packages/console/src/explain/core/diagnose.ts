@@ -25,7 +25,7 @@ import { capitalized, counted, durationText, nounsOf, numberText, subjectText } 
 
 const severities: readonly Finding['severity'][] = ['problem', 'warning', 'unknown', 'ok']
 
-/** Causes come before their effects. */
+/** The finding codes, ordered so that causes come before their effects. */
 const codes: readonly FindingCode[] = [
   'offline_partitions',
   'disk_full',
@@ -94,7 +94,7 @@ function throughputFindings(observed: Observations): (Finding | undefined)[] {
     return [limit, failing ?? stalled, stalled === undefined ? lagTrend(rest) : undefined]
   }
   if (isLimited) return [limit]
-  // Partitions are unassigned while a rebalance lasts.
+  // Do not report unassigned partitions during a rebalance, when they are expected.
   if (isManual || isRebalancing(last(group.samples))) return [lagTrend(rest), settling(rest)]
   const assigned = without(
     rest,

@@ -7,11 +7,11 @@ import type { ObservedPartition, Progress } from './observations.ts'
 type Sampled = Pick<ObservedPartition, 'samples'>
 
 export function first<T>(items: readonly T[]): T {
-  return present(items[0], 'the list must not be empty')
+  return present(items[0], 'cannot take the first item of an empty list')
 }
 
 export function last<T>(items: readonly T[]): T {
-  return present(items.at(-1), 'the list must not be empty')
+  return present(items.at(-1), 'cannot take the last item of an empty list')
 }
 
 export function sum<T>(items: readonly T[], of: (item: T) => number): number {
@@ -65,8 +65,9 @@ export function isUnmoved({ samples }: Sampled): boolean {
 }
 
 /**
- * Whether a record waited at the group's position for the whole window. Many clients commit the
- * offset after the last record, which leaves the transaction marker behind it as lag.
+ * Whether a record waited at the group's position for the whole window. A lag of 1 alone does not
+ * prove that: many clients commit the offset after the last record, so a transaction marker that
+ * follows the record counts as lag.
  */
 export function isStuck(partition: ObservedPartition): boolean {
   if (!isUnmoved(partition) || partition.nextRecord === null) return false
@@ -91,7 +92,7 @@ export function isHeld({ samples }: Sampled): boolean {
 /** A partition is hot if it receives this many times the average of the other partitions. */
 const hotFactor = 4
 
-/** A partition that receives fewer records in the observation window never counts as hot. */
+/** A partition is never hot if it receives fewer records than this in the observation window. */
 const minHotRecords = 100
 
 /** The partition of a topic that received most records throughout the window, if there is one. */

@@ -18,7 +18,9 @@ import {
 
 const rebalancingStates = ['PreparingRebalance', 'CompletingRebalance', 'Assigning', 'Reconciling']
 
-/** A restart of one member causes two rebalances. */
+/**
+ * The minimum number of rebalances that counts as a loop. Two are normal when one member restarts.
+ */
 const minLoopRebalances = 3
 
 export function noMembers(observed: Observations): Finding | undefined {
@@ -76,7 +78,7 @@ export function rebalanceLoop(observed: Observations): Finding | undefined {
   const departures = changes(samples, (before, after) => departed(before, after).length > 0)
   const rebalances = changes(samples, startsRebalance)
   const arrivals = changes(samples, (before, after) => departed(after, before).length > 0)
-  // Members that only join, or only leave, are a deployment that is being scaled.
+  // If members only join or only leave, the deployment is being scaled, which is not a loop.
   const isChurning = Math.min(departures, arrivals) >= 2 || departures + arrivals === 0
   if (rebalances < minLoopRebalances || !isChurning) return undefined
   const left = samples.flatMap((after, i) => departed(samples[i - 1] ?? after, after))
@@ -113,7 +115,10 @@ export function isRebalancing({ state }: GroupSample): boolean {
   return rebalancingStates.includes(state)
 }
 
-/** Classic groups do not report their generation, so this misses short rebalances. */
+/**
+ * Whether a rebalance started between two samples. This check misses short rebalances of classic
+ * groups, because they do not report their generation.
+ */
 function startsRebalance(before: GroupSample, after: GroupSample): boolean {
   if (before.epoch !== after.epoch || before.members.length !== after.members.length) return true
   return departed(before, after).length > 0 || (isRebalancing(after) && !isRebalancing(before))

@@ -31,7 +31,7 @@ export interface UncheckedFact extends Unchecked {
 
 export interface ObservedGroup {
   readonly type: 'classic' | 'consumer' | 'share'
-  /** At least one, oldest first. */
+  /** The samples of the group, oldest first. There is at least one. */
   readonly samples: readonly GroupSample[]
 }
 
@@ -145,7 +145,7 @@ export interface ObservedQueue {
   readonly isOrdered: boolean
   /** The dead letters that were neither redriven nor removed. */
   readonly dead: number | undefined
-  /** The dead letters that were written during the window, and the last of them. */
+  /** The number of dead letters written during the window. `lastDead` is the most recent one. */
   readonly newlyDead: number
   readonly lastDead?: { readonly id: string; readonly error: string } | undefined
   /** The delayed jobs that are due first. */

@@ -42,7 +42,10 @@ export function offsetOutOfRange(observed: Observations): Finding | undefined {
   }
 }
 
-/** Retention eventually passes the offsets in any topic that a group has stopped reading. */
+/**
+ * Reports out-of-range offsets in partitions that no member reads. Once a group stops reading a
+ * topic, retention eventually moves the log start offset past the group's offsets.
+ */
 function staleOffsets(
   observed: Observations,
   found: readonly ObservedPartition[],

@@ -35,7 +35,7 @@ import {
  */
 const overdueMs = 60_000
 
-/** A partition is stuck, although its member keeps up with other partitions. */
+/** Reports a partition that is stuck although its member keeps up with other partitions. */
 export function failingRecord(observed: Observations): Finding | undefined {
   const found = byMember(observed).flatMap(own => (keepsUp(own) ? own.filter(isStuck) : []))
   if (found.length === 0) return undefined
@@ -52,7 +52,7 @@ export function failingRecord(observed: Observations): Finding | undefined {
   }
 }
 
-/** A member with a backlog commits nothing, in any of its partitions. */
+/** Reports a member that has a backlog but commits nothing in any of its partitions. */
 export function stalledMember(observed: Observations): Finding | undefined {
   const found = byMember(observed)
     .filter(own => !keepsUp(own) && !own.some(each => isBehind(each) && consumed(each) > 0))
@@ -76,7 +76,7 @@ export function stalledMember(observed: Observations): Finding | undefined {
   }
 }
 
-/** Records that were waiting at the start are still waiting, although the group makes progress. */
+/** Reports records that waited for the whole window although the group makes progress. */
 export function lagTrend(observed: Observations): Finding | undefined {
   const { partitions, windowMs } = observed
   const behind = partitions.filter(isBehind)

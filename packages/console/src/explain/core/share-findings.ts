@@ -74,8 +74,8 @@ export function rateLimit(observed: Observations): Finding | undefined {
   const finished = sum(partitions, consumed)
   const allowed = Math.floor(windowMs / duration) * max
   if (finished >= sum(partitions, backlogOf)) return undefined
-  // If the observation window is shorter than one rate limit period, possibly no job is allowed to
-  // start in it, so idle workers are the only sign of the limit.
+  // If the observation window is shorter than one rate limit period, the limit may allow no job to
+  // start during the window. Idle workers are then the only sign of the limit.
   const isIdle = sum(partitions, each => statesOf(each).at(-1)?.active ?? 0) === 0
   if (allowed > 0 ? finished < 0.8 * allowed : !isIdle) return undefined
   return {
@@ -90,7 +90,7 @@ export function rateLimit(observed: Observations): Finding | undefined {
   }
 }
 
-/** Records are waiting and members are connected, but nothing finishes. */
+/** Reports a share group that finishes nothing although records wait and members are connected. */
 export function stalledShareGroup(observed: Observations): Finding | undefined {
   const { partitions, windowMs, kind } = observed
   const waiting = partitions.filter(each => isStuck(each) && backlogOf(each) > 0)
@@ -141,7 +141,9 @@ function statesOf(partition: ObservedPartition): ShareRecords[] {
   return progressOf(partition).flatMap(({ records }) => records ?? [])
 }
 
-/** The oldest record did not finish, and for most of the window a record waited for a retry. */
+/**
+ * Whether the oldest record did not finish, and a record waited for a retry for most of the window.
+ */
 function isRetrying(partition: ObservedPartition): boolean {
   const backingOff = statesOf(partition).filter(each => each.backingOff > 0).length
   return isUnmoved(partition) && backingOff > partition.samples.length / 2

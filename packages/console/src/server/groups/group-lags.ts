@@ -88,9 +88,9 @@ export function describedFields({ groupId, groupType, state, members }: AnyGroup
   return { groupId, type: groupType, state, members: members.length }
 }
 
-/** Looks up the end offsets for these positions. An offline partition has no lag. */
+/** Looks up the end offsets for these positions. The lag of an offline partition is undefined. */
 export async function lagReader(admin: Admin, all: readonly Position[], call: CallOptions) {
-  // Use a short timeout, because the client retries an offline partition until it expires.
+  // Use a short timeout, because the client retries an offline partition until the timeout ends.
   const timeoutMs = optionalTimeoutMs + all.length / 10
   const ends = await fetchEndOffsets(admin, all, {
     ...call,

@@ -60,7 +60,8 @@ export async function applyReset(
     partitions.map(({ partition }) => partition),
     call,
   )
-  // Brokers store any offset, and a consumer beyond the end would skip or repeat records.
+  // Reject offsets beyond the log end: brokers would store them, and the consumer would then skip
+  // or repeat records.
   for (const [i, { partition, offset }] of partitions.entries()) {
     const high = logs[i]?.high ?? 0
     if (offset <= high) continue

@@ -25,7 +25,7 @@ export class Decoded {
     const isText = this.#requested !== 'hex' && this.#requested !== 'msgpack' && isUtf8(this.bytes)
     if (isText) return this.bytes.toString()
     const { format, text } = this.#decoded
-    // Text inside a binary format, such as Avro or Protobuf, can still be found.
+    // Search undetected formats as raw text, so that strings in Avro or Protobuf can be found.
     return format === 'hex' && this.#requested === 'auto' ? this.bytes.toString() : text
   }
 
@@ -74,7 +74,7 @@ function decode(bytes: Buffer, format: Format | 'auto') {
     if (data !== undefined) return { format: 'json', text, data } as const
     if (!isAuto || !binary.test(text)) return { format: 'text', text } as const
   }
-  // Nearly every single byte is valid msgpack, so only maps and arrays are detected.
+  // Nearly every single byte is valid msgpack, so `auto` detects only msgpack maps and arrays.
   const first = bytes[0] ?? 0
   const isContainer = (first >= 0x80 && first <= 0x9f) || (first >= 0xdc && first <= 0xdf)
   if (canParse && (format === 'msgpack' || (isAuto && isContainer))) {

@@ -49,7 +49,8 @@ export async function search(options: Search): Promise<Found> {
   let spent: 'bytes' | 'time' | undefined
   let hasDecoded = false
   while (records.length < limit) {
-    // Until a batch is decoded, relax the limits: otherwise the cursor would repeat this page.
+    // Relax the limits until the first batch is decoded. Otherwise the search could return without
+    // progress, and its cursor would repeat this page.
     if (hasDecoded && scanned.bytes >= options.maxBytes) spent ??= 'bytes'
     if (clock.monotonicMs() >= endMs + (hasDecoded ? 0 : options.maxMs)) spent ??= 'time'
     // Once a limit is reached, return the matches so far without reading the other partitions.

@@ -49,8 +49,8 @@ export class History {
       this.#samples.push({ time, sample })
       if (this.#samples.length > maxSamples) this.#samples.shift()
       this.#started.resolve()
-      // Do not lengthen the interval for a single slow sample, or for one that waited a whole
-      // interval for a broker: neither indicates a large cluster.
+      // Do not lengthen the interval after a single slow sample, or after a sample that waited a
+      // whole interval for a broker: neither indicates a large cluster.
       const tookMs = clock.monotonicMs() - startMs
       const costMs = tookMs < minIntervalMs ? Math.min(tookMs, previousMs) : previousMs
       previousMs = tookMs < minIntervalMs ? tookMs : previousMs

@@ -4,7 +4,7 @@ import { Buffer } from 'node:buffer'
 import { type Clock, Deadline, type Logger } from '@klamm/base/env'
 import type { Settings } from '../options.ts'
 
-/** Longer than the two seconds that Klamm's metrics endpoint waits for a hung broker. */
+/** The scrape timeout. It exceeds the 2 s that Klamm's metrics endpoint waits for a hung broker. */
 const timeoutMs = 5_000
 
 /** Maximum response size: several times the size of the metrics of a broker with 10,000 topics. */

@@ -17,7 +17,7 @@ import { logDirsOf } from '../topics.ts'
 
 export interface Survey {
   readonly clusterId: string | null
-  /** Set if no broker responded: the reason. `brokers` then lists the last known brokers. */
+  /** If no broker responded, this is the reason, and `brokers` lists the last known brokers. */
   readonly failure: string | undefined
   readonly brokers: readonly SurveyedBroker[]
   /** `none`: no controller responds. `unknown`: the cluster does not report it to this user. */
@@ -164,7 +164,7 @@ async function controllerOf({ core }: UserContext, via: number): Promise<Survey[
   const body = {
     topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }],
   }
-  // The broker holds this request until it reaches a controller, so use a separate connection.
+  // The broker responds only once it has reached a controller, so use a separate connection.
   const options = { timeoutMs: optionalTimeoutMs, lane: 'coordinator' } as const
   try {
     const response = await core.brokers.request(via, DescribeQuorum, body, options)

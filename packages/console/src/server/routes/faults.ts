@@ -20,7 +20,10 @@ const request: z.ZodType<FaultRequest> = z.strictObject({
   brokerId: z.int(),
 })
 
-/** A logged-in user needs Alter on the cluster, which already allows changing any ACL. */
+/**
+ * A logged-in user needs Alter permission on the cluster to inject faults. That permission already
+ * lets the user change any ACL.
+ */
 export async function mayInjectFaults(settings: Settings, user: UserContext): Promise<boolean> {
   if (settings.faults !== true || settings.readOnly === true) return false
   return settings.login === undefined || (await permissionsOf(user)).canAlter
@@ -49,7 +52,8 @@ export function faultRoutes(settings: Settings, events: ChartEvent[], log: Logge
       if (events.length > maxEvents) events.shift()
       const done = allowed.inject(action, brokerId)
       done.catch((error: unknown) => log.warn(`the console failed to ${label}`, { error }))
-      // Limit the wait: a restarted broker needs a quorum, which may require restarting others.
+      // Limit the wait: a restarted broker needs a quorum, for which the user may have to restart
+      // other brokers first.
       using deadline = new Deadline(clock, optionalTimeoutMs, label)
       const late = new Promise(resolve => deadline.signal.addEventListener('abort', resolve))
       await Promise.race([done, late])

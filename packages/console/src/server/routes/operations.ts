@@ -101,7 +101,10 @@ function quorumOf({
   return { leaderId, leaderEpoch, highWatermark: `${highWatermark}`, replicas }
 }
 
-/** Progress is the size of the added replicas, compared with the largest existing one. */
+/**
+ * Adds each reassignment's progress: the size of the replicas being added, compared with the size
+ * of the largest existing replica.
+ */
 async function withProgress(
   { admin, call }: RequestContext,
   partitions: readonly OngoingReassignment[],

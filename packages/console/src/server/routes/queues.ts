@@ -146,7 +146,7 @@ async function withQueue<T>(
   open.count += 1
   const done = new AbortController()
   try {
-    // Fails at once if there is no such queue; `queue` would wait for it to appear.
+    // Fail at once if the queue does not exist; `kafka.queue` would wait for it to be created.
     await QueueInspector.open(core, name)
     await using queue = await kafka.queue(name, {
       create: false,
