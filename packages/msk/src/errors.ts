@@ -37,7 +37,7 @@ export function badRequest(message: string, invalidParameter?: string): ApiError
   return new ApiError('BadRequestException', message, invalidParameter)
 }
 
-/** `kind` is `cluster`, for example. */
+/** The error for a missing resource. `kind` is the resource type, such as `cluster`. */
 export function notFound(kind: string, name: string, parameter: string): ApiError {
   return new ApiError('NotFoundException', `${kind} ${quoted(name)} does not exist`, parameter)
 }

@@ -34,7 +34,7 @@ import { listen } from './server/listen.ts'
 export interface MskOptions {
   /** The port of the API. Default: 0, a free port. */
   readonly port?: number | undefined
-  /** The address of the API. Default: 127.0.0.1. Any but a loopback address needs `keysFile`. */
+  /** The address of the API. Default: 127.0.0.1. A non-loopback address requires `keysFile`. */
   readonly host?: string | undefined
   /** Where clusters are stored. Default: a temporary directory, which `close` removes. */
   readonly home?: string | undefined

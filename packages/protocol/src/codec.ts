@@ -6,7 +6,7 @@ import type { Writer } from './writer.ts'
 export interface Codec<T> {
   /** Throws DecodeError if the bytes are malformed. */
   read(reader: Reader): T
-  /** `value` is not treated as untrusted input: if it cannot be encoded, throws InvariantError. */
+  /** Throws InvariantError if `value` cannot be encoded, because that is a bug in the caller. */
   write(writer: Writer, value: T): void
   /** The minimum encoded size of a value, used to validate array lengths. */
   readonly minBytes: number

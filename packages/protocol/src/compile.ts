@@ -99,7 +99,7 @@ function structCodec(fields: Fields, version: number, flexible: boolean): Struct
     names.push(name)
     codecs.push(field.tag === undefined ? codec : undefined)
     if (field.tag === undefined || codec === undefined) continue
-    assert(flexible, `tagged field ${name} must only be used in flexible versions`)
+    assert(flexible, `field ${name} is tagged, but version ${version} is not flexible`)
     tagged.push({ name, tag: field.tag, codec, default: field.default })
   }
   tagged.sort((a, b) => a.tag - b.tag)
@@ -116,7 +116,7 @@ interface TaggedField {
   readonly default: unknown
 }
 
-/** After this many reads and writes, generating a struct's code is worth its cost. */
+/** After this many reads and writes of a struct, generating code for it is worth the cost. */
 export const usesBeforeGenerating = 200
 
 class StructCodec implements Codec<Struct> {

@@ -74,7 +74,7 @@ export function decodeResponse<S extends ApiSchema>(
 
 function isFlexibleVersion(schema: ApiSchema, version: number): boolean {
   const [first, last] = schema.versions
-  assert(version >= first && version <= last, 'the version must be supported by the schema', () => {
+  assert(version >= first && version <= last, 'the schema lacks this API version', () => {
     return `${schema.name} v${version}`
   })
   return version >= schema.flexibleSince
@@ -95,7 +95,7 @@ export interface FrameReaderOptions {
   readonly maxFrameBytes?: number
 }
 
-/** Chunks smaller than this are coalesced, so that many tiny ones do not cost an object each. */
+/** Chunks smaller than this are coalesced, to avoid keeping one object per tiny chunk. */
 const smallChunkBytes = 4096
 const gatheringBytes = 16 * 1024
 

@@ -21,7 +21,7 @@ export const jobHeaders = {
   dedup: 'klamm.dedup',
   /** On a dead letter: the worker's error text. */
   error: 'klamm.error',
-  /** On a dead letter that lacks the job's value: why the value is missing. */
+  /** On a dead letter that lacks the job's value: the reason that the value was omitted. */
   omitted: 'klamm.omitted',
 } as const
 

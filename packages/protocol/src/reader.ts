@@ -40,7 +40,7 @@ export class Reader {
     return this.#end - this.#offset
   }
 
-  /** Counts `count` array elements against `maxItems`. Throws DecodeError if it is exceeded. */
+  /** Adds `count` array elements to the total. Throws DecodeError if that exceeds `maxItems`. */
   list(count: number): void {
     this.#itemsLeft -= count
     if (this.#itemsLeft < 0) throw new DecodeError('too many array elements', this.#offset)
@@ -80,7 +80,10 @@ export class Reader {
     return value
   }
 
-  /** Clamps to the nearest safe integer. For values that are only compared with smaller numbers. */
+  /**
+   * Reads an int64 and clamps it to the nearest safe integer. Use this for values that are only
+   * compared with smaller numbers.
+   */
   int64Clamped(): number {
     const at = this.#take(8)
     const value = this.#int32At(at) * two32 + (this.#int32At(at + 4) >>> 0)

@@ -146,7 +146,7 @@ class BytesCodec implements Codec<Uint8Array | null> {
   }
 
   write(writer: Writer, value: Uint8Array | null): void {
-    assert(value !== null || this.#nullable, 'bytes must not be null in this version')
+    assert(value !== null || this.#nullable, 'a bytes field must not be null in this version')
     writeLength(writer, value === null ? -1 : value.byteLength, this.#flexible)
     if (value !== null) writer.bytes(value)
   }

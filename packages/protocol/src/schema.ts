@@ -111,7 +111,10 @@ export const nullableString = (options: NullableOptions<string | null> = {}) =>
 /** 22 characters of base64url, as Kafka prints ids; `zeroUuid` unless set. */
 export const uuid = (options: Options<string> = {}) => scalar<string>('uuid', options, zeroUuid)
 
-/** Read as a view of the frame. Written by reference when large: it must not change until sent. */
+/**
+ * A byte string. Decoding returns a view of the frame. A large value is written by reference, so
+ * the caller must not modify it until it has been sent.
+ */
 export const bytes = (options: Options<Uint8Array> = {}) =>
   scalar<Uint8Array>('bytes', options, noBytes)
 
@@ -131,13 +134,13 @@ export const array = <E extends Element>(
   options: Options<readonly Item<E>[]> = {},
 ): Field<readonly Item<E>[]> => field(arrayOf(element), options, noItems)
 
-/** Empty by default, not null: null usually means "all". */
+/** An array that may be null. Its default is empty, not null, because null usually means "all". */
 export const nullableArray = <E extends Element>(
   element: E,
   options: NullableOptions<readonly Item<E>[] | null> = {},
 ): Field<readonly Item<E>[] | null> => nullable(field(arrayOf(element), options, noItems), options)
 
-/** By default a struct whose fields all have their defaults. */
+/** A nested struct. In its default value, every field has its own default. */
 export const struct = <F extends Fields>(
   fields: F,
   options: Options<Message<F>> = {},

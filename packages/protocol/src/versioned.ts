@@ -16,7 +16,7 @@ export function encodeVersioned<F extends Fields>(
   message: Message<F>,
 ): Uint8Array {
   const [first, last] = schema.versions
-  assert(version >= first && version <= last, 'the version must be supported by the schema', () => {
+  assert(version >= first && version <= last, 'cannot encode an unsupported version', () => {
     return `${schema.name} v${version}`
   })
   const writer = new Writer()

@@ -58,7 +58,7 @@ export class Writer {
   }
 
   int64(value: number): void {
-    assert(Number.isSafeInteger(value), 'an int64 must be a safe integer')
+    assert(Number.isSafeInteger(value), 'cannot write an int64: the value is not a safe integer')
     const at = this.#reserve(8)
     putInt32(this.#block, at, Math.floor(value / two32))
     putInt32(this.#block, at + 4, value >>> 0)
@@ -95,7 +95,7 @@ export class Writer {
   string(value: string, compact: boolean): void {
     if (value.length <= shortStringLength && this.#shortAscii(value, compact)) return
     const byteLength = Buffer.byteLength(value)
-    assert(byteLength <= maxStringBytes, 'a string must be at most 32767 bytes')
+    assert(byteLength <= maxStringBytes, 'cannot write a string longer than 32767 bytes')
     if (compact) this.uvarint(byteLength + 1)
     else this.int16(byteLength)
     const at = this.#reserve(byteLength)
@@ -138,7 +138,7 @@ export class Writer {
 
   /** Returns all chunks in order. The writer must not be used afterwards. */
   finish(): Uint8Array[] {
-    assert(this.#openParts === 0, 'every part must be closed before finish()')
+    assert(this.#openParts === 0, 'finish() was called while a size-prefixed part was still open')
     this.#cut()
     return this.#chunks
   }

@@ -21,7 +21,7 @@ export const count: Field<number> = {
   pack: value => value,
   unpack: wire => {
     if (typeof wire === 'number' && Number.isSafeInteger(wire) && wire >= 0) return wire
-    throw new RaftDecodeError('a count must be a non-negative integer')
+    throw new RaftDecodeError('a term, index, size or id must be a non-negative integer')
   },
 }
 
@@ -29,7 +29,7 @@ export const flag: Field<boolean> = {
   pack: value => value,
   unpack: wire => {
     if (typeof wire === 'boolean') return wire
-    throw new RaftDecodeError('a flag must be a boolean')
+    throw new RaftDecodeError('a flag field must be a boolean')
   },
 }
 

@@ -26,7 +26,7 @@ export type EntryBody =
 /** Appends to the leader's own log. The entry is sent to followers with the next `Ready`. */
 export function appendOwn(core: RaftCore, body: EntryBody): LogPosition {
   const { leadership, log } = core
-  assert(leadership !== undefined, 'entries must be created by the leader')
+  assert(leadership !== undefined, 'cannot create a Raft log entry: this node is not the leader')
   const position = { term: core.term, index: log.lastIndex + 1 }
   const entry: Entry = { ...position, ...body }
   log.append(entry)
@@ -35,7 +35,8 @@ export function appendOwn(core: RaftCore, body: EntryBody): LogPosition {
   if (entry.kind === 'config') {
     core.membership.appended(entry)
     followVoters(core, leadership, position.index - 1)
-    // If a voter was removed, uncommitted entries may already be on a majority of the rest.
+    // If this entry removes a voter, a majority of the remaining voters may already have some of
+    // the uncommitted entries.
     maybeCommit(core)
   }
   return position

@@ -63,7 +63,10 @@ export class RaftCore {
   partialSnapshot: PartialSnapshot | undefined
   /** The round-robin position of the next node that an observer asks who the leader is. */
   nextContact = 0
-  /** Whether this node may contact a leader named by another node. Allowed once per timeout. */
+  /**
+   * Whether this node may contact a leader that another node has named. This node does so at most
+   * once per timeout.
+   */
   mayFollowHint = false
 
   /** The last index that `ready` returned for the caller to apply. */
@@ -109,7 +112,7 @@ export class RaftCore {
 
   transition(to: Role): void {
     const allowed: readonly Role[] = roleTransitions[this.#role]
-    assert(allowed.includes(to), 'role change must be legal', () => `${this.#role} to ${to}`)
+    assert(allowed.includes(to), 'illegal Raft role transition', () => `${this.#role} to ${to}`)
     this.#role = to
     this.roleChanged = true
   }

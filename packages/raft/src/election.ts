@@ -32,9 +32,9 @@ export function startPreVote(core: RaftCore): void {
 }
 
 /**
- * Forgets a leader that is known to be down, so that this node no longer rejects vote requests
- * because of recent contact with it. If the leader is alive after all, this node follows it again
- * on its next message.
+ * Forgets a leader that is known to be down, so that recent contact with that leader no longer
+ * makes this node reject vote requests. If the leader is alive after all, its next message makes
+ * this node follow it again.
  */
 export function forgetLeader(core: RaftCore): void {
   const isPassive = core.role === 'follower' || core.role === 'observer'

@@ -71,7 +71,7 @@ export class RaftLog {
   }
 
   entryAt(index: LogIndex): Entry {
-    return present(this.#entries[index - this.#start.index - 1], 'the entry must be in the log')
+    return present(this.#entries[index - this.#start.index - 1], 'no Raft entry at this index')
   }
 
   /** Entries `from` to `to` (inclusive), limited to `bytesMax` but always including the first. */
@@ -94,7 +94,8 @@ export class RaftLog {
   }
 
   /**
-   * The index of the first of `entries` (which follow `prevIndex`) that is missing or conflicts.
+   * Returns the index of the first of `entries` that is missing from this log or conflicts with it.
+   * `entries` start at `prevIndex + 1`.
    */
   firstNew(prevIndex: LogIndex, entries: readonly Entry[]): LogIndex {
     let index = prevIndex + 1
@@ -117,7 +118,7 @@ export class RaftLog {
   truncateFrom(index: LogIndex): void {
     assert(
       index > this.#start.index && index <= this.lastIndex,
-      'truncation must be within the log',
+      'cannot truncate at an index outside the retained Raft log',
     )
     this.#entries.length = index - this.#start.index - 1
     this.#issuedIndex = Math.min(this.#issuedIndex, index - 1)
@@ -136,13 +137,13 @@ export class RaftLog {
    * log start moved.
    */
   compact(snapshot: Snapshot, margin: number): boolean {
-    assert(snapshot.index <= this.#commitIndex, 'a snapshot must cover only committed entries')
-    assert(snapshot.index > this.#snapshot.index, 'the snapshot index must increase')
+    assert(snapshot.index <= this.#commitIndex, 'cannot snapshot uncommitted Raft entries')
+    assert(snapshot.index > this.#snapshot.index, 'the snapshot is not newer than the current one')
     this.#snapshot = snapshot
     const startIndex = Math.max(this.#start.index, snapshot.index - margin)
     const moved = startIndex > this.#start.index
     if (moved) {
-      const term = present(this.termAt(startIndex), 'the new log start must be in the log')
+      const term = present(this.termAt(startIndex), 'the new log start is outside the Raft log')
       this.#entries.splice(0, startIndex - this.#start.index)
       this.#start = { term, index: startIndex }
     }

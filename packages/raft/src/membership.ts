@@ -45,9 +45,9 @@ export class Membership {
   }
 
   /**
-   * Whether the node may campaign: it is a voter in the active configuration, or in one that a
-   * truncation could restore. A voter whose removal is uncommitted may have the only complete log,
-   * so it keeps campaigning (thesis §4.2.2).
+   * Whether the node may campaign. It must be a voter in the active configuration, or in an earlier
+   * configuration that a truncation could restore. A voter whose removal is uncommitted may have
+   * the only complete log, so that voter keeps campaigning (thesis §4.2.2).
    */
   isElectable(id: VoterId, commitIndex: LogIndex): boolean {
     if (this.isVoter(id)) return true
@@ -61,7 +61,7 @@ export class Membership {
   /** The configuration active at `index`, which must not precede the snapshot. */
   at(index: LogIndex): Configuration {
     const placed = this.#placed.findLast(candidate => candidate.index <= index)
-    return present(placed, 'the index must not precede the snapshot').configuration
+    return present(placed, 'cannot look up a configuration before the snapshot index').configuration
   }
 
   appended(entry: Entry): void {
@@ -85,7 +85,7 @@ export class Membership {
   }
 
   get #last(): Placed {
-    return present(this.#placed.at(-1), 'there must be at least one configuration')
+    return present(this.#placed.at(-1), 'the list of Raft configurations is empty')
   }
 }
 

@@ -39,7 +39,8 @@ export class Progress {
   /** The highest commit index sent to the follower, to avoid sending it twice. */
   sentCommit: LogIndex = 0
   /**
-   * `matchIndex` at the last heartbeat response. No progress since then suggests a lost message.
+   * `matchIndex` at the last heartbeat response. If it has not advanced since then, a message was
+   * probably lost.
    */
   matchAtHeartbeat: LogIndex = 0
   /** The latest heartbeat round the follower acknowledged. */

@@ -66,7 +66,7 @@ function refused<Reason extends ProposeRefusal | ConfigRefusal>(
 }
 
 export function compactLog(core: RaftCore, index: LogIndex, data: Uint8Array): void {
-  assert(index <= core.appliedIndex, 'the snapshot index must not exceed the applied index')
+  assert(index <= core.appliedIndex, 'cannot snapshot Raft entries that are not applied yet')
   const { log, membership } = core
   if (index <= log.snapshot.index) return
   const snapshot = {

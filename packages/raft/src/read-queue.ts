@@ -68,7 +68,9 @@ export class ReadQueue {
     return confirmed.map(({ requestId, index }) => ({ requestId, index }))
   }
 
-  /** Removes all reads and returns their ids. After losing leadership they cannot be confirmed. */
+  /**
+   * Removes all reads and returns their ids. A node that has lost leadership cannot confirm them.
+   */
   takeAll(): number[] {
     const ids = [...this.#postponed, ...this.#waiting.map(read => read.requestId)]
     this.#postponed = []

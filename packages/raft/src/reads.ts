@@ -1,5 +1,5 @@
-// Accepts linearizable reads on the leader, and releases them once a quorum confirms its
-// leadership.
+// Accepts linearizable reads on the leader, and releases them once a quorum confirms that this node
+// is still the leader.
 
 import { voterValues } from './commit.ts'
 import type { RaftCore } from './core.ts'

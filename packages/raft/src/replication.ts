@@ -45,8 +45,8 @@ function sendAppend(core: RaftCore, progress: Progress): boolean {
 }
 
 /**
- * Sends an empty append to check that the follower received all earlier ones, since a lost append
- * gets no response.
+ * Sends an empty append to check that the follower received all earlier appends. The check is
+ * needed because a lost append gets no response.
  */
 function sendCheck(core: RaftCore, progress: Progress): void {
   const prevIndex = progress.nextIndex - 1

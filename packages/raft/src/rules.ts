@@ -55,8 +55,8 @@ export interface Rules {
   durableIndex(issuedIndex: LogIndex, diskEndIndex: LogIndex, firstChange: LogIndex): LogIndex
 
   /**
-   * Whether a response with `messageTerm` is stale. It refers to a request from an earlier term,
-   * and the log may since have been truncated and extended again.
+   * Whether a response with `messageTerm` is stale. A stale response answers a request from an
+   * earlier term, and the log may since have been truncated and extended again.
    */
   isOutdated(messageTerm: Term, term: Term): boolean
 

@@ -22,8 +22,8 @@ export function continueSnapshot(
 ): void {
   const { transfer } = progress
   if (transfer === undefined || transfer.snapshot.index !== response.snapshotIndex) return
-  // A duplicate response asks for the chunk already in flight. A lower offset means that the
-  // follower restarted and lost its chunks.
+  // Ignore a duplicate response, which asks for the chunk that is already in flight. A lower offset
+  // means that the follower restarted and lost its chunks.
   if (response.offset === transfer.offset) return
   if (response.offset > transfer.snapshot.data.length) return
   transfer.offset = response.offset
@@ -40,7 +40,7 @@ export function retrySnapshot(core: RaftCore, progress: Progress): void {
 
 function sendChunk(core: RaftCore, progress: Progress): void {
   const { transfer } = progress
-  assert(transfer !== undefined, 'a snapshot transfer must be in progress')
+  assert(transfer !== undefined, 'cannot send a chunk: no snapshot transfer is in progress')
   const { index, term, configuration, data } = transfer.snapshot
   const end = Math.min(data.length, transfer.offset + core.config.snapshotChunkBytes)
   transfer.sentAtMs = core.nowMs

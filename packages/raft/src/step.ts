@@ -59,7 +59,7 @@ function isAddressedToSelf(core: RaftCore, to: VoterId): boolean {
   return to.directoryId === core.id.directoryId || to.directoryId === zeroUuid
 }
 
-/** Returns true if the message should be handled. */
+/** Applies the rule for a message with a higher term. Returns true if it should be handled. */
 function higherTerm(core: RaftCore, from: VoterId, message: Message): boolean {
   switch (termRules[message.kind].higher) {
     case 'handle':
@@ -81,8 +81,8 @@ function higherTerm(core: RaftCore, from: VoterId, message: Message): boolean {
 }
 
 /**
- * A response can make a leader step down only if it is from one of its followers, and a candidate
- * only if it is from a voter. A response from a removed node never causes a step-down.
+ * A leader steps down only for a response from one of its followers, and a candidate only for a
+ * response from a voter. A response from a removed node never causes a step-down.
  */
 function isFromTrackedPeer(core: RaftCore, from: VoterId): boolean {
   switch (core.role) {
@@ -96,7 +96,7 @@ function isFromTrackedPeer(core: RaftCore, from: VoterId): boolean {
   }
 }
 
-/** Returns true if the message should be handled. */
+/** Applies the rule for a message with a lower term. Returns true if it should be handled. */
 function lowerTerm(core: RaftCore, from: VoterId, message: Message): boolean {
   switch (termRules[message.kind].lower) {
     case 'handle':

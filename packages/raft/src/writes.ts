@@ -94,7 +94,8 @@ export class WriteQueue {
   }
 
   /**
-   * Confirms all writes up to `id`. Returns the snapshot from the leader, if one became durable.
+   * Marks all writes up to `id` as durable. If one of those writes stored a snapshot from the
+   * leader, returns that snapshot.
    */
   persisted(id: number): Snapshot | undefined {
     assert(

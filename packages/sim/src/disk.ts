@@ -68,7 +68,7 @@ export class DiskFile {
   /** Makes the next pending commit visible. */
   reveal(): void {
     const commit = this.pending[this.visibleCount]
-    assert(commit !== undefined, 'there must be a pending commit to make visible')
+    assert(commit !== undefined, 'cannot make a commit visible: all commits are already visible')
     this.visibleCount += 1
     apply(this.visible, commit)
   }
@@ -196,7 +196,7 @@ export class SimDisk {
     this.#stalledUntilMs = Math.max(this.#stalledUntilMs, this.#scheduler.nowMs + durationMs)
   }
 
-  /** While set, flushes report success without making data durable, so a power cut loses it. */
+  /** While set, flushes report success but make nothing durable, so a power cut can lose data. */
   dropFlushes(isLying: boolean): void {
     this.#dropsFlushes = isLying
   }
@@ -225,9 +225,9 @@ export class SimDisk {
 
   /**
    * Applies a process crash or power cut. Each database keeps its durable commits and a random
-   * prefix of the pending ones. A process crash loses no commit whose promise has resolved. With
-   * durability 'os', a power cut that loses such commits also deletes the databases that come later
-   * in name order and were never flushed.
+   * prefix of its pending commits. A process crash loses no commit whose promise has resolved. With
+   * durability 'os', if a power cut loses resolved commits of one database, then every database
+   * that comes later in name order and was never flushed is deleted too.
    */
   crashed(kind: CrashKind): void {
     const { durability } = this.#options

@@ -54,7 +54,10 @@ export class SimNetwork {
   readonly #links: Links
   readonly #options: Required<Omit<SimNetworkOptions, 'link'>>
   readonly #listening = new Map<string, Listening>()
-  /** The node that last listened on each address. Packets go there even if it no longer listens. */
+  /**
+   * The node that last listened on each address. It gets the packets even if it has stopped
+   * listening.
+   */
   readonly #owners = new Map<string, string>()
   /** Powered-off machines. Connections to them time out instead of being refused. */
   readonly #poweredOff = new Set<string>()
@@ -307,7 +310,7 @@ class Attempt {
   }
 
   succeed(stream: SimStream): void {
-    assert(!this.isOver, 'a connection attempt must complete only once')
+    assert(!this.isOver, 'a connection attempt succeeded after it had already ended')
     this.#over()
     this.node.gate.enter(() => this.#settle.resolve(stream))
   }

@@ -174,7 +174,7 @@ export class Scheduler {
     if (event === undefined) return
     this.#nowMs = event.atMs
     this.#eventCount += 1
-    // A later `cancel` must have no effect and must not be counted.
+    // Mark the event as cancelled, so that a later `cancel` has no effect and is not counted.
     event.isCancelled = true
     event.run()
   }

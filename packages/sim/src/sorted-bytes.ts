@@ -34,7 +34,7 @@ export class SortedBytes {
     return this.#isAt(index, key) ? this.#values[index] : undefined
   }
 
-  /** `null` deletes. */
+  /** Sets the value of `key`, or deletes the key if `value` is null. */
   put(key: Uint8Array, value: Uint8Array | null): void {
     const index = this.#lowerBound(key)
     if (this.#isAt(index, key)) {

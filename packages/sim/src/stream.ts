@@ -89,7 +89,7 @@ export class SimStream implements ByteStream {
   }
 
   get #far(): SimStream {
-    return present(this.#other, 'the two ends of a connection must be joined')
+    return present(this.#other, 'the stream has no other end: join() was not called')
   }
 
   get otherNode(): string {
@@ -235,8 +235,9 @@ export class SimStream implements ByteStream {
   }
 
   /**
-   * After `delayMs`, breaks the connection if the stall that began at `sinceMs` still continues and
-   * the link is blocked. A link that only holds traffic temporarily does not break it.
+   * Breaks the connection after `delayMs` if the link is then blocked and the stall that began at
+   * `sinceMs` has not ended. A link that only holds traffic temporarily never breaks the
+   * connection.
    */
   #breakAfter(delayMs: number, sinceMs: number): void {
     const { link, plane, scheduler } = this.#options

@@ -10,7 +10,7 @@ type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
 /** Undefined until the first response. */
 export const session = new Store<Session | undefined>(undefined)
 
-/** Counts changes made through the console, so that visible data is reloaded after each. */
+/** Counts the changes made through the console. Each increment reloads the visible data. */
 export const revision = new Store(0)
 
 export class ApiError extends Error {
@@ -56,7 +56,7 @@ export function noteErrorCode(code: string): void {
   if (code === 'TOKEN_REQUIRED') session.set({ ...session.value, needs: 'token' })
 }
 
-/** Sends a request that changes the cluster. Even a failed one may have had an effect. */
+/** Sends a request that changes the cluster. Even a failed request may have had an effect. */
 export async function change<T>(method: Method, url: string, body?: unknown): Promise<T> {
   try {
     return await request<T>(method, url, { body })

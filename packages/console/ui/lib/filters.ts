@@ -11,7 +11,7 @@ export const operators: Readonly<Record<Filter['op'], string>> = {
   exists: 'exists',
 }
 
-/** Undefined if `json`, which comes from the URL, is not a list of filters. */
+/** Parses the filters in the URL. Returns undefined if `json` is not a list of filters. */
 export function parseFilters(json: string | null): Filter[] | undefined {
   try {
     const parsed: unknown = JSON.parse(json ?? '[]')

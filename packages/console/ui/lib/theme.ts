@@ -1,4 +1,4 @@
-// The light or dark theme: the system's, until the user picks the other one.
+// The light or dark theme. The page follows the system's theme until the user switches it.
 
 import { Store } from './store.ts'
 

@@ -5,7 +5,7 @@ import { asError, request, revision } from './api.ts'
 import { useStore } from './store.ts'
 
 export interface Resource<T> {
-  /** The last successful response. It stays while the next one loads, and after an error. */
+  /** The last successful response. It is kept during a reload and after an error. */
   readonly data: T | undefined
   readonly error: Error | undefined
   /** True until the response for the current URL arrives. Background refreshes do not count. */

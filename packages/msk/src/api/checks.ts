@@ -1,4 +1,4 @@
-// Checks that several operations on clusters share. All throw ApiError.
+// Checks shared by several cluster operations. Each throws ApiError if the check fails.
 
 import { ConfigError } from '@klamm/base/env'
 import { checkProvision } from '@klamm/cluster/provision-internal'

@@ -1,5 +1,5 @@
-// Configurations and their revisions. A revision never changes, and a cluster keeps the one that it
-// was given until UpdateClusterConfiguration.
+// Configurations and their revisions. A revision never changes, and a cluster keeps its assigned
+// revision until UpdateClusterConfiguration is called.
 
 import { z } from 'zod'
 import { ApiError, badRequest } from '../errors.ts'

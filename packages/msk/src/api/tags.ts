@@ -20,7 +20,7 @@ export const tags = z
 
 const tagRequest = z.strictObject({ tags })
 
-/** Throws ApiError if there would be too many. */
+/** Merges `added` into `before`. Throws ApiError if the result has too many tags. */
 export function withTags(before: Tags, added: Tags): Tags {
   return parse(tagRequest, { tags: { ...before, ...added } }).tags
 }

@@ -153,7 +153,7 @@ function viewOf(call: Call, { topic, partitions }: TopicValue<'describe'>[number
   }
 }
 
-/** Undefined if it is not JSON. */
+/** Parses base64-encoded JSON. Returns undefined if the decoded text is not valid JSON. */
 function jsonIn(base64: string): unknown {
   try {
     return JSON.parse(Buffer.from(base64, 'base64').toString())

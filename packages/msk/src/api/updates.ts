@@ -200,7 +200,7 @@ function checkUpgrade(current: string, target: string): void {
   throw badRequest(`targetKafkaVersion ${rule}, got ${quoted(target)}`, 'targetKafkaVersion')
 }
 
-/** A way to connect that the request does not mention stays as it is. */
+/** Builds the UpdateSecurity change. Authentication methods that the request omits are kept. */
 function securityChange(
   request: z.output<typeof securityRequest>,
   { settings, inCluster }: ClusterRecord,

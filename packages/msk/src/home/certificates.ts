@@ -23,7 +23,7 @@ export interface CertificateFiles {
   readonly keystore: string
 }
 
-/** Creates both files in `home` unless both exist. */
+/** Creates `ca.pem` and `broker.pem` in `home`, unless both already exist. */
 export async function ensureCertificates(home: string, nowMs: number): Promise<CertificateFiles> {
   const [caFile, keystore] = [join(home, 'ca.pem'), join(home, 'broker.pem')]
   if (existsSync(caFile) && existsSync(keystore)) return { caFile, keystore }
@@ -67,7 +67,7 @@ function unsigned(
 ): forge.pki.Certificate {
   const certificate = forge.pki.createCertificate()
   certificate.publicKey = forge.pki.setRsaPublicKey(key.n, key.e)
-  // The first byte keeps the number positive.
+  // The leading 01 byte keeps the serial number positive.
   certificate.serialNumber = `01${randomBytes(15).toString('hex')}`
   certificate.validity = { notBefore: dateOf(nowMs - dayMs), notAfter: dateOf(nowMs + lifetimeMs) }
   certificate.setSubject([{ name: 'commonName', value: commonName }])

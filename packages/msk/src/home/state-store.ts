@@ -1,5 +1,5 @@
-// The state file. A change becomes visible only once it is on disk, and a change that throws or
-// cannot be written leaves no trace.
+// The state file. A change becomes visible only once it is on disk. A change that throws or cannot
+// be written has no effect.
 
 import { readFile } from 'node:fs/promises'
 import { ConfigError } from '@klamm/base/env'
@@ -35,14 +35,17 @@ export class StateStore implements AsyncDisposable {
     return this.#state
   }
 
-  /** Runs `change` on a copy of the state, and resolves with its result when that is durable. */
+  /**
+   * Runs `change` on a copy of the state. Resolves with the result of `change` once the new state
+   * is durable.
+   */
   update<T>(change: (draft: State) => T): Promise<T> {
-    // After closing, another server may own the file.
+    // Once this store is closed, another server may own the file.
     if (this.#isClosed) throw new ApiError('ServiceUnavailableException', 'the server is stopping')
     const done = this.#last.then(async () => {
       const draft = structuredClone(this.#state)
       const result = change(draft)
-      // Validated, so that a bug cannot write a file that the next start would reject.
+      // Validate the new state, so that a bug cannot write a file that the next start would reject.
       const next = stateSchema.parse(draft)
       await replaceFile(this.#path, `${JSON.stringify(next, undefined, 2)}\n`)
       this.#state = next

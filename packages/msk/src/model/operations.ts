@@ -1,5 +1,5 @@
-// The life cycle of clusters and their operations. These functions change the record they are
-// given.
+// The life cycle of clusters and their operations. These functions modify the given cluster record
+// in place.
 
 import type { Random } from '@klamm/base'
 import { maxOperations } from '../limits.ts'
@@ -27,7 +27,7 @@ export function stateOf(cluster: ClusterRecord, isHealthy: boolean): string {
   return operation.rebootBrokerId === undefined ? 'UPDATING' : 'REBOOTING_BROKER'
 }
 
-/** Opaque to clients, and different in each cluster. */
+/** The cluster's `currentVersion`: a string that is opaque to clients and unique to the cluster. */
 export function currentVersionOf({ id, version }: ClusterRecord): string {
   return `K${id.toUpperCase()}${`${version}`.padStart(5, '0')}`
 }

@@ -7,10 +7,10 @@ export const brokerHost = '127.0.0.1'
 
 export const portsPerCluster = 200
 
-/** Ids are never reused, so each attempt to add a broker uses one up. */
+/** The highest broker id. Ids are never reused, so each attempt to add a broker consumes an id. */
 const maxBrokerId = 49
 
-/** Why `added` more brokers cannot get ids; undefined if they can. */
+/** Returns an error message if fewer than `added` broker ids are left, otherwise undefined. */
 export function brokerIdShortage(highestId: number, added: number): string | undefined {
   const left = Math.max(0, maxBrokerId - highestId)
   if (added <= left) return undefined

@@ -14,7 +14,7 @@ type Access = NonNullable<ProvisionSpec['access']>
 export interface BrokerInputs {
   /** The PEM file with the brokers' key and certificate. */
   readonly keystore: string
-  /** The access keys for IAM. Without it, brokers accept any key. */
+  /** The file with the access keys for IAM. If undefined, brokers accept any key. */
   readonly keysFile: string | undefined
   readonly users: readonly { readonly name: string; readonly password: string }[]
 }

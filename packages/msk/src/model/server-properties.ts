@@ -20,13 +20,13 @@ const allowed = [
   /^(?:connections\.max\.idle\.ms|max\.incremental\.fetch\.session\.cache\.slots)$/,
 ]
 
-/** MSK accepts these for Kafka 3. Kafka 4 has removed them, and they have no effect. */
+/** Configs that MSK accepts for Kafka 3 but that Kafka 4 has removed. Klamm ignores them. */
 const obsolete = /^zookeeper\.|^leader\.imbalance\.per\.broker\.percentage$/
 
 /** Kafka 4 replaced this config with separate limits for past and future timestamps (KIP-937). */
 const timestampDifference = 'log.message.timestamp.difference.max.ms'
 
-/** MSK's defaults where they differ from Klamm's. Internal topics too get one replica per zone. */
+/** The MSK defaults that differ from Klamm's. Internal topics also get one replica per zone. */
 export function defaultConfigs(zones: number): Configs {
   const [replicas, inSync] = [`${zones}`, `${zones - 1}`]
   return {
@@ -59,7 +59,8 @@ export function parseServerProperties(base64: string): Configs {
     }
     const used = [...pairs].filter(([key]) => !obsolete.test(key))
     const configs = Object.fromEntries(used.map(([key, value]) => [key, value.trim()]))
-    // Validate the configs first, because that error suggests a correction for a misspelled name.
+    // Run `checkedConfig` before the check for managed configs, because its error suggests a
+    // correction for a misspelled name.
     checkedConfig(configs)
     const [managed] = used.find(([key]) => !allowed.some(pattern => pattern.test(key))) ?? []
     if (managed === undefined) return configs

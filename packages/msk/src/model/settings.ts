@@ -6,7 +6,7 @@ import { badRequest } from '../errors.ts'
 import { maxBrokers, maxVolumeGiB } from '../limits.ts'
 import { brokerTypeOf, kafkaVersions } from './catalog.ts'
 
-/** Accepts only `value`. */
+/** A schema that accepts only `value`. Its error message names `feature` as unsupported. */
 export function only<const T extends string | boolean>(value: T, feature: string) {
   return z.literal(value, `must be ${value} (Klamm does not support ${feature})`)
 }

@@ -1,5 +1,5 @@
-// Everything that the server stores (msk.json), and look-ups in it. The provisioner stores the
-// clusters themselves. There are no passwords or keys in here.
+// The server's stored state (msk.json), and functions that look up records in it. The provisioner
+// stores the clusters themselves. The state contains no passwords or keys.
 
 import { z } from 'zod'
 import { badRequest, notFound, quoted } from '../errors.ts'
@@ -113,7 +113,8 @@ export function clusterOf(state: State, arn: string): ClusterRecord {
 export function configurationOf(state: State, arn: string): ConfigurationRecord {
   const found = state.configurations.find(each => each.arn === arn)
   if (found !== undefined) return found
-  // As on MSK, this is not a 404. Terraform recognizes a deleted configuration by these words.
+  // As on MSK, the status is 400, not 404. Terraform recognizes a deleted configuration by the text
+  // of this message.
   throw badRequest(`Configuration ARN does not exist: ${quoted(arn)}`, 'arn')
 }
 

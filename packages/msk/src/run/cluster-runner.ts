@@ -1,6 +1,6 @@
-// Keeps one provisioned cluster equal to its stored record. Each pass starts from the record and
-// the provisioner's status, and `apply` is idempotent, so a killed server or supervisor needs no
-// recovery of its own: the next pass repeats the unfinished work.
+// Reconciles one provisioned cluster with its stored record. Each pass starts from the record and
+// the provisioner's status, and `apply` is idempotent. So no special recovery is needed after the
+// server or supervisor is killed: the next pass repeats the unfinished work.
 
 import type { Random } from '@klamm/base'
 import { type Clock, type Logger, Notifier } from '@klamm/base/env'
@@ -27,7 +27,10 @@ export interface RunnerContext {
 const intervalMs = 1_000
 const maxRetryMs = 30_000
 
-/** An operation fails after this many attempts. Retries cover a supervisor that was killed. */
+/**
+ * An operation fails after this many attempts. Retrying lets an operation complete even if the
+ * supervisor is killed during an attempt.
+ */
 const maxAttempts = 3
 
 export class ClusterRunner {
@@ -54,7 +57,7 @@ export class ClusterRunner {
     this.#notifier = new Notifier(context.clock)
   }
 
-  /** Starts a pass as soon as possible, and resolves when it has ended. Never rejects. */
+  /** Starts a pass as soon as possible, and resolves when that pass has ended. Never rejects. */
   async reconcile(): Promise<void> {
     if (this.#hasEnded) return
     this.#next ??= Promise.withResolvers()
@@ -117,7 +120,10 @@ export class ClusterRunner {
     }
   }
 
-  /** A failed `apply` may have used up the ids of brokers that no status has listed. */
+  /**
+   * Stores the highest broker id that the provisioner has used. A failed `apply` may have consumed
+   * ids for brokers that never appeared in a status.
+   */
   async #storeHighestBrokerId(): Promise<void> {
     const { highestId } = await this.provisioned.brokerIdUsage()
     if (highestId <= this.#record.highestBrokerId) return
@@ -136,7 +142,7 @@ export class ClusterRunner {
   /** Starts a stopped cluster, undoes a failed operation, and applies secrets and auto-scaling. */
   async #maintain(status: ProvisionStatus | undefined): Promise<void> {
     if (status !== undefined) await this.#adopt(status)
-    // An operation that has begun meanwhile is applied by the next pass, which counts its attempts.
+    // If an operation has begun meanwhile, leave it to the next pass, which counts failed attempts.
     if (activeOperation(this.#record) !== undefined) return
     const hasApplied = await this.#apply()
     this.isHealthy = hasApplied || status?.state !== 'HEALING'
@@ -182,7 +188,10 @@ export class ClusterRunner {
     })
   }
 
-  /** Checked before each attempt of an operation, because a failed attempt uses up ids. */
+  /**
+   * Returns an error message if too few broker ids are left for the active operation. Called before
+   * each attempt, because a failed attempt consumes ids.
+   */
   async #brokerIdShortage(): Promise<string | undefined> {
     const wanted = activeOperation(this.#record)?.target.numberOfBrokerNodes
     if (wanted === undefined) return undefined
@@ -190,7 +199,7 @@ export class ClusterRunner {
     return brokerIdShortage(highestId, wanted - count)
   }
 
-  /** Returns false if there was nothing to do. */
+  /** Applies the cluster's spec. Returns false if that spec was already applied. */
   async #apply(): Promise<boolean> {
     const spec = this.#context.specOf(this.#context.store.state, this.#record)
     const json = JSON.stringify(spec)
@@ -201,7 +210,10 @@ export class ClusterRunner {
     return true
   }
 
-  /** Stores what has changed without a completed operation. */
+  /**
+   * Copies into the record any change of brokers or volume size that happened without a completed
+   * operation, such as an automatic storage expansion.
+   */
   async #adopt(status: ProvisionStatus): Promise<void> {
     const expanded = Math.ceil((status.expandedBytes ?? 0) / 2 ** 30)
     // Volumes never shrink, so a failed operation may have left them larger.
@@ -225,7 +237,10 @@ export class ClusterRunner {
   }
 }
 
-/** The status lists only running brokers, so it is complete only if it has the expected number. */
+/**
+ * Whether the status lists different brokers than the record. The status lists only running
+ * brokers, so it is compared only if it has the expected number of brokers.
+ */
 function hasOtherBrokers({ brokers, settings }: ClusterRecord, status: ProvisionStatus): boolean {
   if (status.brokers.length !== settings.numberOfBrokerNodes) return false
   const idsOf = (list: readonly { brokerId: number }[]) => list.map(each => each.brokerId).join()

@@ -59,7 +59,7 @@ export class Clusters implements AsyncDisposable {
     }
   }
 
-  /** Throws ApiError. */
+  /** Returns the cluster's runner. Throws ApiError if the cluster does not exist. */
   runner(arn: string): ClusterRunner {
     const runner = this.#runners.get(arn)
     if (runner === undefined) throw notFound('cluster', arn, 'clusterArn')

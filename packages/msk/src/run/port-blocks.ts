@@ -49,7 +49,10 @@ export class PortBlocks implements AsyncDisposable {
     await Promise.all([...this.#blocks.keys()].map(first => this.release(first)))
   }
 
-  /** Stored clusters may have been created with another lowest port, so blocks can overlap. */
+  /**
+   * Whether the block at `firstPort` overlaps a known block. A partial overlap is possible, because
+   * stored clusters may have been created with a different lowest port.
+   */
   #isTaken(firstPort: number): boolean {
     return [...this.#blocks.keys()].some(each => Math.abs(each - firstPort) < portsPerCluster)
   }
@@ -65,7 +68,7 @@ async function isFree(firstPort: number): Promise<boolean> {
   return true
 }
 
-/** Undefined if the port cannot be opened. */
+/** Listens on `port`. Resolves with undefined if the port cannot be opened. */
 function listen(port: number): Promise<Server | undefined> {
   return new Promise(resolve => {
     const server = createServer(socket => socket.destroy()).unref()

@@ -122,12 +122,12 @@ async function respond(
   }
 }
 
-/** The raw bytes, which the signature covers. */
+/** Reads the request body as raw bytes, because the signature covers those exact bytes. */
 async function readBody(incoming: IncomingMessage): Promise<Buffer> {
   const chunks: Buffer[] = []
   let size = 0
   try {
-    // The connection must stay open for the response.
+    // Do not destroy the connection when the loop exits early: the response must still be sent.
     for await (const chunk of incoming.iterator({ destroyOnReturn: false })) {
       size += chunk.length
       if (size > maxBodyBytes) break

@@ -45,7 +45,7 @@ export const BrokerRegistration = apiSchema({
     rack: nullableString(),
     isMigratingZkBroker: bool({ since: 1 }),
     logDirs: array(uuid(), { since: 2 }),
-    /** Epoch of the last clean shutdown; -1 when there was none. */
+    /** The broker's epoch at its last clean shutdown; -1 if there was no clean shutdown. */
     previousBrokerEpoch: int64({ since: 3, default: -1 }),
   },
   response: {

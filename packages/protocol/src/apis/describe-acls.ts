@@ -25,7 +25,7 @@ export const DescribeAcls = apiSchema({
   request: {
     /** 1 for any. */
     resourceTypeFilter: int8(),
-    /** Null for any, as with principal and host. */
+    /** Null matches any resource name. The principal and host filters work the same way. */
     resourceNameFilter: nullableString(),
     /** 1 for any, 2 for any pattern that matches the name, 3 literal, 4 prefixed. */
     patternTypeFilter: int8({ default: 3 }),

@@ -44,7 +44,7 @@ export const DescribeLogDirs = apiSchema({
           partitionIndex: int32(),
           /** In bytes. */
           partitionSize: int64(),
-          /** Records behind the high watermark. */
+          /** How many records the log is behind the high watermark. */
           offsetLag: int64(),
           isFutureKey: bool(),
         }),

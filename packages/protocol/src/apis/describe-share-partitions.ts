@@ -26,8 +26,8 @@ export const DescribeSharePartitions = apiSchema({
         /** The high watermark, or the last stable offset for a read_committed group. */
         endOffset: int64(),
         /**
-         * The number of records waiting for delivery. Beyond 5,000 batches, the count includes
-         * transaction markers and aborted records.
+         * The number of records waiting for delivery. Beyond the first 5,000 batches, the count
+         * also includes transaction markers and aborted records.
          */
         waiting: int64(),
         active: int32(),

@@ -48,7 +48,7 @@ export const DescribeTopicPartitions = apiSchema({
         leaderEpoch: int32({ default: -1 }),
         replicaNodes: array(int32()),
         isrNodes: array(int32()),
-        /** Null unless the feature is enabled (KIP-966). */
+        /** Null unless eligible leader replicas are enabled (KIP-966). */
         eligibleLeaderReplicas: nullableArray(int32(), { default: null }),
         lastKnownElr: nullableArray(int32(), { default: null }),
         offlineReplicas: array(int32()),

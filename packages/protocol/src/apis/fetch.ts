@@ -35,9 +35,9 @@ export const Fetch = apiSchema({
   versions: [4, 18],
   flexibleSince: 12,
   request: {
-    /** Checked when set; null for no check. */
+    /** The cluster id that the sender expects; null skips the check. */
     clusterId: nullableString({ since: 12, tag: 0 }),
-    /** Broker id of a follower; -1 for a consumer. Since v15 in replicaState. */
+    /** Broker id of a follower; -1 for a consumer. Replaced by replicaState in v15. */
     replicaId: int32({ until: 14, default: -1 }),
     /** Set by followers. */
     replicaState: struct(
@@ -52,7 +52,7 @@ export const Fetch = apiSchema({
     /** How long to wait for minBytes, in ms. */
     maxWaitMs: int32(),
     minBytes: int32(),
-    /** Bytes in the whole response; the first batch is sent even if it is larger. */
+    /** Maximum bytes in the whole response. The first batch is sent even if it is larger. */
     maxBytes: int32({ since: 3, default: 0x7fffffff }),
     /** 0 read uncommitted, 1 read committed. */
     isolationLevel: int8({ since: 4 }),
@@ -103,7 +103,7 @@ export const Fetch = apiSchema({
         errorCode: int16(),
         /** First offset that is not committed (exclusive end); -1 on error. */
         highWatermark: int64(),
-        /** First offset of an open transaction, or the high watermark; -1 unknown. */
+        /** First offset of an open transaction, or else the high watermark; -1 if unknown. */
         lastStableOffset: int64({ since: 4, default: -1 }),
         logStartOffset: int64({ since: 5, default: -1 }),
         /** Where the follower's log diverges from the leader's; -1 if it does not. */

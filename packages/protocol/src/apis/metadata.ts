@@ -52,7 +52,10 @@ export const Metadata = apiSchema({
       rack: nullableString({ since: 1 }),
     }),
     clusterId: nullableString({ since: 2 }),
-    /** A broker's id, because clients cannot reach controllers directly; -1 when there is none. */
+    /**
+     * The id of a broker, not of the controller, because clients cannot reach controllers directly;
+     * -1 when there is none.
+     */
     controllerId: int32({ since: 1, default: -1 }),
     topics: array({
       errorCode: int16(),

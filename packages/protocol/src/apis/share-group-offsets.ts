@@ -41,7 +41,7 @@ export const DescribeShareGroupOffsets = apiSchema({
         topicId: uuid(),
         partitions: array({
           partitionIndex: int32(),
-          /** -1 if the group has none for this partition. */
+          /** -1 if the group has no start offset for this partition. */
           startOffset: int64(),
           leaderEpoch: int32(),
           /** The number of unfinished offsets from the start offset on; -1 if unknown. */

@@ -22,7 +22,10 @@ export function encodeAssignment(assignment: Assignment, version = 3): Uint8Arra
   return encodeVersioned(ConsumerProtocolAssignment, version, assignment)
 }
 
-/** Reads newer versions as the latest known one, since they only add fields. Throws DecodeError. */
+/**
+ * Decodes an assignment. A newer version is read as the latest known version, since new versions
+ * only add fields. Throws DecodeError.
+ */
 export function decodeAssignment(bytes: Uint8Array): Assignment {
   return decodeVersioned(ConsumerProtocolAssignment, bytes, 'asLast')
 }

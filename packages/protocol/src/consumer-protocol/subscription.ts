@@ -38,7 +38,10 @@ export function encodeSubscription(subscription: Subscription, version = 3): Uin
   return encodeVersioned(ConsumerProtocolSubscription, version, subscription)
 }
 
-/** Reads newer versions as the latest known one, since they only add fields. Throws DecodeError. */
+/**
+ * Decodes a subscription. A newer version is read as the latest known version, since new versions
+ * only add fields. Throws DecodeError.
+ */
 export function decodeSubscription(bytes: Uint8Array): Subscription {
   return decodeVersioned(ConsumerProtocolSubscription, bytes, 'asLast')
 }

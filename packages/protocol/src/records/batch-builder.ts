@@ -110,7 +110,7 @@ export class BatchBuilder {
 
   /** The whole batch, with its checksum. The builder must not be used afterwards. */
   build(options: BatchOptions = {}): Uint8Array {
-    assert(this.#recordCount > 0, 'a batch must have records')
+    assert(this.#recordCount > 0, 'cannot build a batch that has no records')
     const { compression = 'none' } = options
     const batch =
       compression === 'none'

@@ -69,7 +69,7 @@ export function splitBatches(bytes: Uint8Array): Uint8Array[] {
   return views
 }
 
-/** Undefined when the batch does not end within `bytes`. */
+/** Returns undefined if the batch extends past the end of `bytes`. */
 function batchAt(bytes: Uint8Array, at: number): BatchHeader | undefined {
   const remaining = bytes.length - at
   // Check the format early: it is known even if the rest of the batch is missing.
@@ -100,7 +100,7 @@ function checkHeader(header: BatchHeader): void {
     throw new RecordsError('INVALID_RECORD', counts)
   }
   if (!Number.isSafeInteger(baseOffset) || !Number.isSafeInteger(producerId)) {
-    throw new RecordsError('INVALID_RECORD', 'the offset and producer id must be below 2^53')
+    throw new RecordsError('INVALID_RECORD', 'the base offset and producer id must be below 2^53')
   }
 }
 

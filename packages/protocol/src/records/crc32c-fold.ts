@@ -1,4 +1,5 @@
-// Folds a long input into a short one with the same CRC-32C, faster than the library checksums it.
+// Folds a long input into a short one with the same CRC-32C. Folding the input is faster than
+// having the CRC library checksum all of it.
 //
 // A CRC is the remainder of a polynomial division, so the input can first be reduced modulo any
 // multiple of that polynomial. Some multiples have so few terms that this is fast.

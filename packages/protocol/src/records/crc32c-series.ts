@@ -2,8 +2,9 @@
 //
 // An input followed by its own checksum has a zero remainder, and so does a concatenation of such
 // inputs, with or without zero padding. One corrupt input is detected exactly as it would be alone;
-// errors in several cancel out about once in 2^31. So the library is called only once, and the
-// series is long enough to use a multiple of the polynomial with only four terms.
+// errors in several inputs cancel out with a probability of about 1 in 2^31. The CRC library is
+// called only once, and the concatenation is long enough to be divided by a multiple of the CRC
+// polynomial that has only four terms.
 
 import { crc32c } from './crc32c.ts'
 import { type Divider, openDivider, pageBytes, stepBytes } from './sparse-division.ts'

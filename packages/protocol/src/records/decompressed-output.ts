@@ -6,7 +6,7 @@ import { frameCostBytes, freeFrameCostBytes } from './limits.ts'
 import { RecordsError } from './records-error.ts'
 
 export class DecompressedOutput {
-  /** If this package can read the data but Kafka's Java consumer cannot, the reason why. */
+  /** Set if this package can read the data but Kafka's Java consumer cannot. Holds the reason. */
   javaProblem: string | undefined
   readonly #maxBytes: number
   readonly #parts: Uint8Array[] = []

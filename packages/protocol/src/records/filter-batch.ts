@@ -70,7 +70,7 @@ export function filterBatch(
   filtered.writeInt32BE(filtered.length - batchPrefixBytes, batchField.batchLength)
   let { attributes } = header
   if (deleteHorizonMs !== undefined) attributes |= batchAttribute.deleteHorizon
-  // Clients would fail to decompress an empty body.
+  // Mark an empty batch as uncompressed, because clients would fail to decompress an empty body.
   if (recordCount === 0) attributes &= ~batchAttribute.compressionMask
   filtered.writeInt16BE(attributes, batchField.attributes)
   filtered.writeBigInt64BE(base, batchField.baseTimestamp)

@@ -76,7 +76,7 @@ function blockSizeFor(byteLength: number) {
     code = nextCode
     if (byteLength <= maxBytes) break
   }
-  return { code, ...present(blockSizes.get(code), 'the block size code must be known') }
+  return { code, ...present(blockSizes.get(code), 'lz4: unknown block size code') }
 }
 
 function uint32(value: number): Buffer {
@@ -110,7 +110,7 @@ function skipFrame(view: Buffer, at: number): number | undefined {
   return at + 8 + view.readUInt32LE(at + 4)
 }
 
-/** Returns the end of the frame. */
+/** Decodes the frame at `start` into `output`. Returns the frame's end offset. */
 function decodeFrame(view: Buffer, start: number, output: DecompressedOutput): number {
   const frame = walkFrame(view, start, output)
   // The decoder clears a buffer of the declared block size for every frame.

@@ -59,7 +59,10 @@ export class RecordCursor {
     }
   }
 
-  /** False after the last record; the bytes must end there. */
+  /**
+   * Advances to the next record. Returns false after the last record, and throws RecordsError if
+   * any bytes follow that record.
+   */
   next(): boolean {
     const total = this.#bytes.length
     if (this.#remaining === 0) {
@@ -173,7 +176,7 @@ export class RecordCursor {
       throw invalid(`invalid header count ${count}`)
     for (let i = 0; i < count; i++) {
       const keyBytes = this.#varint()
-      if (keyBytes < 0) throw invalid('a header must have a key')
+      if (keyBytes < 0) throw invalid('a record header must have a key')
       this.#skip(keyBytes)
       this.#nullableBytes()
     }

@@ -36,7 +36,8 @@ export function scanRecords(
   let maxDelta = -minDelta
   let maxLength = 0
   for (let index = 0; index < recordCount; index++) {
-    // One-byte varints are read in place; a call costs as much as the rest of a field.
+    // One-byte varints are decoded inline, because a function call would cost as much as all the
+    // other work for a field.
     let zigzag = bytes[at++] as number
     if (!(zigzag < 0x80)) {
       zigzag = longVarint(bytes, at, zigzag)

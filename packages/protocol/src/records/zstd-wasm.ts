@@ -73,7 +73,8 @@ function call(
   work: (zstd: Exports, ...args: Parameters<Exports['r']>) => number,
 ): Uint8Array | number {
   const zstd = instance()
-  // Clear the cached instance during the call, so that it is also discarded if it throws.
+  // Clear the cached instance during the call, so that the instance is discarded if the call
+  // throws.
   kept = undefined
   const source = zstd.s(input.length + capacity)
   if (source === 0) throw new RangeError(`zstd cannot allocate ${input.length + capacity} bytes`)

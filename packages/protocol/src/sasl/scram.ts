@@ -17,7 +17,7 @@ import {
 /** The GS2 header for no channel binding, which Kafka clients do not support. */
 const header = 'n,,'
 
-/** The upper bound stops a malicious broker from exhausting the client's CPU. */
+/** The upper limit on iterations keeps a malicious broker from exhausting the client's CPU. */
 const maxIterations = 1_048_576
 const minIterations = 4_096
 

@@ -1,4 +1,5 @@
-// Resets a group's offsets in two steps: a preview, and then exactly the offsets that it showed.
+// Resets a group's offsets in two steps: shows a preview, then applies exactly the previewed
+// offsets.
 
 import { useId, useRef, useState } from 'preact/hooks'
 import type {

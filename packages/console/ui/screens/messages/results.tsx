@@ -35,7 +35,10 @@ function useSearch(topic: string, query: Query) {
   const [state, setState] = useState<{ found?: Found | undefined; error?: Error; isBusy?: true }>(
     {},
   )
-  /** Setting a new object starts a load: the page following `after`, or else a new search. */
+  /**
+   * The load to run: the page that follows `after`, or a new search if `after` is unset. Every
+   * `setWanted` call with a new object starts a load.
+   */
   const [wanted, setWanted] = useState<{ after?: Found | undefined }>({})
   useEffect(() => revision.subscribe(() => setWanted({})), [])
   useEffect(() => {

@@ -185,7 +185,7 @@ function JobDetail({ job }: { job: Job }) {
   )
 }
 
-/** Without `job`, it redrives all dead letters. */
+/** Confirms the redrive of `job`, or of all dead letters if `job` is omitted. */
 function RedriveDialog({ queue, job }: { queue: string; job?: Job }) {
   const redrive = async (): Promise<string> => {
     const body: RedriveRequest = job ? { ids: [job.id] } : { all: true }

@@ -103,7 +103,7 @@ function UsersTab() {
   )
 }
 
-/** With `name`, it changes that user's password. */
+/** Adds a user or, if `name` is given, changes that user's password. */
 function UserDialog({ name }: { name?: string }) {
   const save = async (form: FormData): Promise<string> => {
     const user: SetUserRequest = {
