@@ -152,7 +152,10 @@ class Plan {
     if (best === undefined) return false
     const replicas = this.#targets[best.index] ?? []
     const [first, next] = [replicas[0], replicas[best.place]]
-    assert(first !== undefined && next !== undefined, 'cannot swap the preferred leader: a position is outside the replica list')
+    assert(
+      first !== undefined && next !== undefined,
+      'cannot swap the preferred leader: a position is outside the replica list',
+    )
     this.#countLeader(first, -1)
     this.#countLeader(next, 1)
     replicas[0] = next

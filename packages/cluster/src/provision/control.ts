@@ -57,7 +57,9 @@ export class ProvisionedCluster {
     this.#directory = join(home, name)
     this.#socket = join(this.#directory, 'control')
     if (Buffer.byteLength(this.#socket) > maxSocketPath) {
-      throw new ConfigError(`${this.#directory}: the path is too long for a Unix socket; choose a shorter one with --home`)
+      throw new ConfigError(
+        `${this.#directory}: the path is too long for a Unix socket; choose a shorter one with --home`,
+      )
     }
   }
 

@@ -70,7 +70,10 @@ export function clientNetwork(settings: BrokerSettings, log: Logger): Network {
   }
   return {
     async listen(address) {
-      throw new NetworkError('unreachable', `cannot listen on ${addressText(address)}: a client network can only connect`)
+      throw new NetworkError(
+        'unreachable',
+        `cannot listen on ${addressText(address)}: a client network can only connect`,
+      )
     },
     async connect(address, signal) {
       const isOwn = addressText(address) === addressText(advertised)

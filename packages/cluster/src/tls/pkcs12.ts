@@ -121,7 +121,8 @@ function bagsOf(info: Asn1, password: string): readonly Asn1[] {
   const ciphertext = octetsOf(at(encrypted, 2))
   try {
     const bags = parse(decrypt(ciphertext))
-    if (bags.type !== forge.asn1.Type.SEQUENCE) throw new Error('the decrypted data is not an ASN.1 sequence')
+    if (bags.type !== forge.asn1.Type.SEQUENCE)
+      throw new Error('the decrypted data is not an ASN.1 sequence')
     return childrenOf(bags)
   } catch (error) {
     throw new StorePasswordError(undefined, { cause: error })

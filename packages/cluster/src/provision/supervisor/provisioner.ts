@@ -293,7 +293,10 @@ export class Provisioner implements AsyncDisposable {
     const operation = await this.#journal.begin(kind, steps.map(textOfStep))
     try {
       for (let round = 1; steps.length > 0; round++) {
-        assert(round <= maxRounds, `the cluster still differs from its spec after ${maxRounds} rounds`)
+        assert(
+          round <= maxRounds,
+          `the cluster still differs from its spec after ${maxRounds} rounds`,
+        )
         if (round > 1) await this.#journal.extend(operation, steps.map(textOfStep))
         for (const step of steps) {
           await this.#journal.step(operation, () => this.#carryOut(step, spec, wanted))
@@ -331,7 +334,10 @@ export class Provisioner implements AsyncDisposable {
       return
     }
     const [cluster, admin] = [this.#cluster, this.#admin]
-    assert(cluster !== undefined && admin !== undefined, 'cannot run the step: no cluster is running')
+    assert(
+      cluster !== undefined && admin !== undefined,
+      'cannot run the step: no cluster is running',
+    )
     cluster.reconfigure(this.#startSpec(spec))
     const site: Site = {
       cluster,
