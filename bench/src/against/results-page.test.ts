@@ -23,7 +23,7 @@ function kill(klammMs: number, otherMs: number): string {
 
 test('a page names the rows in which Klamm was worse', () => {
   expect(kill(300, 100)).toContain('Klamm was worse in: kill (gap ms).')
-  expect(kill(100, 200)).toContain('Klamm was better in every row.')
+  expect(kill(100, 200)).toContain('Klamm was better in every completed row.')
 })
 
 test('a page names the rows that have no result', () => {

@@ -37,7 +37,7 @@ test.each([
   [{ brokersPerZone: 1.5 }, 'brokersPerZone'],
   [{ zones: ['a', 'a'] }, 'zones: the names must be unique'],
   [{ durability: 'fsync' as const }, 'needs a data directory'],
-  [{ port: 65_535 }, 'do not fit'],
+  [{ port: 65_535 }, 'need consecutive ports'],
   [{ brokers: 3 } as object, 'brokers'],
 ])('a spec that makes no sense is refused with its reason: %j', (spec, reason) => {
   expect(() => checkSpec(spec)).toThrow(ConfigError)

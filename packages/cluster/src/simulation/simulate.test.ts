@@ -104,7 +104,9 @@ test('time stands still while somebody waits for the real world', async () => {
 
 test('options that make no sense are told', async () => {
   const run = async (): Promise<void> => {}
-  await expect(simulate({ faults: ['fire' as 'freeze'] }, run)).rejects.toThrow("no 'fire'")
+  await expect(simulate({ faults: ['fire' as 'freeze'] }, run)).rejects.toThrow(
+    "unknown name 'fire'",
+  )
   await expect(simulate({ seed: Number.NaN }, run)).rejects.toThrow(
     'seed must be a positive integer',
   )
