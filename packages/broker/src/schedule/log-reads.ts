@@ -13,7 +13,13 @@ import {
 import type { Partition } from '../partition/partition.ts'
 import type { BatchInfo } from '../storage/segments/store-api.ts'
 import { IndexMismatchError, type ListedEntry } from './core/schedule-index.ts'
-import { idOf, indexedRecordOf, type KeyedRecord, keyedRecordAt } from './schedule-records.ts'
+import {
+  idOf,
+  indexedRecordOf,
+  type KeyedRecord,
+  keyedRecordAt,
+  maxBatchHeaders,
+} from './schedule-records.ts'
 
 /** The assumed compression ratio, for estimating the cost of a read. */
 const compressionRatio = 8
@@ -110,23 +116,40 @@ export function readEntries(
     budget.recordBytes -= readCostOf(batch) / batch.recordCount
     chosen.push(entry)
   }
-  const records = new Map<number, KeyedRecord>()
-  for (const offsets of offsetsByBatch.values()) {
-    const [bytes] = batchesFrom(partition, Math.min(...offsets), 0)
-    if (bytes === undefined) continue
-    const end = records.size + offsets.size
-    const isWanted = (offset: number): boolean => offsets.has(offset)
-    visitRecords(bytes, readBatchHeader(bytes), isWanted, record => {
-      return records.set(record.offset, record).size < end
-    })
-  }
-  return chosen.map((entry, i) => {
+  const { records, skipped } = readRecordsAt(partition, offsetsByBatch.values())
+  const read = chosen.filter(({ offset }) => !skipped.has(offset))
+  return read.map((entry, i) => {
     const record = records.get(entry.offset)
     if (record === undefined || idOf(record.key) !== entry.id) throw mismatchAt(entry.offset)
     const { kind, dueMs } = indexedRecordOf(entry.id, record)
     if (kind !== entry.kind || dueMs !== entry.dueMs) throw mismatchAt(entry.offset)
     return { entry, record, isAhead: entry !== entries[i] }
   })
+}
+
+/**
+ * Reads the records at the given offsets, with one set of offsets per batch. Skips the remaining
+ * batches after `maxBatchHeaders` headers, whose memory the size of a compressed batch does not show.
+ */
+function readRecordsAt(partition: Partition, offsetsByBatch: Iterable<ReadonlySet<number>>) {
+  const records = new Map<number, KeyedRecord>()
+  const skipped = new Set<number>()
+  let headerCount = 0
+  for (const offsets of offsetsByBatch) {
+    if (headerCount >= maxBatchHeaders) {
+      for (const offset of offsets) skipped.add(offset)
+      continue
+    }
+    const [bytes] = batchesFrom(partition, Math.min(...offsets), 0)
+    if (bytes === undefined) continue
+    const end = records.size + offsets.size
+    const isWanted = (offset: number): boolean => offsets.has(offset)
+    visitRecords(bytes, readBatchHeader(bytes), isWanted, record => {
+      headerCount += record.headers.length
+      return records.set(record.offset, record).size < end
+    })
+  }
+  return { records, skipped }
 }
 
 /** The record of one entry. */
