@@ -122,12 +122,21 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
     return this.failure ?? new KafkaError('ERR_CLOSED', 'the consumer was closed')
   }
 
-  /** Like `waiters.until`, but rejects with a membership error only after the member has left. */
+  /** True from a fatal membership error on, also while the member waits to leave its group. */
+  get hasMembershipFailed(): boolean {
+    return this.#membershipError !== undefined
+  }
+
+  /**
+   * Like `waiters.until`, but rejects with a membership error only after the member has left. A
+   * handler gets the error at once, because the member leaves only after the handler has returned.
+   */
   async until(condition: () => boolean, signal: AbortSignal | undefined): Promise<void> {
     try {
       await this.waiters.until(condition, signal)
     } catch (error) {
-      if (error === this.#membershipError) await unlessAborted(this.stopped, signal)
+      const mustWait = error === this.#membershipError && !this.handlers.isInsideHandler
+      if (mustWait) await unlessAborted(this.stopped, signal)
       throw error
     }
   }

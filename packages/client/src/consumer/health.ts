@@ -75,6 +75,7 @@ export function healthOf(
 
 function stateOf(engine: AnyEngine | undefined): ConsumerState {
   if (engine === undefined) return 'idle'
+  if (engine.hasMembershipFailed) return 'failed'
   if (engine.delivery.isSuspended) return 'suspended'
   if (engine.group === undefined) return engine.owned.size > 0 ? 'running' : 'joining'
   if (engine.group.isStable) return 'running'

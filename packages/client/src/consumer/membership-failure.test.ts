@@ -81,6 +81,17 @@ describe.each(['classic', 'consumer'] as const)('groupProtocol %s', groupProtoco
       expect(await bench.result(consuming)).toEqual({ steps: inOrder, seconds: 3 })
     })
 
+    test('health and joined tell a handler of the error at once', async () => {
+      await using bench = new Bench({ groupProtocol })
+      const work = async (): Promise<void> => {
+        await bench.member.joined().catch(error => bench.steps.push(error.code))
+        bench.steps.push(bench.member.health().state)
+      }
+      const consuming = consume(bench.member, () => bench.handle(work))
+      const steps = [fatal, 'failed', ...inOrder]
+      expect(await bench.result(consuming)).toEqual({ steps, seconds: 0 })
+    })
+
     test.each(['stop', 'close'] as const)('a handler can await %s', async end => {
       await using bench = new Bench({ groupProtocol })
       const work = async (): Promise<void> => {

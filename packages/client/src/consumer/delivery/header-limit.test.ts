@@ -45,6 +45,21 @@ test('a consumer skips only that record, without decoding its headers', async ()
   expect([sizes, decode.mock.calls.length]).toEqual([[1_000, 1], 2])
 })
 
+test('eachBatch gets a batch with too many headers in parts', async () => {
+  const builder = new BatchBuilder()
+  for (const count of [maxRecordHeaders / 2, maxRecordHeaders / 2, 1]) {
+    const headers = Array(count).fill({ key: '', value: null })
+    builder.append({ key: null, value: null, timestamp: 1, headers })
+  }
+  await using bench = new ConsumerBench({ topics: { t: 1 } })
+  bench.cluster.append('t', 0, builder.build({ compression: 'gzip' }))
+  const parts: number[][] = []
+  const consumer = bench.consumer()
+  void consumer.run({ eachBatch: ({ messages }) => void parts.push(messages.map(m => m.offset)) })
+  await bench.cluster.settle(consumer.caughtUp())
+  expect(parts).toEqual([[0, 1], [2]])
+})
+
 test('a share consumer reports that record and delivers the others', () => {
   const seen: unknown[] = []
   const builder = new MessageBuilder(

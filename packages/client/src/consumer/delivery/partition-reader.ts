@@ -80,7 +80,7 @@ export class PartitionReader<K, V> {
   }
 
   /**
-   * Returns the messages of at least one batch, stopping once `maxBytes` are taken, or undefined if
+   * Returns messages, usually of whole batches, until `maxBytes` are taken, or undefined if
    * none is buffered. `batchDone` marks them as processed. A failure is thrown only after the
    * messages before it have been returned.
    */
@@ -88,6 +88,7 @@ export class PartitionReader<K, V> {
     this.#catchUp()
     const messages: Message<K, V>[] = []
     let takenBytes = 0
+    let headerCount = 0
     try {
       while (this.#cursor !== undefined || takenBytes < maxBytes) {
         if (this.#cursor === undefined) {
@@ -95,7 +96,11 @@ export class PartitionReader<K, V> {
           takenBytes += this.#batch?.length ?? 0
         }
         const message = this.#read()
-        if (message !== undefined) messages.push(message)
+        if (message === undefined) continue
+        messages.push(message)
+        headerCount += message.headers.size
+        // A small compressed batch can hold more headers than fit in memory.
+        if (headerCount >= maxRecordHeaders) break
       }
     } catch (error) {
       if (!(error instanceof RecordFailed) || messages.length === 0) throw error

@@ -70,6 +70,11 @@ export class RunningHandlers {
     this.#handlers.delete(task)
   }
 
+  /** Whether the current code was called from a handler. */
+  get isInsideHandler(): boolean {
+    return [...this.#handlers.keys()].some(task => task.isCurrent)
+  }
+
   /**
    * Returns the handlers from which the current code was called, and records that they have called
    * `stop`. There may be several, because loops can be nested.
