@@ -135,7 +135,7 @@ test(
       [add({ priority: 'high' }), "requires kafka.queue('mail', { priorities: true })"],
       [add({ key: 'k' }), "requires kafka.queue('mail', { ordered: true })"],
       [add({ dedupFor: 1 }), 'dedupFor requires a jobId'],
-      [add({ transaction: {} }), 'transaction must be the argument of the callback'],
+      [add({ transaction: {} }), 'transaction must be the tx object'],
       [() => queue.add(any({ to: 'a' }), 1), 'the name of a job must be a string'],
       [() => queue.add('a', 1n), 'the data of job a cannot be serialized'],
       [() => queue.add('a', 'x'.repeat(1_000_000)), 'has 1000002 bytes, but the limit is 1000000'],

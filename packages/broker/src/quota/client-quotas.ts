@@ -77,7 +77,7 @@ export class ClientQuotas {
     return this.#limitsOf !== undefined || produced !== undefined || fetched !== undefined
   }
 
-  /** The number of accounts or buckets, whichever is larger. */
+  /** The size of the larger cache: quota trackers (one per user and client id) or token buckets. */
   get size(): number {
     return Math.max(this.#accountCount, this.#buckets.size)
   }

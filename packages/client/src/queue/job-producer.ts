@@ -130,7 +130,7 @@ export class JobProducer<Data> {
       if (name !== undefined) throw needsKlamm(`the job option ${name}`)
     }
     if (add?.transaction !== undefined && typeof add.transaction?.send !== 'function') {
-      const rule = 'the argument of the callback of producer.transaction'
+      const rule = 'the tx object from producer.transaction(async tx => …)'
       throw invalid(`transaction must be ${rule}, got ${shown(add.transaction)}`)
     }
     if (jobId?.startsWith(schedulerPrefix)) {

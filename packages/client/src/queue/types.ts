@@ -22,9 +22,9 @@ export interface RateLimit {
   readonly duration: number
 }
 
-/** The settings of a queue, which the cluster stores for all processes. */
+/** Queue settings, stored in the cluster and shared by all of the queue's producers and workers. */
 export interface QueueSettings {
-  /** How often a job is tried before it becomes a dead letter, from 1 to 1000. Default: 5. */
+  /** The maximum attempts before a job becomes a dead letter, from 1 to 1000. Default: 5. */
   readonly attempts: number
   /** The wait before a retry, or false for none. Default: exponential, from 1 s. */
   readonly backoff: BackoffOptions | false

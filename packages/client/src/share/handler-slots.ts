@@ -51,7 +51,7 @@ export class HandlerSlots<K, V> {
     return this.#waiting.length - this.#next
   }
 
-  /** How many more messages could start now. */
+  /** The number of additional messages that the handler can start to process now. */
   get free(): number {
     return this.isPaused ? 0 : Math.max(0, this.#concurrency - this.#running - this.waiting)
   }

@@ -1,5 +1,5 @@
-// The inputs of producer and transaction state: the header fields of batches and markers in the
-// log. The state machines in this folder never read records.
+// The header fields of batches and transaction markers from which producer and transaction state
+// is built. The state machines in this folder never read records.
 
 /** A data batch in the log, reduced to the fields that producer state needs. */
 export interface LoggedBatch {

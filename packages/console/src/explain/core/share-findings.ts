@@ -47,7 +47,7 @@ export function failingJobs(observed: Observations): Finding | undefined {
     summary:
       retrying.length > 0
         ? `At least one ${record} of ${subjectText(observed)} keeps failing.`
-        : `Jobs of ${subjectText(observed)} have failed, and ${newlyDead > 0 ? 'became dead letters' : 'wait for a retry'}.`,
+        : `Some jobs of ${subjectText(observed)} failed and ${newlyDead > 0 ? 'became dead letters' : 'are waiting to be retried'}.`,
     evidence: [
       ...(newlyDead > 0 ? [dead] : []),
       ...sentences(retrying, each => {

@@ -273,7 +273,7 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
   /** Applies an outcome that needs no append. */
   #applyNow(outcome: Outcome<Operation, Entry, Change, Request> | undefined): void {
     if (outcome === undefined) return
-    assert(outcome.records.length === 0, 'only an outcome from decide() may contain records')
+    assert(outcome.records.length === 0, 'a method other than decide() returned records')
     this.#carryOut(outcome)
     this.#release(outcome)
   }
