@@ -129,7 +129,7 @@ export function readEntries(
 
 /**
  * Reads the records at the given offsets, with one set of offsets per batch. Skips the remaining
- * batches after `maxBatchHeaders` headers, whose memory the size of a compressed batch does not show.
+ * batches after `maxBatchHeaders` headers, because a small compressed batch can hold that many.
  */
 function readRecordsAt(partition: Partition, offsetsByBatch: Iterable<ReadonlySet<number>>) {
   const records = new Map<number, KeyedRecord>()

@@ -45,7 +45,7 @@ export interface PartitionLag extends TopicPartition {
 
 type AnyEngine = Pick<
   Engine<unknown, unknown>,
-  'owned' | 'group' | 'delivery' | 'driver' | 'lastProgressAtMs'
+  'owned' | 'group' | 'delivery' | 'driver' | 'lastProgressAtMs' | 'hasMembershipFailed'
 > & {
   readonly listener: Pick<Engine<unknown, unknown>['listener'], 'rebalances' | 'lastHeartbeatAtMs'>
 }
