@@ -30,6 +30,8 @@ export class ClassicMembership {
   #state: ClassicState = 'idle'
   #memberId = ''
   #generationId = noGeneration
+  /** The last generation for which this member, as the leader, has sent an assignment. */
+  #assignedGenerationId = noGeneration
   #leaderId = ''
   #protocolName = ''
   /** Set if a change during a rebalance requires another rebalance afterwards. */
@@ -164,6 +166,11 @@ export class ClassicMembership {
     this.#resumeIfSuspended()
     const { protocolName, members } = result
     if (this.isLeader && !result.skipAssignment) {
+      // The coordinator keeps the first assignment that it gets for a generation. An earlier
+      // SyncGroup may still arrive, with an assignment from older metadata.
+      if (result.generationId === this.#assignedGenerationId) {
+        this.#rejoinReason ??= 'an outdated assignment may have been stored'
+      }
       this.#state = 'assigning'
       this.#token += 1
       this.#effects.push({ kind: 'assign', token: this.#token, protocolName, members })
@@ -177,6 +184,7 @@ export class ClassicMembership {
   /** Reports the assignor's result. */
   assigned(token: number, assignments: readonly MemberAssignment[]): void {
     if (token !== this.#token || this.#state !== 'assigning') return
+    this.#assignedGenerationId = this.#generationId
     this.#sendSync(assignments)
   }
 
