@@ -30,11 +30,17 @@ export const silentBrokerRefreshMs = 500
 export const maxResponseBytes = 256 * 1024 * 1024
 
 /**
- * The maximum number of headers in a consumed record. A header can be as small as two bytes, so a
- * small compressed batch can hold 30 million headers, which need gigabytes once decoded. A 1 MiB
- * record can hold only about half of this limit.
+ * A consumed record with more headers than this keeps them encoded until the application reads
+ * them. A header can be as small as two bytes, so a small compressed batch can hold 30 million
+ * headers, which need gigabytes once decoded.
  */
-export const maxRecordHeaders = 1_000_000
+export const maxEagerlyDecodedHeaders = 64
+
+/**
+ * The number of headers at which a consumer ends a batch for `eachBatch`. It is also the maximum
+ * number of headers that a consumer decodes for a record that it cannot deserialize.
+ */
+export const maxDecodedHeaders = 1_000_000
 
 /**
  * How long to wait for an unknown topic without auto-creation, in ms: a new topic takes time to

@@ -1,9 +1,8 @@
 // The messages and batches that a consumer delivers to the application.
 
 import { Buffer } from 'node:buffer'
-import type { RecordCursor, RecordHeader } from '@klamm/protocol'
-import { KafkaError } from '../errors.ts'
-import { maxRecordHeaders } from '../limits.ts'
+import { EncodedHeaders, type RecordCursor, type RecordHeader } from '@klamm/protocol'
+import { maxEagerlyDecodedHeaders } from '../limits.ts'
 
 /** The partition object that a message calls to commit its offset. */
 export interface MessageOwner {
@@ -19,11 +18,13 @@ export interface MessageOwner {
 /** The key of a method that is internal to this package. */
 export const ownerOf = Symbol('ownerOf')
 
+type HeaderList = readonly RecordHeader[] | EncodedHeaders
+
 /** Headers in the order in which the producer set them; a name may occur several times. */
 export class Headers implements Iterable<readonly [name: string, value: Buffer | null]> {
-  readonly #list: readonly RecordHeader[]
+  readonly #list: HeaderList
 
-  constructor(list: readonly RecordHeader[]) {
+  constructor(list: HeaderList) {
     this.#list = list
   }
 
@@ -32,20 +33,24 @@ export class Headers implements Iterable<readonly [name: string, value: Buffer |
   }
 
   has(name: string): boolean {
-    return this.#list.some(({ key }) => key === name)
+    for (const { key } of this.#list) if (key === name) return true
+    return false
   }
 
   /**
    * Returns the last header with this name, like Java's `lastHeader`; undefined if there is none.
    */
   get(name: string): Buffer | null | undefined {
-    const found = this.#list.findLast(({ key }) => key === name)
+    let found: RecordHeader | undefined
+    for (const header of this.#list) if (header.key === name) found = header
     return found === undefined ? undefined : bufferOf(found.value)
   }
 
   /** Returns the values of all headers with this name. */
   getAll(name: string): (Buffer | null)[] {
-    return this.#list.filter(({ key }) => key === name).map(({ value }) => bufferOf(value))
+    const values: (Buffer | null)[] = []
+    for (const { key, value } of this.#list) if (key === name) values.push(bufferOf(value))
+    return values
   }
 
   *[Symbol.iterator](): Generator<readonly [name: string, value: Buffer | null], void> {
@@ -56,20 +61,12 @@ export class Headers implements Iterable<readonly [name: string, value: Buffer |
 /** Shared by all messages without headers, the common case. */
 const noHeaders = new Headers([])
 
-/** Decodes the headers of the cursor's record. Throws MESSAGE_TOO_LARGE if there are too many. */
-export function headersOf(
-  cursor: RecordCursor,
-  source: { readonly topic: string; readonly partition: number },
-  offset: number,
-): Headers {
+/** Returns the headers of the cursor's current record. */
+export function headersOf(cursor: RecordCursor): Headers {
   const { headerCount } = cursor
   if (headerCount === 0) return noHeaders
-  if (headerCount <= maxRecordHeaders) return new Headers(cursor.headers())
-  const { topic, partition } = source
-  const record = `the record in ${topic}-${partition} at offset ${offset}`
-  const rule = `must have at most ${maxRecordHeaders} headers, got ${headerCount}`
-  const message = `${record} ${rule}; use onRecordError to continue without it`
-  throw new KafkaError('MESSAGE_TOO_LARGE', message, { topic, partition })
+  const isShort = headerCount <= maxEagerlyDecodedHeaders
+  return new Headers(isShort ? cursor.headers() : new EncodedHeaders(cursor))
 }
 
 function bufferOf(value: Uint8Array | null): Buffer | null {

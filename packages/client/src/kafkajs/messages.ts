@@ -2,6 +2,7 @@
 
 import type { Buffer } from 'node:buffer'
 import type { Headers, Batch as OurBatch, Message as OurMessage } from '../consumer/message.ts'
+import { maxDecodedHeaders } from '../limits.ts'
 
 /** A repeated header name has an array of values. */
 export interface IHeaders {
@@ -51,13 +52,32 @@ export interface Batch {
 }
 
 function kafkaMessage(message: OurMessage): KafkaMessage {
-  return {
+  const received = {
     key: message.key,
     value: message.value,
     timestamp: `${message.timestamp}`,
     attributes: 0,
     offset: `${message.offset}`,
-    headers: headersOf(message.headers),
+    headers: {},
+  }
+  const { headers } = message
+  if (headers.size > maxDecodedHeaders) return withHeadersOnDemand(received, headers)
+  if (headers.size > 0) received.headers = headersOf(headers)
+  return received
+}
+
+/** Decodes `headers` only when the application reads them, because they may need gigabytes. */
+function withHeadersOnDemand(received: Received, headers: Headers): KafkaMessage {
+  let decoded: IHeaders | undefined
+  return {
+    ...received,
+    get headers() {
+      decoded ??= headersOf(headers)
+      return decoded
+    },
+    set headers(replacement) {
+      decoded = replacement
+    },
   }
 }
 

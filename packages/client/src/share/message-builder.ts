@@ -3,7 +3,7 @@
 
 import type { Buffer } from 'node:buffer'
 import type { RecordCursor, RecordsError } from '@klamm/protocol'
-import { type Headers, headersOf } from '../consumer/message.ts'
+import { headersOf } from '../consumer/message.ts'
 import { KafkaError } from '../errors.ts'
 import { deserialized } from '../serde/apply.ts'
 import type { SerdeContext } from '../serde/serde.ts'
@@ -47,9 +47,7 @@ export class MessageBuilder<K, V> implements AcquiredSink {
     const { options, onAcknowledged, onMessage } = this.#target
     let key: unknown = cursor.keyBuffer
     let value: unknown = cursor.valueBuffer
-    let headers: Headers
     try {
-      headers = headersOf(cursor, this.#locks.id, offset)
       if (options.key !== undefined && key !== null) {
         key = deserialized(options.key, key as Buffer, this.#keyContext)
       }
@@ -69,7 +67,7 @@ export class MessageBuilder<K, V> implements AcquiredSink {
       cursor.timestamp,
       key as K | null,
       value as V | null,
-      headers,
+      headersOf(cursor),
     )
     lock.message = message
     onMessage(message)

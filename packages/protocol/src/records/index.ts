@@ -55,6 +55,7 @@ export { crcSeries } from './crc32c-series.ts'
 export { DecompressedOutput } from './decompressed-output.ts'
 export { type BatchFilter, filterBatch } from './filter-batch.ts'
 export { maxOpenedBatchBytes } from './limits.ts'
+export { EncodedHeaders } from './encoded-headers.ts'
 export { RecordCursor, type RecordHeader } from './record-cursor.ts'
 export {
   firstRecordAtOrAfter,

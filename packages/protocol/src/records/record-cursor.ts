@@ -152,6 +152,11 @@ export class RecordCursor {
     return this.#headerCount
   }
 
+  /** A view of the encoded header count and headers of the current record. */
+  get headerBytes(): Buffer {
+    return this.#bytes.subarray(this.#headersStart, this.#end)
+  }
+
   /** The headers of the current record, in order; a key may occur several times. */
   headers(): RecordHeader[] {
     const resumeAt = this.#at

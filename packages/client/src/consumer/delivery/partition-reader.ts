@@ -4,11 +4,11 @@
 import { Buffer } from 'node:buffer'
 import { openRecords, type RecordCursor, RecordsError, verifyCrc } from '@klamm/protocol'
 import { KafkaError } from '../../errors.ts'
-import { maxRecordHeaders } from '../../limits.ts'
+import { maxDecodedHeaders } from '../../limits.ts'
 import { deserialized } from '../../serde/apply.ts'
 import type { Deserializer, SerdeContext } from '../../serde/serde.ts'
 import type { FetchPartition } from '../fetch/core/fetch-partition.ts'
-import { type Headers, headersOf, Message, type MessageOwner } from '../message.ts'
+import { headersOf, Message, type MessageOwner } from '../message.ts'
 import { RecordFailed } from './record-failure.ts'
 
 export interface Deserializers<K, V> {
@@ -100,7 +100,7 @@ export class PartitionReader<K, V> {
         messages.push(message)
         headerCount += message.headers.size
         // A small compressed batch can hold more headers than fit in memory.
-        if (headerCount >= maxRecordHeaders) break
+        if (headerCount >= maxDecodedHeaders) break
       }
     } catch (error) {
       if (!(error instanceof RecordFailed) || messages.length === 0) throw error
@@ -188,9 +188,7 @@ export class PartitionReader<K, V> {
     const { key: keyDeserializer, value: valueDeserializer } = this.#deserializers
     let key: unknown = cursor.keyBuffer
     let value: unknown = cursor.valueBuffer
-    let headers: Headers
     try {
-      headers = headersOf(cursor, this.#owner, offset)
       if (keyDeserializer !== undefined && key !== null) {
         key = deserialized(keyDeserializer, key as Buffer, this.#keyContext)
       }
@@ -207,7 +205,7 @@ export class PartitionReader<K, V> {
       cursor.timestamp,
       key as K | null,
       value as V | null,
-      headers,
+      headersOf(cursor),
       this.#leaderEpoch,
     )
   }
@@ -223,7 +221,7 @@ export class PartitionReader<K, V> {
       error,
       key: cursor.keyBuffer,
       value: cursor.valueBuffer,
-      headers: cursor.headerCount > maxRecordHeaders ? [] : cursor.headers(),
+      headers: cursor.headerCount > maxDecodedHeaders ? [] : cursor.headers(),
       timestamp: cursor.timestamp,
     })
   }

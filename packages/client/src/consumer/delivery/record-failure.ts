@@ -21,16 +21,13 @@ export interface RecordFailure {
   readonly offset: number
   /** The offset at which consumption continues if the record or batch is skipped. */
   readonly nextOffset: number
-  /**
-   * ERR_SERIALIZATION for a key or value; MESSAGE_TOO_LARGE for too many headers; CORRUPT_MESSAGE
-   * or a similar code for a batch.
-   */
+  /** ERR_SERIALIZATION for a key or value; CORRUPT_MESSAGE or a similar code for a batch. */
   readonly error: KafkaError
   /** The record's raw key; null for a batch. */
   readonly key: Buffer | null
   /** The record's raw value; for a batch, the bytes of the whole batch. */
   readonly value: Buffer | null
-  /** Empty for a batch, and for a record with too many headers. */
+  /** Empty for a batch, and for a record with more than a million headers. */
   readonly headers: readonly RecordHeader[]
   /** Milliseconds since the Unix epoch; -1 for a batch or a record without a timestamp. */
   readonly timestamp: number
