@@ -328,6 +328,25 @@ describe('updates', () => {
     await completed(msk, await scale(4))
   })
 
+  test('a failed scale-in is not undone if too few broker ids are left', async () => {
+    const arn = await created()
+    const cluster = fake.cluster(arn)
+    const scale = async (TargetNumberOfBrokerNodes: number) =>
+      msk.updateBrokerCount({ ...(await current(msk, arn)), TargetNumberOfBrokerNodes })
+    await completed(msk, await scale(4))
+    let failures = 3
+    cluster.duringApply = () => {
+      cluster.spentIds = 46
+      if (failures-- > 0) throw new Error('the supervisor was killed')
+    }
+    expect(await ended(msk, await scale(2))).toMatchObject({ OperationState: 'UPDATE_FAILED' })
+    expect(await leaves(msk, arn, 'HEALING')).toMatchObject({
+      State: 'ACTIVE',
+      NumberOfBrokerNodes: 2,
+    })
+    expect(cluster.spec?.brokersPerZone).toBe(1)
+  })
+
   test('volumes keep their new size after a failed update, because they cannot shrink', async () => {
     const arn = await created()
     let failures = 3

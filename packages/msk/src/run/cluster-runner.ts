@@ -142,10 +142,27 @@ export class ClusterRunner {
   /** Starts a stopped cluster, undoes a failed operation, and applies secrets and auto-scaling. */
   async #maintain(status: ProvisionStatus | undefined): Promise<void> {
     if (status !== undefined) await this.#adopt(status)
+    if (this.#applied === undefined) await this.#lowerBrokerCountIfOutOfIds()
     // If an operation has begun meanwhile, leave it to the next pass, which counts failed attempts.
     if (activeOperation(this.#record) !== undefined) return
     const hasApplied = await this.#apply()
     this.isHealthy = hasApplied || status?.state !== 'HEALING'
+  }
+
+  /**
+   * Undoing a failed scale-in replaces the brokers that were already removed, which needs new ids.
+   * If too few ids are left, this lowers the stored broker count to what the remaining brokers
+   * allow, with the same number in every zone.
+   */
+  async #lowerBrokerCountIfOutOfIds(): Promise<void> {
+    const { count, highestId } = await this.provisioned.brokerIdUsage()
+    const missing = this.#record.settings.numberOfBrokerNodes - count
+    if (brokerIdShortage(highestId, missing) === undefined) return
+    await this.#update(cluster => {
+      if (activeOperation(cluster) !== undefined) return
+      const zones = cluster.zoneIds.length
+      cluster.settings.numberOfBrokerNodes = Math.max(zones, count - (count % zones))
+    })
   }
 
   async #runOperation(): Promise<void> {
