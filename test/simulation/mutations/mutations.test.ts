@@ -30,6 +30,7 @@ const quicklyFound: ReadonlySet<string> = new Set([
   'txn-offsets-lost-on-commit',
   'raft-acks-before-durable',
   'shr-accepted-is-available-again',
+  'shr-anyone-acknowledges',
   'shr-delivers-without-lease',
   'shr-new-leader-ignores-lease',
   'que-retries-without-backoff',

@@ -10,6 +10,7 @@ import { SharePartitionState } from '../../../packages/broker/src/share/core/sha
 import { SharePartition } from '../../../packages/broker/src/share/share-partition.ts'
 import { StateStore } from '../../../packages/broker/src/share/state-store.ts'
 import { PartitionLocks } from '../../../packages/client/src/share/core/partition-locks.ts'
+import { runLateAcknowledgement } from '../share/late-acknowledgement.ts'
 import { runReplacedLeader } from '../share/replaced-leader.ts'
 import { type Mutation, method, together, type Undo } from './mutation.ts'
 
@@ -67,7 +68,7 @@ export const shareGroupMutations: readonly Mutation[] = [
   {
     name: 'shr-anyone-acknowledges',
     what: 'a member whose lock has expired can acknowledge the record of its new holder',
-    needsLoad: 'queues',
+    hunt: async seed => (await runLateAcknowledgement(seed)).failure,
     apply: () =>
       method(SharePartitionState.prototype, 'acknowledge', original => {
         return function (member, acknowledgements, inputs) {
