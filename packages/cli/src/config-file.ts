@@ -1,4 +1,4 @@
-// Reads a configuration file that a command line names.
+// Reads a configuration file whose path is given on the command line.
 
 import { ConfigError } from '@klamm/base/env'
 import { readTextFile } from '@klamm/base/node'

@@ -13,7 +13,10 @@ interface ConnectOptions {
   readonly isWaiting?: boolean | undefined
 }
 
-/** Rejects with a KafkaError that names the address and what to do. */
+/**
+ * Connects `admin` to the cluster. On failure, rejects with a KafkaError whose message gives the
+ * address and says what to do.
+ */
 export async function connect(admin: Admin, options: ConnectOptions): Promise<void> {
   const deadlineMs = nodeClock.monotonicMs() + options.timeout * 1_000
   let lastFailure: KafkaError | undefined
@@ -32,7 +35,10 @@ export async function connect(admin: Admin, options: ConnectOptions): Promise<vo
   throw new KafkaError('ERR_CONNECTION', message, { cause: lastFailure })
 }
 
-/** The message for a cluster that stayed silent or unreachable for all of --timeout. */
+/**
+ * Returns the error message for a cluster that did not respond, or could not be reached, before
+ * --timeout expired.
+ */
 export function noResponse({ brokers, timeout }: ConnectOptions, last?: KafkaError): string {
   const isInformative = last !== undefined && last.code !== 'ERR_REQUEST_TIMEOUT'
   const detail = isInformative ? `; last error: ${last.message}` : ''

@@ -9,7 +9,10 @@ import { iamMessageOf, iamTokenOf, signConnect } from '@klamm/cluster/iam'
 import type { Properties } from './client-properties.ts'
 import { jaasOptions } from './jaas-config.ts'
 
-/** Undefined unless the properties select IAM. Throws ConfigError. */
+/**
+ * Returns the SASL options for IAM authentication, or undefined if the client properties do not
+ * select IAM. Throws ConfigError.
+ */
 export function iamSasl(
   mechanism: string | undefined,
   properties: Properties,

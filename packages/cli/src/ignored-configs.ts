@@ -5,14 +5,14 @@ import type { Admin, ConfigResourceType } from '@klamm/client'
 import { printStatus } from './output.ts'
 
 /**
- * Timeout of the lookup, in ms. The change has already succeeded, so a timeout just skips the
- * notice.
+ * Timeout of the DescribeConfigs request, in ms. The configs have already been changed by then, so
+ * a timeout only means that no notice is printed.
  */
 const timeoutMs = 3_000
 
 /**
- * Prints a notice for those `configs` that the broker ignores. An empty value means that the config
- * was reset to its default.
+ * Prints a notice for each of `configs` that the broker ignores. A config with an empty value is
+ * skipped, because it was reset to its default.
  */
 export async function noticeIgnoredConfigs(
   admin: Admin,

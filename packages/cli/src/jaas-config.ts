@@ -29,8 +29,9 @@ const escapes: Readonly<Record<string, string>> = {
 }
 
 /**
- * Returns the options of `Module required name=value ...;`, keyed by lower-case name. Throws
- * ConfigError, whose message never includes the text.
+ * Returns the options of an entry of the form `Module required name=value ...;`, keyed by
+ * lower-case name. Throws a ConfigError if the entry is malformed; the error message never quotes
+ * `text`, which may contain a password.
  */
 export function jaasOptions(text: string): ReadonlyMap<string, string> {
   const tokens = tokensOf(text)
@@ -41,7 +42,8 @@ export function jaasOptions(text: string): ReadonlyMap<string, string> {
     }
     if (!isSymbol(token, '=')) continue
     const [value, next, afterNext] = tokens.slice(i + 1, i + 4)
-    // An unquoted value that ends at a `/` or `!` would be silently truncated.
+    // Accept an unquoted value only if `;` or another option follows it. A word token ends at a
+    // character such as `/` or `!`, so the value would otherwise be silently truncated.
     const isWhole = isSymbol(next, ';') || (next?.kind === 'word' && isSymbol(afterNext, '='))
     if (value?.kind === 'string' || (value?.kind === 'word' && isWhole)) {
       options.set(tokens[i - 1]?.text.toLowerCase() ?? '', value.text)

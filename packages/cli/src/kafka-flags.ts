@@ -11,7 +11,10 @@ const entity = [
   { flags: '--entity-name <name>', for: 'name' },
 ]
 
-/** Kafka reads a time without a zone as UTC; `--to` reads it as local time. */
+/**
+ * Marks a time that has no time zone as UTC. Kafka's tools read such a time as UTC, but `--to`
+ * would read it as local time.
+ */
 function inUtc(time: string): string {
   return /T[\d:.]+$/.test(time) ? `${time}Z` : time
 }

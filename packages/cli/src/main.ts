@@ -1,14 +1,14 @@
 #!/usr/bin/env node
-// The klamm command. One file per command in commands/.
+// The entry point of the klamm command. Each subcommand has its own file in commands/.
 
 import { openCompileCache } from '@klamm/base/compile-cache'
 
-// Open the cache before any other module is loaded. It makes startup from source three times
-// faster.
+// Open the compile cache before any other module is loaded. The cache makes startup from source
+// three times faster.
 openCompileCache()
-// LMDB flushes, file deletion and compression share libuv's thread pool, whose size is read when
-// the pool is first used. On macOS a process can have only ten commits in progress; see
-// lmdb-environment.ts.
+// Enlarge libuv's thread pool, which LMDB flushes, file deletion and compression share. libuv reads
+// the size when the pool is first used. On macOS the default size is kept, because a process there
+// can have only ten LMDB commits in progress; see lmdb-environment.ts.
 if (process.platform !== 'darwin') process.env.UV_THREADPOOL_SIZE ??= '16'
 
 /** A second error listener on standard output means that `consume` handles the errors itself. */

@@ -65,7 +65,8 @@ export function printJson(value: unknown): void {
 
 export function jsonText(value: unknown): string {
   const text = JSON.stringify(value, jsonValue, process.stdout.isTTY ? 2 : undefined)
-  // JSON.stringify has escaped the controls below U+0020; remaining newlines are its formatting.
+  // Escape only U+007F to U+009F. JSON.stringify has already escaped the control characters below
+  // U+0020, and any remaining newlines belong to the JSON formatting.
   return text.replace(/[\u007f-\u009f]/g, escaped)
 }
 
@@ -78,7 +79,10 @@ export function printStatus(line: string): void {
   process.stderr.write(`${printable(line)}\n`)
 }
 
-/** Prints each outcome, then throws Exit if any of them failed. */
+/**
+ * Prints one line per item of an admin operation: the item's name followed by `done`, or its error.
+ * Then throws Exit if any item failed.
+ */
 export function printOutcomes(outcomes: readonly Outcome<string, unknown>[], done: string): void {
   for (const { key, error } of outcomes) {
     printStatus(error === undefined ? `${key} ${done}` : `klamm: ${error.message}`)

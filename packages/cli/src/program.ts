@@ -1,4 +1,5 @@
-// The tree of commands: a noun, then a verb.
+// Builds the tree of CLI commands. A command is a noun followed by a verb, such as `klamm topic
+// create`.
 
 import { nodeClock } from '@klamm/base/node'
 import { Command } from 'commander'
@@ -10,7 +11,10 @@ import { stopSignal } from './stop-signal.ts'
 
 const nowMs = nodeClock.wallMs
 
-/** In help order. Commands are imported on demand so that a broker starts quickly. */
+/**
+ * The commands, in the order in which --help lists them. They are imported on demand so that a
+ * broker starts quickly.
+ */
 const commands = new Map<string, () => Promise<Command>>([
   ['up', async () => (await import('./commands/up.ts')).upCommand()],
   ['broker', async () => (await import('./commands/broker.ts')).brokerCommand()],
@@ -47,7 +51,8 @@ export async function newProgram([first = '']: readonly string[]): Promise<Comma
   everyCommand(program, command => addAliases(command, kafkaFlags[nameOf(command)] ?? []))
   if (load === undefined) await addCompletion(program)
   everyCommand(program, command => {
-    // Printing the full help would scroll the error off the screen.
+    // For a command with subcommands, print only a pointer to --help after an error, because the
+    // full help would scroll the error off the screen.
     const isShort = command.commands.length === 0
     command.exitOverride().showHelpAfterError(isShort || `see \`${nameOf(command)} --help\``)
   })
@@ -60,7 +65,7 @@ async function addCompletion(program: Command): Promise<void> {
   completions(program, { completionCommandName: 'completion' })
 }
 
-/** Aborts at the first Ctrl-C or SIGTERM. */
+/** Returns a signal that is aborted at the first Ctrl-C or SIGTERM. */
 function stopped(): AbortSignal {
   const abort = new AbortController()
   void stopSignal(process, nodeClock.monotonicMs).then(() => abort.abort())

@@ -12,7 +12,10 @@ const barWidth = 30
 /** The shell's exit code for a process terminated by SIGINT. */
 const interrupted = 130
 
-/** The notice for Ctrl-C during a reassignment, which continues in the cluster. */
+/**
+ * The notice printed if the user presses Ctrl-C during a reassignment. The reassignment itself
+ * continues in the cluster.
+ */
 export const movesGoOn =
   'the reassignments continue in the cluster; manage them with `klamm reassign status`, ' +
   '`cancel` and `unthrottle`'

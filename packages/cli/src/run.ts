@@ -1,4 +1,4 @@
-// Runs one command; the one place that turns errors into exit codes, see exit-codes.ts.
+// Runs one command. This is the only place that turns errors into exit codes; see exit-codes.ts.
 
 import { ConfigError } from '@klamm/base/env'
 import { CommanderError, InvalidArgumentError } from 'commander'
@@ -12,7 +12,8 @@ export async function run(args: readonly string[]): Promise<number> {
     await program.parseAsync(args, { from: 'user' })
     return exitCodes.done
   } catch (error) {
-    // An InvalidArgumentError here comes from a command's action; Commander prints its own errors.
+    // An InvalidArgumentError that reaches this point was thrown by a command's action, so it has
+    // not been printed yet. Commander prints only the errors that it detects itself.
     if (error instanceof InvalidArgumentError) {
       printStatus(`klamm: ${error.message}`)
       return exitCodes.usage

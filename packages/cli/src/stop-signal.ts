@@ -6,7 +6,10 @@ export interface Signalled {
   exit(code: number): void
 }
 
-/** Under npm one Ctrl-C arrives twice: from the terminal, and a moment later from npm. */
+/**
+ * Signals that arrive within this many ms count as one. Under npm a single Ctrl-C arrives twice:
+ * from the terminal, and a moment later from npm.
+ */
 const sameSignalMs = 300
 
 /** The shell's exit code for a process terminated by SIGINT. */

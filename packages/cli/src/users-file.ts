@@ -14,7 +14,10 @@ export interface UsersFile {
   readonly warnings: readonly string[]
 }
 
-/** `#` as in shell scripts, `;` as in INI files, `//` as in source code. */
+/**
+ * Matches a comment line, which starts with `#` as in shell scripts, `;` as in INI files, or `//`
+ * as in source code.
+ */
 const comment = /^(?:#|;|\/\/)/
 
 /**
@@ -33,8 +36,9 @@ const testAccount = /^user:/
 const invisible = /[\p{Cc}\p{Cf}]/u
 
 /**
- * `text` has LF line ends. Skips empty lines and comment lines and trims spaces around names and
- * passwords. Throws ConfigError with the line number, never with the line: it contains a password.
+ * Parses a users file; `text` must have LF line endings. Skips empty lines and comment lines, and
+ * trims spaces around names and passwords. For an invalid line, throws a ConfigError that gives the
+ * line number but never the line itself, which contains a password.
  */
 export function parseUsersFile(text: string, path: string): UsersFile {
   const users = new Map<string, { readonly password: string; readonly lineNumber: number }>()
@@ -99,9 +103,9 @@ function passwordWarning(written: string): string | undefined {
 }
 
 /**
- * Compares the users file with the users that the cluster has stored, and returns warnings. The
- * file applies only to a cluster without users, and a data directory may hold users that an earlier
- * release created from comment lines.
+ * Compares the users file with the users that the cluster has stored, and returns warnings about
+ * the differences. The two can differ because the file is applied only to a cluster that has no
+ * users yet, and because an earlier release of Klamm created users from comment lines.
  */
 export function differences(users: readonly User[], stored: readonly string[]): string[] {
   const names = new Set(stored)

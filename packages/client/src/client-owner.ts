@@ -8,7 +8,7 @@ import { KafkaError } from './errors.ts'
 export interface OwnedClient {
   /** Consumers are closed first, because their handlers may use the other clients. */
   readonly isConsumer: boolean
-  /** Aborts when the client has been closed, by its owner or by the program. */
+  /** This signal is aborted when the client has been closed, by its owner or by the application. */
   readonly closed: AbortSignal
   /**
    * Closes the client gracefully. Idempotent, and safe to call from one of the client's handlers.

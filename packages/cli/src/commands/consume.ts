@@ -24,8 +24,8 @@ interface ConsumeOptions {
 }
 
 /**
- * When the command stops, a write in progress may take one more second. The close timeout must
- * leave time for the commit after that write.
+ * When the command stops, a write to standard output that is still in progress may take one more
+ * second. The close timeout must leave time for the offset commit after that write.
  */
 const minCloseTimeoutMs = 2_000
 
@@ -71,7 +71,7 @@ function withOptions(command: Command): Command {
         .conflicts('group'),
     )
     .option('-n, --count <number>', 'stop after this many records', nonNegativeInteger)
-    .option('-e, --exit', 'stop at the end instead of waiting for more')
+    .option('-e, --exit', 'stop at the end of the topic instead of waiting for more')
     .option(
       '--timeout-ms <ms>',
       'stop when no record has arrived for this long',

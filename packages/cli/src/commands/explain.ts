@@ -76,7 +76,10 @@ function printFinding({ summary, evidence, nextStep }: Finding, label: string): 
   if (nextStep !== null) write(`${styleText('bold', 'next step:')} ${line(nextStep)}`)
 }
 
-/** Line breaks in a name must not make it look like another line of the diagnosis. */
+/**
+ * Escapes line breaks, so that a name that contains one cannot be mistaken for two lines of the
+ * diagnosis.
+ */
 function line(text: string): string {
   return printable(text).replaceAll('\n', '\\n')
 }

@@ -105,7 +105,8 @@ function lag(): Command {
       withAdmin(command, async (admin, globals) => {
         const group = await findGroup(admin, groupId)
         if (group?.groupType === 'share') return printShareLag(admin, globals, group)
-        // Continue even if `findGroup` found nothing: types such as `streams` also have offsets.
+        // Continue even if `findGroup` found nothing: groups of other types, such as `streams`,
+        // also have committed offsets.
         const rows = await lagOf(admin, groupId)
         if (rows.length === 0) existing(groupId, group)
         const total = rows.reduce((sum, row) => sum + row.lag, 0)

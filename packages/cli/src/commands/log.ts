@@ -132,7 +132,10 @@ function textOf(bytes: Uint8Array | null): string | null {
   return bytes === null ? null : new TextDecoder().decode(bytes)
 }
 
-/** The broker directories inside a cluster's data directory; otherwise the directory itself. */
+/**
+ * If `directory` is the data directory of a cluster, returns the broker directories inside it.
+ * Otherwise returns only `directory` itself.
+ */
 function brokerDirectories(directory: string): readonly string[] {
   if (!existsSync(join(directory, 'cluster.json'))) return [directory]
   const names = readdirSync(directory).filter(name => /^broker-\d+$/.test(name))

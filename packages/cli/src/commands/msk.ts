@@ -1,4 +1,4 @@
-// klamm msk: the API of Amazon MSK on this machine.
+// klamm msk: serves a local emulation of the Amazon MSK API.
 
 import { homedir } from 'node:os'
 import { join } from 'node:path'
@@ -56,7 +56,8 @@ function serveCommand(): Command {
 
 async function serve({ keys, secrets, ...options }: ServeOptions): Promise<void> {
   const isStopping = stopSignal(process, nodeClock.monotonicMs)
-  // Loaded on demand, because `klamm --help` loads every command.
+  // Imported on demand: `klamm --help` loads the module of every command, so a static import would
+  // slow it down.
   const { startMsk } = await import('@klamm/msk')
   await using server = await startMsk({ ...options, keysFile: keys, secretsFile: secrets })
   write(`CA certificate: ${server.caFile}`)

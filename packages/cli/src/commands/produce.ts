@@ -82,7 +82,8 @@ function settingsOf(options: ProduceOptions): Omit<ProduceSettings, 'topic' | 'd
     partition: options.partition,
     headers: options.header,
     compression: options.compression ?? 'none',
-    // Without acknowledgements there is no backpressure, and no way to report what was stored.
+    // `--acks 0` is treated as 1: without acknowledgements there would be no backpressure, and no
+    // way to report which records were stored.
     acks: acks === '1' || acks === '0' ? 1 : 'all',
   }
 }

@@ -1,4 +1,5 @@
-// klamm provision: creates and manages a background cluster from a declarative file.
+// klamm provision: creates and manages a cluster that runs in the background, from a declarative
+// file.
 
 import { homedir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
@@ -169,7 +170,10 @@ async function commandInputs(command: Command) {
   return { options, spec, cluster }
 }
 
-/** Resolves the TLS files against the spec's directory. The spec is not validated yet. */
+/**
+ * Resolves the paths of the TLS files against the directory of the spec file. The spec has not been
+ * validated at this point.
+ */
 function withPaths(spec: ProvisionSpec, directory: string): ProvisionSpec {
   const tls = spec.access?.tls
   if (spec.access === undefined || typeof tls?.keystore !== 'string') return spec
@@ -202,13 +206,17 @@ async function existing(cluster: ProvisionedCluster) {
   throw new Exit('notFound')
 }
 
-/** Runs `begin` and prints each step of the operation as it starts. */
+/**
+ * Calls `begin`, which runs a provisioning operation, and prints each step of that operation when
+ * the step starts.
+ */
 async function watched<T>(
   cluster: ProvisionedCluster,
   begin: () => Promise<T>,
   showsProgress: boolean,
 ): Promise<T> {
-  // An operation that an earlier command left running is printed too.
+  // Skip only the operations that have already finished, so that the steps of an operation that an
+  // earlier command left running are printed too.
   const over = ((await cluster.status())?.operations ?? []).filter(each => each.state !== 'running')
   const known = new Set(over.map(({ id }) => id))
   const work = begin()

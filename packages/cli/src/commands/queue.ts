@@ -56,7 +56,8 @@ function add(): Command {
     .addOption(
       new Option(
         '--at <time>',
-        'delay the jobs until this time, such as 2027-01-31T12:00 (local time if it has no zone)',
+        'delay the jobs until this time, such as 2027-01-31T12:00 (local time unless a time ' +
+          'zone is given)',
       )
         .argParser(futureTime)
         .conflicts('delay'),
@@ -91,7 +92,7 @@ function peek(): Command {
     .addOption(
       new Option(
         '-s, --state <state>',
-        'which jobs to show; waiting includes running jobs, and schedulers shows cron schedules',
+        'which jobs to show; "waiting" includes running jobs; "schedulers" shows cron schedules',
       )
         .choices(['waiting', 'delayed', 'dead', 'schedulers'])
         .default('waiting'),

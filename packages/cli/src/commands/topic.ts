@@ -192,7 +192,7 @@ function trim(nowMs: () => number): Command {
     .option('-p, --partitions <list>', 'comma-separated partitions; all by default', integerList)
     .requiredOption(
       '--before <place>',
-      'delete the records before this point: end, or a time such as 2026-01-31T12:00 or 15m (ago)',
+      'delete records before this point: end, a time such as 2026-01-31T12:00, or an age like 15m',
     )
     .requiredOption('--yes', 'confirm the deletion, which cannot be undone')
     .action((topic: string, { before, partitions: some }: TrimOptions, command: Command) =>

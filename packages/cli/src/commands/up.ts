@@ -1,4 +1,4 @@
-// klamm up: a cluster on this machine in the foreground, until Ctrl-C or SIGTERM.
+// klamm up: runs a cluster on this machine in the foreground, until Ctrl-C or SIGTERM.
 
 import { collectByAllMemory } from '@klamm/base/collector'
 import { ConfigError } from '@klamm/base/env'
@@ -90,7 +90,10 @@ export function upCommand(): Command {
     .action(up)
 }
 
-/** A logger that writes to standard output. The library's own logger writes to standard error. */
+/**
+ * Returns a logger that writes to standard output. The default logger of an embedded cluster writes
+ * to standard error instead.
+ */
 function outputLogger(): ApplicationLogger {
   const output = standardOutput()
   const at = (level: string) => (fields: object, message: string) =>

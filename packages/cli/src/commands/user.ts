@@ -128,7 +128,7 @@ async function pipedPassword(): Promise<string> {
   const text = decodeText(bytes, { name, fallback: 'windows-1252', onFallback: warn })
   const password = text.replace(/\n$/, '')
   if (/^\s|\s$|\n/.test(password)) {
-    warn(`${name} has surrounding spaces or several lines; they are kept in the password`)
+    warn(`${name} has surrounding spaces or line breaks; they are kept in the password`)
   }
   return password
 }

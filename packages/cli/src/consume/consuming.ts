@@ -1,6 +1,7 @@
-// One run of `klamm consume`: writes records in chunks and marks them as processed only once they
-// are written, so a group commits only records that reached the output. A slow reader blocks the
-// handler, which bounds memory; heartbeats continue meanwhile.
+// One run of `klamm consume`. Writes records in chunks and marks them as processed only after they
+// are written, so a group commits only records that reached the output. If the process that reads
+// the output is slow, the consumer's batch handler blocks, which bounds memory use; heartbeats
+// continue meanwhile.
 
 import { Buffer } from 'node:buffer'
 import { ConfigError } from '@klamm/base/env'
@@ -63,7 +64,8 @@ export class Consuming {
     this.#watchCluster(signal).catch(fail)
     this.#watchIdleness(signal).catch(fail)
     if (!signal.aborted) await new Promise(resolve => signal.addEventListener('abort', resolve))
-    // If a cluster failure is the reason to stop, the timeout is already used up: close quickly.
+    // If the command stops because of a cluster failure, it has already waited for the whole
+    // --timeout, so close with a short timeout.
     const timeoutMs = this.#failure === undefined ? this.#settings.closeTimeoutMs : checkIntervalMs
     await consumer.close({ timeoutMs })
     await running

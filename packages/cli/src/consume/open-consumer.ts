@@ -59,7 +59,10 @@ async function noticeMissing(admin: Admin, source: Source): Promise<void> {
   if (!isAwaited) throw new Exit('notFound')
 }
 
-/** Print a notice, because a blank terminal looks like a hang. */
+/**
+ * Prints a notice that the command is waiting for records, because a blank terminal looks like a
+ * hang.
+ */
 function noticeWaiting(consumer: Consumer, { topic, groupId, start = 'latest' }: Source): void {
   const waiting =
     start === 'latest' && groupId === undefined

@@ -6,12 +6,12 @@ import { fstatSync, writeSync } from 'node:fs'
 import { nodeClock } from '@klamm/base/node'
 
 /**
- * PIPE_BUF on Linux: a pipe write of up to this size is atomic, so a reader never gets part of a
- * line that fits in it, even when the command is stopped.
+ * PIPE_BUF on Linux. A write of up to this size to a pipe is atomic, so the reader never receives a
+ * partial line, even if the command is stopped, unless the line is longer than this size.
  */
 export const chunkBytes = 4096
 
-/** How long a write in progress may still take once the caller has to stop, in ms. */
+/** How long to keep waiting for a write in progress after the caller's signal is aborted, in ms. */
 const graceMs = 1_000
 
 export class RecordOutput {

@@ -21,7 +21,10 @@ export function offsetStart(text: string, nowMs: number): Start {
   )
 }
 
-/** Returns no seeks for 'earliest' and 'latest', which the consumer's reset policy handles. */
+/**
+ * Returns the position to seek to in each partition. Returns an empty list for 'earliest' and
+ * 'latest', which the consumer's offset reset policy handles.
+ */
 export async function seeksOf(
   admin: Admin,
   start: Start,

@@ -1,4 +1,4 @@
-// Sends the lines of `klamm produce` in order, and accounts for each of them.
+// Sends the lines of `klamm produce` in order, and tracks which of them were stored.
 //
 // Records are pipelined, so those sent after a rejected record would still be stored. A record that
 // the broker is likely to reject is therefore sent alone, after all earlier ones are acknowledged:
@@ -10,7 +10,10 @@ import { counted } from '../output.ts'
 export interface SenderOptions {
   /** Records up to this size are known to be within the topic's size limit. */
   readonly safeBytes: number
-  /** When a record is acknowledged, `safeBytes` rises to that record's size, up to this limit. */
+  /**
+   * When a record larger than `safeBytes` is acknowledged, the sender treats that record's size as
+   * safe from then on, but only up to this limit.
+   */
   readonly maxSafeBytes: number
   /** Records up to this size are probably within the topic's size limit; see `maxExactSends`. */
   readonly presumedBytes: number
@@ -37,7 +40,7 @@ const maxExactSends = 32
 export class LineSender {
   /** The failure with the lowest line number. */
   failure: LineFailure | undefined
-  /** Acknowledged records. */
+  /** The number of acknowledged records. */
   stored = 0
   pending = 0
   readonly #producer: Pick<Producer, 'send'>

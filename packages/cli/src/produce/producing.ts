@@ -32,7 +32,7 @@ export interface ProduceSettings {
   readonly deliveryTimeoutMs: number | undefined
 }
 
-/** After this long without an acknowledgement the user gets a notice, in ms. */
+/** If no acknowledgement arrives for this many ms, the command prints a notice. */
 const stallMs = 5_000
 
 const space = 0x20
@@ -81,7 +81,8 @@ export class Producing {
       problem = await this.#read()
       await this.#sender?.drained()
     } finally {
-      // Closing settles every pending record. Do not wait again if a delivery has timed out.
+      // Closing the producer settles every pending record. If a delivery has already timed out,
+      // close immediately instead of waiting for the delivery timeout a second time.
       const isTimedOut = this.#sender?.failure?.error.code === 'ERR_DELIVERY_TIMEOUT'
       await this.#producer?.close({
         timeoutMs: isTimedOut ? 0 : this.#settings.deliveryTimeoutMs,
@@ -173,7 +174,10 @@ export class Producing {
 
 const separatorAdvice = 'fix the line, or give a key for such lines with -k'
 
-/** Text whose lines end at CR alone arrives as one long first line. */
+/**
+ * Prints a notice if the first line contains a carriage return. Text that uses CR alone as its line
+ * ending is read as one long first line.
+ */
 function noticeCarriageReturns(firstLine: Buffer): void {
   if (!firstLine.includes('\r') || !isUtf8(firstLine)) return
   printStatus(

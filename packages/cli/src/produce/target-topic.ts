@@ -55,7 +55,10 @@ export async function topicExists(kafka: Kafka, topic: string): Promise<boolean>
   return (await core.metadata.topics([topic])).length > 0
 }
 
-/** Relies on the brokers' auto.create.topics.enable, as any producer does. */
+/**
+ * Creates the topic by requesting its metadata. As for any producer, this works only if
+ * auto.create.topics.enable is set on the brokers.
+ */
 export async function autoCreate(kafka: Kafka, admin: Admin, topic: string): Promise<void> {
   const hint = suggestion(topic, await admin.listTopics())
   await using core = kafka.core()

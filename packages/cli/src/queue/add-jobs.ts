@@ -1,5 +1,6 @@
-// One run of `klamm queue add`. Payloads are checked but stored as typed, so that no number loses
-// digits. Lines of standard input are added as they arrive, until one of them fails.
+// One run of `klamm queue add`. Payloads are validated but stored exactly as given, because parsing
+// and serializing them again could round large JSON numbers. Lines of standard input are added as
+// they arrive, until one of them fails.
 
 import { Buffer, isUtf8 } from 'node:buffer'
 import { fstatSync } from 'node:fs'
@@ -30,7 +31,10 @@ interface Connection {
   readonly kafka: Kafka
 }
 
-/** Accepts only ISO 8601: `01/02/2027` is ambiguous, and Date.parse reads a bare date as UTC. */
+/**
+ * Parses a time in ISO 8601 format only, because a format such as `01/02/2027` is ambiguous. A date
+ * without a time means local midnight, although Date.parse alone would read it as UTC.
+ */
 export function futureTime(text: string): number {
   const iso = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:?\d\d)?))?$/
   const [, date, time = '00:00'] = iso.exec(text) ?? []

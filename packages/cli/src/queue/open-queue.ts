@@ -1,4 +1,5 @@
-// Opens a queue for a command. Payloads stay bytes, and the queue's settings are never changed.
+// Opens a queue for a command. Payloads are handled as raw bytes, and the queue's settings are
+// never changed.
 
 import { Buffer } from 'node:buffer'
 import { type Kafka, KafkaError, type Queue, type Serde } from '@klamm/client'

@@ -11,7 +11,10 @@ import { openQueue, type RawQueue } from './open-queue.ts'
 
 export type JobState = 'waiting' | 'delayed' | 'dead' | 'schedulers'
 
-/** A table shows this many characters of a payload or an error; JSON has all of it. */
+/**
+ * A table shows at most this many characters of a payload or an error; JSON output contains the
+ * full text.
+ */
 const maxCellLength = 60
 
 /** The number of queues whose counts are requested concurrently. */

@@ -1,4 +1,5 @@
-// The public admin client. Each method delegates to the module for its subject.
+// The public admin client. Each method delegates to the module for its area, such as topics, groups
+// or ACLs.
 
 import { once } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
@@ -66,9 +67,10 @@ export interface CloseOptions {
 }
 
 /**
- * Manages topics, groups, configs, ACLs and the cluster. Every call accepts `signal` and
- * `timeoutMs`. Calls on several items also accept `failures`: by default any failure rejects the
- * call (`error.errors` lists them all); with `'return'` it resolves with an outcome per item.
+ * Manages topics, groups, configs, ACLs and the cluster. Every method accepts `signal` and
+ * `timeoutMs`. Methods that operate on several items also accept `failures`. By default the method
+ * rejects if any item fails, and `error.errors` lists all the failures. With `failures: 'return'`
+ * it resolves with one `Outcome` per item, which holds that item's value or error.
  */
 export class Admin implements AsyncDisposable {
   readonly #core: ClientCore
@@ -330,7 +332,10 @@ export class Admin implements AsyncDisposable {
     return hanging.findHangingTransactions(this.#core, options)
   }
 
-  /** Aborts a hanging transaction in one partition. For any other, use `fenceProducers`. */
+  /**
+   * Aborts a hanging transaction in one partition. To abort a transaction that is not hanging, use
+   * `fenceProducers`.
+   */
   abortTransaction(
     transaction: hanging.TransactionToAbort,
     options?: AdminCallOptions,

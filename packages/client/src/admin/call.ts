@@ -1,5 +1,6 @@
-// Retry loop of admin calls. Items with retriable errors are retried individually until the
-// timeout; failures are then thrown as one error or returned per item.
+// The retry loop of the admin client's methods. If a method operates on several items, such as
+// topics, only the items that failed with a retriable error are retried, until the timeout. The
+// remaining failures are then thrown as one error or returned per item.
 
 import { Backoff } from '@klamm/base'
 import type { ClientCore } from '../core.ts'
@@ -20,8 +21,9 @@ export interface AdminCallOptions {
 /** Options of calls that operate on several items. */
 export interface ManyOptions extends AdminCallOptions {
   /**
-   * `throw` (default): if any item fails, the call rejects after all items have finished, and
-   * `error.errors` lists the failures. `return`: the call resolves with an outcome per item.
+   * `throw` (default): if any item fails, the method rejects after all items have finished, and
+   * `error.errors` lists the failures. `return`: the method resolves with one `Outcome` per item,
+   * which holds that item's value or error.
    */
   readonly failures?: 'throw' | 'return' | undefined
 }
@@ -66,7 +68,9 @@ export type Attempt<K, T> = (
 ) => Promise<ReadonlyMap<K, T | KafkaError>>
 
 /**
- * Returns results in key order. Keys are compared by identity; the caller must deduplicate them.
+ * Calls `attempt` until every key has succeeded or failed permanently, or until the timeout, and
+ * returns the results in the order of `keys`. Keys are compared by identity; the caller must
+ * deduplicate them.
  */
 export async function settleMany<K, T, O extends ManyOptions>(
   core: ClientCore,

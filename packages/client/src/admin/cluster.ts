@@ -35,8 +35,9 @@ export interface BrokerDescription {
 export interface ClusterDescription {
   readonly clusterId: string
   /**
-   * The id reported as the controller's. It may be that of any broker, since all brokers forward
-   * requests to the controller. Undefined if no controller is reported.
+   * The broker id that the cluster reports as the controller. This may be the id of any broker,
+   * since all brokers forward requests to the actual controller. Undefined if no controller is
+   * reported.
    */
   readonly controllerId: number | undefined
   /** Sorted by id. */
@@ -136,7 +137,10 @@ export interface ElectLeadersRequest {
   readonly electionType?: 'preferred' | 'unclean' | undefined
 }
 
-/** Resolves with the partitions. ELECTION_NOT_NEEDED counts as success. */
+/**
+ * Runs a leader election for each of the given partitions, and resolves with those partitions.
+ * ELECTION_NOT_NEEDED counts as success.
+ */
 export function electLeaders<O extends ManyOptions>(
   core: ClientCore,
   { partitions, electionType = 'preferred' }: ElectLeadersRequest,

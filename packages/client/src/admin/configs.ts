@@ -89,7 +89,7 @@ export interface ConfigEntry {
   readonly type: ConfigValueType
   /** The sources of this config in order of precedence; empty unless `includeSynonyms` is set. */
   readonly synonyms: readonly ConfigSynonym[]
-  /** Undefined unless `includeDocumentation`. */
+  /** Undefined unless `includeDocumentation` is set. */
   readonly documentation: string | undefined
 }
 
@@ -239,7 +239,10 @@ function changeOf(name: string, change: ConfigChange) {
   return { name, configOperation: 3, value: textOf(change.subtract) }
 }
 
-/** Lists the resources that have configs, of the given types or of all. */
+/**
+ * Lists the resources that have configs. If no resource types are given, lists resources of all
+ * types.
+ */
 export function listConfigResources(
   core: ClientCore,
   types: readonly ConfigResourceType[] = [],
@@ -259,7 +262,10 @@ export function listConfigResources(
   })
 }
 
-/** A broker's configs must be requested from that broker. Returns -1 if any broker will do. */
+/**
+ * Returns the id of the broker to send the request to, or -1 if any broker can handle it. A
+ * broker's configs must be requested from that broker itself.
+ */
 function brokerOf({ type, name }: ConfigResource): number {
   const isOfBroker = type === 'broker' || type === 'broker-logger'
   return isOfBroker && /^\d+$/.test(name) ? Number(name) : -1

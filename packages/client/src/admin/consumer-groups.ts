@@ -17,7 +17,10 @@ import { errorOf } from './results.ts'
 type Group = ItemOf<ConsumerGroupDescribeResponse['groups']>
 type Member = ItemOf<Group['members']>
 
-/** Indexed by `memberType` (KIP-1099). */
+/**
+ * The names of the group protocols, indexed by the `memberType` field of a ConsumerGroupDescribe
+ * response (KIP-1099).
+ */
 const groupProtocols = ['classic', 'consumer'] as const
 
 /**

@@ -68,7 +68,7 @@ export async function listTopics(
     .sort()
 }
 
-/** All topics in the order of their names, a page of partitions at a time. */
+/** Yields all topics in name order, fetching one page of partitions at a time. */
 export async function* eachTopic(
   core: ClientCore,
   options: PagesOptions = {},
@@ -98,7 +98,10 @@ export function describeTopics<O extends ManyOptions>(
   })
 }
 
-/** Yields topics assembled from their pages. An empty list of names means all topics. */
+/**
+ * Yields each topic once all of its partitions have been fetched, which may take several pages. An
+ * empty list of names means all topics.
+ */
 async function* described(
   core: ClientCore,
   names: readonly string[],

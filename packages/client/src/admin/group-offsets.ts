@@ -1,5 +1,5 @@
-// Reads, sets, resets and deletes committed offsets. Offsets that a group's members are using are
-// read-only.
+// Reads, sets, resets and deletes committed offsets. Offsets cannot be changed while members of the
+// group are using them.
 
 import {
   type ItemOf,

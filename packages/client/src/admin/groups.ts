@@ -91,14 +91,20 @@ export interface MemberDescription {
    */
   readonly metadataBytes: Uint8Array
   readonly assignmentBytes: Uint8Array
-  /** In a KIP-848 group: `classic` until the member has migrated; undefined if not reported. */
+  /**
+   * In a KIP-848 group: the group protocol that this member uses, which is `classic` until the
+   * member has migrated. Undefined if the broker does not report it.
+   */
   readonly groupProtocol?: 'classic' | 'consumer' | undefined
   /**
    * In a KIP-848 group: the member epoch, which is the group epoch of the member's current
    * assignment.
    */
   readonly memberEpoch?: number | undefined
-  /** In a KIP-848 group: the RE2 pattern that the coordinator matches for the member. */
+  /**
+   * In a KIP-848 group: the RE2 pattern that the member subscribed with. The coordinator matches it
+   * against the topic names.
+   */
   readonly topicPattern?: string | undefined
   /** In a KIP-848 group: the partitions that the member will have after the rebalance. */
   readonly targetAssignment?: PartitionsByTopic | undefined
@@ -141,7 +147,8 @@ export function describeGroups<O extends ManyOptions>(
           return [groupId, error ?? descriptionOf(group)]
         }),
       )
-      // Before DescribeGroups v6, a group that is not a classic group is reported as Dead.
+      // Groups that are not classic groups must be described with ConsumerGroupDescribe.
+      // DescribeGroups reports them as GROUP_ID_NOT_FOUND or, before v6, as Dead.
       const others = response.groups
         .filter(
           each => each.errorCode === errorCodes.GROUP_ID_NOT_FOUND || each.groupState === 'Dead',

@@ -31,12 +31,15 @@ export interface FindHangingOptions extends AdminCallOptions {
   readonly topics?: readonly string[] | undefined
 }
 
-/** The number of partitions examined at once, which bounds requests and memory. */
+/**
+ * The maximum number of partitions examined in one batch, which bounds request size and memory use.
+ */
 const partitionsPerRound = 1_000
 
 /**
- * `timeoutMs` applies to each step. A transactional id that the user is not authorized to describe
- * counts as unknown to its coordinator.
+ * Finds hanging transactions. `timeoutMs` applies separately to each step of the search, not to the
+ * search as a whole. A transactional id that the user is not authorized to describe is treated as
+ * unknown to its coordinator.
  */
 export async function findHangingTransactions(
   core: ClientCore,

@@ -1,4 +1,4 @@
-// Routes partition requests to the leaders in the metadata cache.
+// Routes requests for partitions to their leaders, which are looked up in the metadata cache.
 
 import { errorNameOf, isInvalidMetadata } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'

@@ -14,7 +14,7 @@ export type MemberToRemove = { readonly memberId: string } | { readonly groupIns
 export interface RemoveMembersRequest {
   readonly groupId: string
   readonly members: readonly MemberToRemove[]
-  /** Written to the broker's log. */
+  /** The reason for the removal, which the broker writes to its log file. */
   readonly reason?: string | undefined
 }
 

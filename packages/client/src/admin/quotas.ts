@@ -46,8 +46,8 @@ export interface AlterQuotasRequest {
 const matchTypes = { exact: 0, default: 1, any: 2 } as const
 
 /**
- * Returns the quotas whose entity has exactly the types in the filter, such as `{ user: 'any' }`.
- * Without a filter, returns all quotas.
+ * Returns the quotas whose entity has exactly the entity types (user, client id, IP address) that
+ * the filter specifies, for example `{ user: 'any' }`. Without a filter, returns all quotas.
  */
 export function describeQuotas(
   core: ClientCore,
@@ -120,7 +120,10 @@ function partsOf(entity: QuotaEntity): EntityPart[] {
   })
 }
 
-/** An order-independent key: the broker may return the parts in a different order. */
+/**
+ * Returns a key for a quota entity that does not depend on the order of its components (user,
+ * client id, IP address), because the broker may return them in a different order.
+ */
 function keyOf(parts: readonly EntityPart[]): string {
   return JSON.stringify(parts.map(part => [part.entityType, part.entityName]).sort())
 }

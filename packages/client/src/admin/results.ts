@@ -16,7 +16,10 @@ export function errorOf(
   return new KafkaError(code, `${name}: ${text}`, options)
 }
 
-/** Whether the error can be an item's outcome. Bugs, aborts and closing fail the whole call. */
+/**
+ * Whether the error can be reported as the failure of a single item, such as one topic. Programming
+ * errors, an abort and the closing of the client instead make the whole admin method reject.
+ */
 export function isOfItem(error: unknown): error is KafkaError {
   return KafkaError.is(error) && error.code !== 'ERR_ABORTED' && error.code !== 'ERR_CLOSED'
 }

@@ -16,7 +16,7 @@ export type ScramMechanism = keyof typeof mechanisms
 
 const names = Object.keys(mechanisms) as ScramMechanism[]
 
-/** The minimum that Kafka accepts. */
+/** The minimum iteration count that Kafka accepts. */
 const minIterations = 4_096
 const saltBytes = 16
 
@@ -34,7 +34,7 @@ export async function describeScramUsers<O extends ManyOptions>(
   users: readonly string[] = [],
   options?: O,
 ): Promise<Results<O, string, ScramUser>> {
-  const nameOf = (user: string): string => `describing the passwords of ${user}`
+  const nameOf = (user: string): string => `describing the SCRAM credentials of ${user}`
   const found = new Map<string, ScramUser | KafkaError>()
   const ask = async (wanted: readonly string[], signal?: AbortSignal, timeoutMs?: number) => {
     const body = { users: wanted.length === 0 ? null : wanted.map(name => ({ name })) }
@@ -69,11 +69,14 @@ export interface ScramPassword {
   readonly mechanism: ScramMechanism
   /** Null deletes the user's credential for this mechanism. */
   readonly password: string | null
-  /** More iterations slow down both guessing and authentication. Default and minimum: 4,096. */
+  /**
+   * The PBKDF2 iteration count. More iterations slow down both brute-force attacks on the password
+   * and authentication. Default and minimum: 4,096.
+   */
   readonly iterations?: number | undefined
 }
 
-/** Resolves with the user names. */
+/** Sets or deletes the given passwords, and resolves with the names of their users. */
 export async function alterScramUsers<O extends ManyOptions>(
   core: ClientCore,
   passwords: readonly ScramPassword[],

@@ -39,7 +39,10 @@ export interface ShareOffset {
    */
   readonly startOffset: number
   readonly leaderEpoch: number
-  /** The number of unfinished records; undefined if the broker does not report it. */
+  /**
+   * The number of records that the group has not finished processing; undefined if the broker does
+   * not report it.
+   */
   readonly lag: number | undefined
 }
 

@@ -63,7 +63,8 @@ export async function listOffsets<O extends ManyOptions & OffsetOptions>(
   return settleMany(core, queries, options, { name: nameOf }, (pending, deadline) =>
     requestLeaders(core, pending, deadline, async (brokerId, share) => {
       const results = new Map<OffsetQuery, FoundOffset | KafkaError>()
-      // Brokers reject a partition that appears twice in one request.
+      // Send a separate request for each distinct `at` value, because brokers reject a partition
+      // that appears twice in one request.
       const asking = [...groupedBy(share, ({ at }) => at).values()].map(async same => {
         const body = requestFor(same, isolationLevel, deadline)
         const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }

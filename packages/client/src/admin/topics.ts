@@ -52,8 +52,9 @@ export interface CreateTopicsRequest {
 }
 
 /**
- * Whether to retry a request to the controller. An error such as a missing controller is retried,
- * but the controller's own response is final.
+ * Whether to retry a request to the controller. Retriable errors, such as there being no active
+ * controller, are retried. UNKNOWN_TOPIC_OR_PARTITION and REQUEST_TIMED_OUT are not, because they
+ * are the controller's own response, which is final.
  */
 const isRetriableByController = ({ code, retriable }: KafkaError): boolean =>
   retriable && code !== 'UNKNOWN_TOPIC_OR_PARTITION' && code !== 'REQUEST_TIMED_OUT'
@@ -216,7 +217,7 @@ export interface CreatePartitionsRequest {
   readonly validateOnly?: boolean | undefined
 }
 
-/** Resolves with the names of the topics. */
+/** Adds partitions to the given topics, and resolves with the names of those topics. */
 export function createPartitions<O extends ManyOptions>(
   core: ClientCore,
   { topicPartitions, validateOnly = false }: CreatePartitionsRequest,

@@ -48,7 +48,10 @@ export class Assignment<K, V> {
     return this.#unfinishedHandlers.has(key)
   }
 
-  /** Whether any of these topics now has a different topic id than its assigned partitions have. */
+  /**
+   * Whether any of these topics was deleted and recreated: its current topic id differs from the
+   * one recorded for its assigned partitions.
+   */
   isAnyRecreated(topics: readonly TopicInfo[]): boolean {
     const ids = new Map(topics.map(({ name, topicId }) => [name, topicId]))
     return [...this.owned.values()].some(({ topic, fetch: { topicId } }) => {

@@ -54,9 +54,10 @@ export interface ConsumerOptions<K = Buffer, V = Buffer> {
    */
   readonly groupInstanceId?: string | undefined
   /**
-   * Partition assignors in order of preference. All members must have one in common. To migrate a
-   * group, first deploy all members with both assignors, then with only the new one. For a KafkaJS
-   * group the old one is `RoundRobinAssigner`. Default: `['cooperative-sticky']`.
+   * Partition assignors in order of preference. All members of the group must have at least one
+   * assignor in common. To migrate a group to another assignor, first deploy all members with both
+   * assignors, then with only the new one. When migrating from KafkaJS, the old assignor is
+   * `RoundRobinAssigner`. Default: `['cooperative-sticky']`.
    */
   readonly assignors?: readonly (AssignorName | PatientAssignor)[] | undefined
   /** The member's partitions are reassigned after this long without a heartbeat. Default: 45 s. */
@@ -67,9 +68,9 @@ export interface ConsumerOptions<K = Buffer, V = Buffer> {
    */
   readonly heartbeatIntervalMs?: number | undefined
   /**
-   * How long a rebalance waits for handlers running on revoked partitions. It then continues
-   * without them: their messages may be processed twice, and their commits are rejected. Default:
-   * 60 s.
+   * How long a rebalance waits for handlers that are still running on revoked partitions. After
+   * this timeout the rebalance continues without waiting: the messages of those handlers may be
+   * processed twice, and their commits are rejected. Default: 60 s.
    */
   readonly rebalanceTimeoutMs?: number | undefined
   /**
@@ -98,7 +99,10 @@ export interface ConsumerOptions<K = Buffer, V = Buffer> {
   readonly value?: Deserializer<V> | undefined
   /** How to handle a corrupt batch or a record that cannot be deserialized. Default: `fail`. */
   readonly onRecordError?: RecordErrorAction | Decide | undefined
-  /** The topic that the `deadLetter` action sends records to. Headers give the origin and error. */
+  /**
+   * The topic that the `deadLetter` action sends records to. Headers on each record say where it
+   * came from and which error occurred.
+   */
   readonly deadLetterTopic?: string | undefined
   /**
    * Retry limit for handlers that throw. The message is redelivered after a backoff; `run` rejects
@@ -140,7 +144,10 @@ export interface ResolvedConsumerOptions<K, V> {
   readonly allowAutoTopicCreation: boolean
 }
 
-/** Throws ERR_INVALID_ARGUMENT. */
+/**
+ * Validates the options and applies the defaults. Throws ERR_INVALID_ARGUMENT if an option is
+ * invalid.
+ */
 export function resolveConsumerOptions<K, V>(
   options: ConsumerOptions<K, V>,
 ): ResolvedConsumerOptions<K, V> {

@@ -79,7 +79,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   readonly #overrides: PartitionOverrides = { pauses: new Pauses(), seeks: new Map() }
   #topics: readonly (string | RegExp)[]
   #engine: Engine<K, V> | undefined
-  /** The deadlines of the current stop. Only one stop runs at a time. */
+  /** The deadlines of the `stop` or `close` that is in progress. Only one runs at a time. */
   #deadlines = new CloseDeadlines()
   #stopped: Promise<void> | undefined
   #failure: KafkaError | undefined
@@ -202,8 +202,8 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
 
   /**
    * Returns the identity with which a transactional producer commits this consumer's offsets
-   * (KIP-447). The call waits while the member rejoins, but not during a revocation, so a handler
-   * may await the call.
+   * (KIP-447). The method waits while the member is rejoining the group. It does not wait during a
+   * revocation, which itself waits for running handlers, so a handler can safely await it.
    */
   async groupMetadata({ of, signal }: GroupMetadataOptions = {}): Promise<ConsumerGroupMetadata> {
     // Also works during `close`, because running handlers still commit their transactions.
@@ -337,8 +337,8 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the consumer has stopped, or earlier if the caller is a handler that the stop has
-   * to wait for.
+   * Resolves when the consumer has stopped. If the caller is a message handler, and the consumer
+   * cannot finish stopping until that handler returns, resolves earlier to avoid a deadlock.
    */
   async #stopFor(
     timeoutMs: number,
@@ -374,8 +374,9 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * When a handler calls `stop`, the stop completes only after that handler returns, so the handler
-   * cannot wait for the completion. `run` or the iterator waits for it here instead.
+   * When a handler calls `stop`, the consumer finishes stopping only after that handler returns, so
+   * the handler cannot wait for that. Instead, `run` or the iterator calls this method to wait
+   * until the consumer has stopped.
    */
   async #finishStopOfHandler(engine: Engine<K, V>): Promise<void> {
     if (this.#engine === engine && engine.handlers.hasCalledStop) await this.stop()

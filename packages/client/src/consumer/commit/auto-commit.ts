@@ -53,8 +53,9 @@ export class AutoCommit {
     )
     const offsets = [...due.values()].map(({ topic, partition, fetch }) => {
       const { topicId, position: offset, positionEpoch } = fetch
-      // An empty partition has no leader epoch yet. Commit epoch 0, because `NewPartitions.infer`
-      // uses the epoch to recognize offsets that a consumer committed.
+      // An empty partition has no leader epoch yet. Commit epoch 0 rather than -1, because
+      // `NewPartitions.infer` assumes that an offset without a leader epoch was not committed by a
+      // consumer like this one, but by an administrator or by KafkaJS.
       const leaderEpoch = offset === 0 ? Math.max(0, positionEpoch) : positionEpoch
       return { topic, topicId, partition, offset, leaderEpoch }
     })
@@ -73,7 +74,8 @@ export class AutoCommit {
         return
       } catch (error) {
         if (!KafkaError.is(error)) throw error
-        // `Commits` has already retried an unknown topic long enough to treat it as deleted.
+        // Do not retry UNKNOWN_TOPIC_OR_PARTITION: `Commits` has already retried it for long enough
+        // to conclude that the topic was deleted.
         if (error.retriable && error.code !== 'UNKNOWN_TOPIC_OR_PARTITION') continue
         const message = 'offset commit failed: uncommitted messages will be redelivered'
         this.#options.log.warn(message, { error })

@@ -37,8 +37,9 @@ const lastVersionByName = 9
 type CommittedTopic = ItemOf<OffsetCommitRequest['topics']>
 
 /**
- * Resolves with the error names by `topic-partition`. A topic id that no longer exists is reported
- * as UNKNOWN_TOPIC_OR_PARTITION. Rejects with a KafkaError if there is no response.
+ * Resolves with the name of each partition's error code, keyed by `topic-partition`. A topic id
+ * that no longer exists is reported as UNKNOWN_TOPIC_OR_PARTITION. Rejects with a KafkaError if
+ * there is no response.
  */
 export async function requestCommit(
   core: ClientCore,
@@ -65,7 +66,8 @@ async function send(
   const brokerId = await core.coordinators.find('group', groupId, { signal })
   const names = new Map(offsets.map(({ topic, topicId }) => [topicId, topic]))
   const body = (version: number) => {
-    // Given only names, the coordinator cannot detect a re-created topic, so check metadata here.
+    // If the request version identifies topics by name, the coordinator cannot detect that a topic
+    // was re-created, so check the topic id against the cached metadata here.
     const sent = offsets.filter(({ topic, topicId, partition }) => {
       const isChecked = version > lastVersionByName || topicId === zeroUuid
       if (isChecked || core.metadata.nameOf(topicId) === topic) return true

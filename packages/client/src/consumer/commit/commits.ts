@@ -26,7 +26,10 @@ export interface CommitOwner extends TopicPartition {
   readonly fetch: { readonly seekEpoch: number; readonly topicId: Uuid }
   /** The offset committed at the coordinator; -1 if there is none. */
   committed: number
-  /** The value of `fetch.seekEpoch` when the `committed` offset was committed. */
+  /**
+   * The value that `fetch.seekEpoch` had when the commit of the offset in `committed` was
+   * requested.
+   */
   committedSeekEpoch: number
 }
 
@@ -107,7 +110,10 @@ export class Commits {
     return this.#enqueue({ topic, topicId, partition, offset, leaderEpoch }, owner).done.promise
   }
 
-  /** Sends the queued commits, if possible now. */
+  /**
+   * Sends the queued commits, unless a request is already in flight, the retry backoff has not
+   * elapsed, or there is no member id and generation to commit with yet.
+   */
   sendPending(): void {
     this.#timer?.cancel()
     this.#timer = undefined
@@ -178,7 +184,8 @@ export class Commits {
     done.promise.catch(() => {})
     const pending = { at, owner, seekEpoch, requestedAtMs, error: undefined, done }
     this.#waiting.set(key, pending)
-    // Commits requested synchronously are sent in one request.
+    // Send in a microtask, so that commits requested in the same synchronous run of code share one
+    // request.
     if (this.#waiting.size === 1) void Promise.resolve().then(() => this.sendPending())
     return pending
   }

@@ -1,5 +1,5 @@
-// All offset commits of a consumer with a `groupId`: explicit commits, periodic commits, commits of
-// start offsets, and commits before a revocation.
+// Handles all offset commits of a consumer with a `groupId`: explicit commits, periodic commits,
+// commits of start offsets, and commits before partitions are revoked.
 
 import { zeroUuid } from '@klamm/base'
 import type { ClientCore } from '../../core.ts'
@@ -22,7 +22,7 @@ interface Dependencies<K, V> {
   readonly events: EventHub
   readonly assignment: Assignment<K, V>
   readonly waiters: Waiters
-  /** Undefined with manual assignment. */
+  /** Returns the driver of the group membership; undefined if partitions are assigned manually. */
   readonly group: () => GroupDriver | undefined
 }
 
@@ -31,7 +31,7 @@ const nonMember: MemberIdentity = { memberId: '', generationId: -1 }
 export class OffsetCommitter<K, V> {
   readonly commits: Commits
   readonly autoCommit: AutoCommit
-  /** Undefined without `autoCommit`. */
+  /** Undefined if the `autoCommit` option is off. */
   readonly startCommits: StartCommits | undefined
   /** Undefined unless the consumer is a static member. */
   readonly groupInstanceId: string | undefined
@@ -79,7 +79,11 @@ export class OffsetCommitter<K, V> {
     return this.commits.commit(current, at => assignment.get(at.topic, at.partition))
   }
 
-  /** Commits the partitions' positions, including start offsets. The caller bounds the wait. */
+  /**
+   * Before partitions are revoked: commits their positions, including start offsets that have not
+   * been committed yet. This method has no overall timeout; the caller must limit how long it
+   * waits.
+   */
   async beforeRevoke(partitions: readonly OwnedPartition<K, V>[]): Promise<void> {
     const { core, options } = this.#deps
     await this.autoCommit.flush(partitions)

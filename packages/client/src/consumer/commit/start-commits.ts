@@ -1,6 +1,6 @@
-// Commits the start offsets of partitions that have no committed offset, as soon as they are known.
-// Otherwise a partition's next owner would look up the end offset again, and skip the records
-// written in between.
+// When a partition has no committed offset, commits the offset at which this consumer starts
+// reading it, as soon as that offset is known. Otherwise the next member to be assigned the
+// partition would look up the end offset again, and skip the records written in between.
 
 import type { Clock } from '@klamm/base/env'
 import { KafkaError } from '../../errors.ts'
@@ -8,7 +8,10 @@ import { within } from '../../network/with-timeout.ts'
 import type { Waiters } from '../waiters.ts'
 import type { AutoCommit, PartitionProgress } from './auto-commit.ts'
 
-/** How long a rebalance waits for start offsets, in ms: a partition may have no leader. */
+/**
+ * How long a rebalance waits for the lookup of start offsets, in ms. The wait is limited because a
+ * partition without a leader cannot be looked up.
+ */
 const revokeWaitMs = 1_000
 
 export class StartCommits {

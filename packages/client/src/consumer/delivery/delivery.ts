@@ -1,13 +1,17 @@
-// Round-robin scheduling of partitions for delivery. Each ready partition is queued at most once
-// and goes to the back after it is released. A partition has one reader at a time, to preserve its
-// order.
+// Decides, round robin, which partition's messages are delivered next. A partition that has
+// messages ready is queued at most once, and returns to the back of the queue when its reader (a
+// handler or an iterator) releases it. A partition has only one reader at a time, to preserve the
+// order of its messages.
 
 import type { Clock } from '@klamm/base/env'
 import type { OwnedPartition } from '../owned-partition.ts'
 
 export class Delivery<K, V> {
   readonly #clock: Clock
-  /** Ready partitions. Some may no longer be ready when they reach the front. */
+  /**
+   * The partitions that have messages ready for delivery. Some may no longer be ready when they
+   * reach the front.
+   */
   #queue: OwnedPartition<K, V>[] = []
   #head = 0
   readonly #waiting: (() => void)[] = []
@@ -22,7 +26,10 @@ export class Delivery<K, V> {
     return this.#isSuspended
   }
 
-  /** Empties the queue until `resume`. Waiting readers keep waiting. */
+  /**
+   * Suspends delivery: empties the queue, and queues no partitions until `resume` is called.
+   * Callers that are waiting in `whenReady` keep waiting.
+   */
   suspend(): void {
     this.#isSuspended = true
     for (const partition of this.#queue.slice(this.#head)) partition.isQueued = false
@@ -35,7 +42,10 @@ export class Delivery<K, V> {
     for (const partition of partitions) this.ready(partition)
   }
 
-  /** Queues the partition, or wakes its dedicated reader, if it has records to deliver. */
+  /**
+   * If the partition has records to deliver, queues it. A partition that is read through its own
+   * stream (see `Consumer.partitions`) is not queued; its `onReady` callback is called instead.
+   */
   ready(partition: OwnedPartition<K, V>): void {
     if (!partition.isReady || this.#isSuspended) return
     if (partition.onReady !== undefined) {

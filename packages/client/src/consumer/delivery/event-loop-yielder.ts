@@ -6,7 +6,7 @@ import type { Clock } from '@klamm/base/env'
 /** How long to run without yielding, in ms. */
 const sliceMs = 15
 
-/** The maximum number of steps between clock reads. */
+/** The maximum number of `isDue` calls between two reads of the clock. */
 const maxStride = 256
 
 export class EventLoopYielder {
@@ -30,13 +30,17 @@ export class EventLoopYielder {
     return this.#steps === 0
   }
 
-  /** Counts a step and returns whether it is time to yield. */
+  /**
+   * Returns whether it is time to yield. Call it once per step of work; it reads the clock only on
+   * some of the calls.
+   */
   isDue(): boolean {
     this.#steps += 1
     if (this.#steps < this.#stride) return false
     this.#steps = 0
     const nowMs = this.#clock.monotonicMs()
-    // Steps vary in length, so adjust the steps per clock read to get about one read per ms.
+    // The time between calls varies, so adjust the number of calls per clock read (`#stride`) to
+    // read the clock about once per ms.
     const tookMs = nowMs - this.#clockReadAtMs
     if (tookMs > 2) this.#stride = Math.max(1, this.#stride >> 1)
     else if (tookMs < 1) this.#stride = Math.min(maxStride, this.#stride * 2)

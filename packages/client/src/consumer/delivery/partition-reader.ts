@@ -17,8 +17,9 @@ export interface Deserializers<K, V> {
 }
 
 /**
- * Reads from the partition's position, following seeks. The caller marks messages as processed. A
- * batch's bytes are released when all its messages are processed.
+ * Reads messages starting at the partition's position, and continues at the new position after a
+ * seek. The caller marks messages as processed. A batch's bytes are released when all its messages
+ * are processed.
  */
 export class PartitionReader<K, V> {
   readonly #owner: MessageOwner
@@ -53,7 +54,10 @@ export class PartitionReader<K, V> {
     return isReading && this.#fetch.version === this.#version
   }
 
-  /** The offset after all delivered records, and after any gap in the offsets that follows them. */
+  /**
+   * The offset after the last delivered record. If a gap in the offsets follows that record, this
+   * is the offset after the gap.
+   */
   get readOffset(): number {
     return this.#failing?.failure.offset ?? this.#nextOffset
   }
@@ -80,9 +84,10 @@ export class PartitionReader<K, V> {
   }
 
   /**
-   * Returns messages, usually of whole batches, until `maxBytes` are taken, or undefined if
-   * none is buffered. `batchDone` marks them as processed. A failure is thrown only after the
-   * messages before it have been returned.
+   * Returns the buffered messages, usually as whole batches, until the batches that were read total
+   * `maxBytes`. Returns undefined if no message is buffered. `batchDone` marks the messages as
+   * processed. An unreadable record causes an error only after the messages before it have been
+   * returned.
    */
   nextBatch(maxBytes: number): Message<K, V>[] | undefined {
     this.#catchUp()
@@ -99,7 +104,8 @@ export class PartitionReader<K, V> {
         if (message === undefined) continue
         messages.push(message)
         headerCount += message.headers.size
-        // A small compressed batch can hold more headers than fit in memory.
+        // Stop early if there are many headers: a small compressed batch can contain more headers
+        // than would fit in memory once decoded.
         if (headerCount >= maxDecodedHeaders) break
       }
     } catch (error) {
