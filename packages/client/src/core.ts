@@ -1,5 +1,6 @@
-// The parts common to producers, consumers and admin clients, such as connections and the metadata
-// cache. Each client has its own core, so closing one client does not affect the others.
+// `ClientCore` holds the components that producers, consumers and admin clients all need, such as
+// connections and the metadata cache. Each client has its own `ClientCore`, so closing one client
+// does not affect the others.
 
 import { once, TaskScope } from '@klamm/base/env'
 import { environmentOf } from './default-env.ts'

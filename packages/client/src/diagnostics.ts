@@ -10,7 +10,10 @@ import {
 import type { Message } from './consumer/message.ts'
 import type { ShareMessage } from './share/share-message.ts'
 
-/** The trace of one `send` to one topic, which lasts until all its records are acknowledged. */
+/**
+ * The event that traces one `send` call to one topic. The trace lasts until all the call's records
+ * are acknowledged.
+ */
 export interface SendEvent {
   readonly clientId: string
   readonly topic: string
@@ -26,7 +29,7 @@ export interface SendEvent {
 /** One invocation of a consumer's handler. */
 export interface ProcessEvent {
   readonly clientId: string
-  /** Undefined without a group. */
+  /** Undefined if the consumer has no group. */
   readonly groupId: string | undefined
   readonly topic: string
   readonly partition: number
@@ -34,8 +37,8 @@ export interface ProcessEvent {
   readonly offset: number
   readonly messages: readonly (Message<unknown, unknown> | ShareMessage<unknown, unknown>)[]
   /**
-   * Calls the handler. A subscriber of the `start` event may replace it to run the handler in a
-   * context.
+   * Calls the handler. A subscriber of the `start` event may replace this function to run the
+   * handler in an async context of its own, such as that of a tracing span.
    */
   around: <T>(handler: () => T) => T
 }
@@ -56,7 +59,10 @@ export const diagnostics = {
   disconnect: plain('disconnect'),
   /** The client was throttled (KIP-219): { clientId, brokerId, address, lane, throttleTimeMs }. */
   throttle: plain('throttle'),
-  /** One `send` until all its records are acknowledged: { clientId, topic, messages, headers }. */
+  /**
+   * Traces one `send` call until all its records are acknowledged: { clientId, topic, messages,
+   * headers }.
+   */
   producerSend: tracing<SendEvent>('producer.send'),
   /** A batch got a response: { clientId, topic, partition, records, bytes, attempts, error }. */
   producerBatch: plain('producer.batch'),
@@ -64,7 +70,10 @@ export const diagnostics = {
   consumerJoin: plain('consumer.join'),
   /** The assignment changed: { clientId, groupId, assigned, revoked, lost }. */
   consumerRebalance: plain('consumer.rebalance'),
-  /** A fetch completed: { clientId, groupId, brokerId, records, bytes, durationMs }. */
+  /**
+   * A fetch completed: { clientId, groupId, brokerId, records, bytes, durationMs }. Only share
+   * consumers set `records`.
+   */
   consumerFetch: plain('consumer.fetch'),
   /** Traces one handler call: { clientId, groupId, topic, partition, offset, messages, around }. */
   consumerProcess: tracing<ProcessEvent>('consumer.process'),

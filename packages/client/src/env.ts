@@ -1,5 +1,5 @@
-// The client's interface to time, randomness, the network and logging. Defaults to Node's; the
-// simulator supplies its own so that the same client runs in virtual time.
+// The client's interface to time, randomness, the network and logging. By default it uses Node's
+// implementations. The simulator supplies its own, so that the same client runs in virtual time.
 
 import type { Random } from '@klamm/base'
 import type { Clock, Logger, Network, Secrets } from '@klamm/base/env'

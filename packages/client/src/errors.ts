@@ -27,19 +27,19 @@ export type ClientErrorCode =
   | 'ERR_PROTOCOL'
   /** The application's handler threw; `cause` is the thrown value. */
   | 'ERR_HANDLER'
-  /** There is no committed offset, and `fromBeginning` specifies no start position. */
+  /** There is no committed offset, and the `fromBeginning` option is `none`. */
   | 'ERR_NO_OFFSET'
   /** A transaction did not commit within `transactionTimeoutMs`, and is aborted. */
   | 'ERR_TRANSACTION_TIMEOUT'
   /** A commit was sent but not confirmed: the transaction may or may not have committed. */
   | 'ERR_COMMIT_UNKNOWN'
-  /** A job of a queue became a dead letter. */
+  /** A job in a job queue failed permanently and became a dead letter. */
   | 'ERR_JOB_FAILED'
-  /** A job of a queue was cancelled. */
+  /** A job in a job queue was cancelled. */
   | 'ERR_JOB_CANCELLED'
-  /** An attempt of a job, or the wait for its result, took longer than its timeout. */
+  /** An attempt to run a job, or a wait for the job's result, timed out. */
   | 'ERR_JOB_TIMEOUT'
-  /** A worker lost the lock of a running job, which may run again. */
+  /** A worker lost its lock on a running job, so the job may run again. */
   | 'ERR_LOCK_LOST'
 
 export type KafkaErrorCode = ErrorName | ClientErrorCode
@@ -57,7 +57,10 @@ export interface KafkaErrorOptions extends ErrorOptions {
   readonly mayBeStored?: boolean
 }
 
-/** Recognises errors of another copy of this package, where `instanceof` does not. */
+/**
+ * Marks every KafkaError, so that `KafkaError.is` recognises errors from another installed copy of
+ * this package, which `instanceof` does not.
+ */
 const brand = Symbol.for('klamm.client.error')
 
 const retriableClientErrors: ReadonlySet<string> = new Set([
@@ -82,8 +85,8 @@ export class KafkaError extends Error {
    */
   readonly errors: readonly KafkaError[]
   /**
-   * True if a failed send may have been written anyway: it was aborted midway, or an attempt got no
-   * definite response.
+   * True if the records of a failed send may have been written anyway, because the send was aborted
+   * while in flight or an attempt received no definite response.
    */
   readonly mayBeStored: boolean
 

@@ -1,4 +1,4 @@
-// Reads the option `isolationLevel` of consumers and of offset lookups.
+// Parses the `isolationLevel` option of consumers and offset lookups.
 
 import { KafkaError } from './errors.ts'
 

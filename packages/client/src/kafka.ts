@@ -23,8 +23,9 @@ export class Kafka {
   readonly #owner: ClientOwner | undefined
 
   /**
-   * Does not connect. Throws ERR_INVALID_ARGUMENT if an option is invalid. `owner` closes the
-   * clients that are left open; after that, creating a client throws ERR_CLOSED.
+   * Does not connect. Throws ERR_INVALID_ARGUMENT if an option is invalid. When the optional
+   * `owner` (such as an embedded cluster) is closed, it closes the clients that are still open;
+   * after that, creating a client throws ERR_CLOSED.
    */
   constructor(options: KafkaOptions, owner?: ClientOwner) {
     resolveOptions(options)
@@ -78,7 +79,8 @@ export class Kafka {
 
   /**
    * Opens a job queue, and creates its topics and configs if they are missing. A setting in
-   * `options` replaces the stored one for all processes; an omitted setting stays as it is.
+   * `options` replaces the value stored in the cluster, and so applies to all processes that use
+   * the queue. An omitted setting keeps its stored value.
    */
   queue<Data = unknown, Result = unknown>(
     name: string,

@@ -1,5 +1,6 @@
-// One run of a consumer, from start to stop: connects its parts, and routes metadata changes and
-// progress between them. Rebalances are in `RebalanceListener`, commits in `OffsetCommitter`.
+// The state of a consumer from one start to the following stop. It connects the consumer's
+// components, and forwards metadata changes and fetch progress between them. `RebalanceListener`
+// handles rebalances, and `OffsetCommitter` handles commits.
 
 import { TaskScope } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
@@ -122,14 +123,18 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
     return this.failure ?? new KafkaError('ERR_CLOSED', 'the consumer was closed')
   }
 
-  /** True from a fatal membership error on, also while the member waits to leave its group. */
+  /**
+   * True once a fatal group membership error has occurred, even if the member has not left its
+   * group yet.
+   */
   get hasMembershipFailed(): boolean {
     return this.#membershipError !== undefined
   }
 
   /**
-   * Like `waiters.until`, but rejects with a membership error only after the member has left. A
-   * handler gets the error at once, because the member leaves only after the handler has returned.
+   * Waits until `condition` is true, like `waiters.until`. After a fatal membership error, it
+   * rejects only once the member has left the group. A call from inside a handler rejects
+   * immediately, because the member does not leave until the handler has returned.
    */
   async until(condition: () => boolean, signal: AbortSignal | undefined): Promise<void> {
     try {
@@ -147,7 +152,7 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
     for (let attempt = 1; ; attempt++) {
       await this.until(() => this.#isJoined, signal)
       if (group?.hasTargetAssignment === undefined) return
-      // If the engine stops meanwhile, the next wait rejects with the reason.
+      // If the engine stops during this check, the next `until` call rejects with the reason.
       const checking = group.hasTargetAssignment(attempt, core.scope.signal).catch(error => {
         if (core.scope.signal.aborted) return false
         throw error
@@ -173,7 +178,8 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
       this.#overrides.seeks.set(`${topic}-${partition}`, { ...target, topicId })
       return
     }
-    // Ignore the seek: the handler is still processing a record of the deleted topic.
+    // Ignore the seek. The topic was deleted and recreated, and the handler is still processing a
+    // record of the deleted topic, so the offset does not apply to the new topic.
     if (isOffset && owned.fetch.isRecreated && owned.isBusy) return
     owned.fetch.isRecreated = false
     applySeek(owned.fetch, target)
@@ -235,11 +241,13 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
   }
 
   /**
-   * Leaves the group before reporting the failure. On a failure the application may exit or restart
-   * the consumer, and a restart is not possible while the consumer is still stopping.
+   * Leaves the group before reporting the failure. When the application sees the failure, it may
+   * exit or restart the consumer, and a restart is not possible while the consumer is still
+   * stopping.
    */
   #membershipFailed(error: KafkaError): void {
-    // A handler must not keep waiting for a commit or a generation: neither will come.
+    // Fail any handler that is waiting for a commit or for the next group generation, because
+    // neither can happen now.
     this.committer?.close()
     this.waiters.fail(error)
     if (this.stopping.signal.aborted) return

@@ -15,7 +15,10 @@ export interface ConsumerEvents {
     readonly generationId: number
     readonly isLeader: boolean
     readonly leaderId: string
-    /** The assignor that a classic group agreed on; otherwise `groupRemoteAssignor`, or empty. */
+    /**
+     * The name of the assignor that a classic group selected. With the `consumer` group protocol,
+     * this is the `groupRemoteAssignor` option, or an empty string if that is not set.
+     */
     readonly protocolName: string
     readonly assignment: readonly TopicPartition[]
     /**

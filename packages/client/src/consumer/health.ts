@@ -1,4 +1,4 @@
-// A consumer's state and figures for health checks.
+// A consumer's state and statistics for health checks.
 
 import type { Engine } from './engine.ts'
 import type { TopicPartition } from './group/assignors/partitions.ts'

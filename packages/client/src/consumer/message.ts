@@ -4,7 +4,10 @@ import { Buffer } from 'node:buffer'
 import { EncodedHeaders, type RecordCursor, type RecordHeader } from '@klamm/protocol'
 import { maxEagerlyDecodedHeaders } from '../limits.ts'
 
-/** The partition object that a message calls to commit its offset. */
+/**
+ * The assigned partition that a message belongs to. The message uses this object to commit its
+ * offset.
+ */
 export interface MessageOwner {
   readonly topic: string
   readonly partition: number
@@ -15,7 +18,10 @@ export interface MessageOwner {
   released(): void
 }
 
-/** The key of a method that is internal to this package. */
+/**
+ * The symbol that names the method which returns the `MessageOwner` of a message or batch. The
+ * method is internal to this package.
+ */
 export const ownerOf = Symbol('ownerOf')
 
 type HeaderList = readonly RecordHeader[] | EncodedHeaders

@@ -7,7 +7,10 @@ import { type Deserializers, PartitionReader } from './delivery/partition-reader
 import type { FetchPartition } from './fetch/core/fetch-partition.ts'
 import type { MessageOwner } from './message.ts'
 
-/** `revoking`: delivery has stopped, but processed offsets are still committed. */
+/**
+ * In the `revoking` state, message delivery has stopped, but the offsets of processed messages are
+ * still committed.
+ */
 export type OwnedState = 'active' | 'revoking' | 'removed'
 
 /** The callbacks from a partition to its consumer. */
@@ -37,7 +40,10 @@ export class OwnedPartition<K, V> implements MessageOwner, CommitOwner {
   blockedUntilMs = 0
   /** Aborts when the partition is revoked or lost, or the consumer stops. */
   readonly abort = new AbortController()
-  /** Wakes the partition's dedicated reader, if it has one. */
+  /**
+   * Set if the partition has its own stream (see `Consumer.partitions`). It is called to wake that
+   * stream when records can be delivered.
+   */
   onReady: (() => void) | undefined
   readonly #owner: PartitionCallbacks<K, V>
   #isBusy = false
@@ -66,7 +72,10 @@ export class OwnedPartition<K, V> implements MessageOwner, CommitOwner {
     return this.state === 'active' && !this.#isBusy && !this.fetch.isPaused && this.reader.hasMore
   }
 
-  /** Whether the position differs from the committed offset. After a seek it may be lower. */
+  /**
+   * Whether the position differs from the committed offset. After a seek, the position may be lower
+   * than the committed offset.
+   */
   get isCommitDue(): boolean {
     return this.fetch.position >= 0 && this.fetch.position !== this.committed
   }

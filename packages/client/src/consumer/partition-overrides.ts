@@ -17,7 +17,10 @@ interface TopicPause {
   readonly others: Set<number>
 }
 
-/** The paused topics and partitions. The latest call for a partition or its whole topic wins. */
+/**
+ * The paused topics and partitions. A partition's state is set by the most recent pause or resume
+ * of either that partition or its whole topic.
+ */
 export class Pauses {
   readonly #topics = new Map<string, TopicPause>()
 

@@ -16,7 +16,10 @@ import type { GroupListener } from './group/group-driver.ts'
 import type { OwnedPartition } from './owned-partition.ts'
 import type { Waiters } from './waiters.ts'
 
-/** The fraction of the rebalance timeout given to handlers; the rest is for the commit. */
+/**
+ * The fraction of the rebalance timeout for which a revocation waits for running handlers. The rest
+ * is reserved for committing offsets.
+ */
 const handlerShare = 0.9
 
 interface Dependencies<K, V> {

@@ -1,4 +1,5 @@
-// The graceful part of stopping a consumer: its deadlines, and waiting for handlers and commits.
+// Graceful shutdown of a consumer: the shutdown deadlines, and waiting for running handlers and
+// offset commits.
 
 import { type Clock, Deadline } from '@klamm/base/env'
 import { within } from '../network/with-timeout.ts'
@@ -20,24 +21,32 @@ const workShare = 0.9
 /** How often to check whether a handler that called `stop` is awaiting that call, in ms. */
 const callerCheckMs = 100
 
-/** After this many ms, assume that the handler awaits its `stop` call in an untraceable way. */
+/**
+ * How long to wait for a handler that called `stop` to return, in ms. After that, the handler is
+ * assumed to be awaiting its `stop` call in a way that cannot be detected.
+ */
 const callerLimitMs = 2_000
 
 export class CloseDeadlines {
   readonly #work = new AbortController()
   readonly #all = new AbortController()
 
-  /** Aborts at the deadline for handlers and commits. */
+  /** Aborts when the time for finishing handlers and committing offsets has run out. */
   get work(): AbortSignal {
     return this.#work.signal
   }
 
-  /** Aborts at the final deadline. */
+  /**
+   * Aborts when the whole timeout has run out, including the time reserved for leaving the group.
+   */
   get all(): AbortSignal {
     return this.#all.signal
   }
 
-  /** Adds a deadline in `timeoutMs`; the earliest one applies. Disposing the result cancels it. */
+  /**
+   * Adds a deadline `timeoutMs` from now. If there are several deadlines, the earliest one applies.
+   * Disposing of the returned object cancels this deadline.
+   */
   limit(clock: Clock, timeoutMs: number): Disposable {
     if (timeoutMs <= 0) {
       this.#work.abort()
@@ -55,7 +64,10 @@ export class CloseDeadlines {
   }
 }
 
-/** Waits for the handlers of stopped partitions and commits, until `signal` aborts. */
+/**
+ * Waits for the handlers of the stopped partitions to return, and commits the processed offsets.
+ * Stops waiting when `signal` aborts.
+ */
 export async function finishHandlers<K, V>(
   engine: Engine<K, V>,
   partitions: readonly OwnedPartition<K, V>[],
@@ -90,8 +102,8 @@ export async function finishOtherHandlers<K, V>(
   const { signal } = engine.core.scope
   const partitions = [...engine.owned.values()]
   const grace = whenReturnedOrAwaiting(callers, abandonsCallers ? 0 : callerLimitMs, clock, signal)
-  // Limit the wait: another handler may be waiting for the handler that called `stop`, or awaiting
-  // the same promise.
+  // Limit the wait to avoid a deadlock: another handler may be waiting for the handler that called
+  // `stop`, or may be awaiting the promise that `stop` returned.
   const ended = Promise.all(
     partitionsToAwait(engine).map(each => handlers.whenDoneOrStopping(each)),
   )
@@ -132,7 +144,10 @@ function partitionsToAwait<K, V>({ group, handlers, owned }: Engine<K, V>): Hand
   return group?.hasFailed === true ? handlers.busyPartitions() : [...owned.values()]
 }
 
-/** Commits are allowed after a handler or record failure, but not after a membership failure. */
+/**
+ * Commits the processed offsets. This is allowed after a handler has failed or a record was
+ * unreadable, but not after the group membership has failed.
+ */
 function commitIfAllowed<K, V>(
   { committer, failure }: Engine<K, V>,
   partitions: readonly OwnedPartition<K, V>[],
@@ -141,7 +156,11 @@ function commitIfAllowed<K, V>(
   return committer?.autoCommit.flush(partitions)
 }
 
-/** The returned promise must have a single listener, or `isAwaiting` cannot trace the caller. */
+/**
+ * Resolves when every handler that called `stop` has either returned or is awaiting that call, or
+ * after `limitMs`. The returned promise must have only one listener; otherwise `isAwaiting` cannot
+ * follow the chain of awaits back to the handler.
+ */
 async function whenReturnedOrAwaiting(
   callers: readonly Caller[],
   limitMs: number,

@@ -1,5 +1,5 @@
-// KafkaJS's error classes, with the same names, fields and hierarchy. Applications inspect them and
-// may throw them too. translation.ts maps native errors to them.
+// KafkaJS's error classes, with the same names, fields and hierarchy. Applications inspect these
+// errors and may throw them too. translation.ts converts Klamm's `KafkaError` to these classes.
 
 import type { PartitionMetadata } from './producer/partitioners.ts'
 
@@ -270,7 +270,8 @@ export class KafkaJSDeleteTopicRecordsError extends KafkaJSError {
   }
 }
 
-// This client never throws the error classes below. They exist for applications that refer to them.
+// Except for KafkaJSSASLAuthenticationError and KafkaJSNotImplemented, this client never throws the
+// error classes below. They exist for applications that refer to them.
 
 export interface KafkaJSStaleTopicMetadataAssignmentMetadata {
   readonly topic: string
@@ -343,7 +344,10 @@ export class KafkaJSInvalidLongError extends KafkaJSNonRetriableError {}
 
 export class KafkaJSFetcherRebalanceError extends Error {}
 
-/** Applications may throw values that have no message. */
+/**
+ * Returns the error's message, or the value as a string if an application threw a value that has no
+ * message.
+ */
 function messageOf(given: ErrorInput): string {
   return typeof given === 'string' ? given : String(given.message ?? given)
 }

@@ -37,7 +37,7 @@ interface RequestPayload extends RequestTimeoutPayload {
 interface RequestQueueSizePayload {
   broker: string
   clientId: string
-  /** Requests that wait for a connection. */
+  /** The number of requests that are waiting for a connection. */
   queueSize: number
 }
 

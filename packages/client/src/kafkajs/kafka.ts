@@ -1,4 +1,5 @@
-// KafkaJS's entry point.
+// The `Kafka` class of the KafkaJS-compatible API, which creates producers, consumers and admin
+// clients.
 
 import { nodeClock } from '../default-env.ts'
 import { Admin, type AdminConfig } from './admin/admin.ts'
@@ -12,7 +13,10 @@ import { Producer, type ProducerConfig } from './producer/producer.ts'
 export class Kafka {
   readonly #shared: Shared
 
-  /** Does not connect. Unsupported options cause a KafkaJSNonRetriableError. */
+  /**
+   * Does not connect or validate the options. An unsupported option causes a
+   * KafkaJSNonRetriableError when a client connects.
+   */
   constructor(config: KafkaConfig) {
     const { env, logLevel: level = logLevel.INFO, logCreator = consoleLogCreator } = config
     const clock = env?.clock ?? nodeClock

@@ -1,5 +1,5 @@
-// Holds the native client of a connected producer or admin. Repeated and concurrent `connect` calls
-// share one client.
+// Holds the underlying Klamm client of a connected KafkaJS producer or admin client. Repeated and
+// concurrent `connect` calls share one underlying client.
 
 import type { ClientCore } from '../core.ts'
 
@@ -15,7 +15,7 @@ export class Link<C extends { readonly core: ClientCore }> {
     this.#open = open
   }
 
-  /** The native client; undefined while disconnected. */
+  /** The underlying Klamm client; undefined while disconnected. */
   get client(): C | undefined {
     return this.#client
   }

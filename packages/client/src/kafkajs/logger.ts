@@ -1,5 +1,5 @@
-// KafkaJS's logger: levels, namespaces and custom `logCreator`s. The native client logs through it
-// too.
+// KafkaJS's logger: levels, namespaces and custom `logCreator`s. The underlying Klamm client logs
+// through this logger too.
 
 import type { Clock, LogFields, Logger as OurLogger } from '@klamm/base/env'
 import { logLevel } from './constants.ts'
@@ -69,7 +69,10 @@ export function createLogger({ clock, level, logCreator }: LoggerConfig): Logger
   return named('', () => rootLevel)
 }
 
-/** One line of JSON per entry on standard output, errors and warnings on standard error. */
+/**
+ * Writes each log entry as one line of JSON. Errors and warnings go to standard error, and all
+ * other entries to standard output.
+ */
 export const consoleLogCreator: logCreator =
   () =>
   ({ namespace, level, label, log }) => {
@@ -81,7 +84,7 @@ export const consoleLogCreator: logCreator =
     else console.log(line)
   }
 
-/** Adapts a KafkaJS logger to the native logger interface. */
+/** Adapts a KafkaJS logger to Klamm's own `Logger` interface. */
 export function ourLogger(logger: Logger, always: LogFields = {}): OurLogger {
   const on = (log: Log) => (message: string, fields?: LogFields) => {
     log(message, plain({ ...always, ...fields }))
@@ -95,7 +98,10 @@ export function ourLogger(logger: Logger, always: LogFields = {}): OurLogger {
   }
 }
 
-/** Flattens the error, which would otherwise serialize to an empty JSON object. */
+/**
+ * Replaces an Error in the log fields with its message and stack, because an Error would serialize
+ * to an empty JSON object.
+ */
 function plain({ error, ...others }: LogFields): object {
   if (!(error instanceof Error)) return error === undefined ? others : { ...others, error }
   return { ...others, error: error.message, stack: error.stack }

@@ -1,4 +1,4 @@
-// KafkaJS's `KafkaConfig`, and its conversion to a native client core.
+// KafkaJS's `KafkaConfig`, and the code that creates a Klamm `ClientCore` from it.
 
 import type { Clock } from '@klamm/base/env'
 import type { OpenSocket, TlsConnectOptions } from '@klamm/base/node'
@@ -70,7 +70,10 @@ export interface ClientSettings {
   readonly closing?: Closing
 }
 
-/** Resolves the bootstrap servers for one connect. */
+/**
+ * Returns the bootstrap servers. If `brokers` is a function, it is called each time a client
+ * connects.
+ */
 export function brokersOf({ brokers }: KafkaConfig): readonly string[] | Promise<string[]> {
   return typeof brokers === 'function' ? Promise.resolve().then(brokers) : brokers
 }

@@ -60,8 +60,8 @@ export class PartitionStreams<K, V> implements StreamSource<PartitionStream<K, V
   abandon(): void {
     this.#isOver = true
     this.#engine.assignment.onOwned = undefined
-    // If the consumer is stopping, leave the streams open: the stop waits for the messages that are
-    // being processed.
+    // If the consumer is stopping, leave the streams open, because shutdown waits for the
+    // application to finish the messages that it is processing.
     if (this.#engine.stopping.signal.aborted) return
     for (const stream of [...this.#open.values()]) stream.end()
   }
@@ -80,7 +80,8 @@ export class PartitionStreams<K, V> implements StreamSource<PartitionStream<K, V
   }
 
   #offer(partition: OwnedPartition<K, V>): void {
-    // Keep the partition out of the shared queue: its messages go to its own stream.
+    // Keep the partition out of the shared queue of ready partitions, because this partition's
+    // messages are delivered through its own stream.
     partition.onReady = () => {}
     this.#waiting.push(partition)
     this.#wake?.()

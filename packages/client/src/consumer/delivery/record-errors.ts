@@ -43,7 +43,8 @@ export class RecordErrors {
     const { onRecordError } = this.#options
     const decided =
       typeof onRecordError === 'function' ? await onRecordError(failure) : onRecordError
-    // Treat an invalid result as `fail`, so that a missing `return` does not lose records.
+    // If `onRecordError` returned an invalid action, treat it as `fail`, so that a missing `return`
+    // in that callback does not cause records to be skipped.
     const action = isRecordErrorAction(decided) ? decided : 'fail'
     this.#events.emit('recordError', { ...failure, action })
     if (action === 'fail') {
@@ -106,7 +107,10 @@ export class RecordErrors {
   }
 }
 
-/** Builds a batch with the original key, value and headers, plus headers for origin and error. */
+/**
+ * Builds the record batch for the dead-letter topic. Its record has the original key, value and
+ * headers, plus headers that describe where the record came from and the error.
+ */
 function deadLetterOf(failure: RecordFailure, wallMs: number): Uint8Array {
   const { topic, partition, offset, error, key, value, headers, timestamp } = failure
   const text = new TextEncoder()

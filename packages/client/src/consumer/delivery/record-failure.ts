@@ -21,13 +21,16 @@ export interface RecordFailure {
   readonly offset: number
   /** The offset at which consumption continues if the record or batch is skipped. */
   readonly nextOffset: number
-  /** ERR_SERIALIZATION for a key or value; CORRUPT_MESSAGE or a similar code for a batch. */
+  /**
+   * The code is ERR_SERIALIZATION if a key or value cannot be deserialized, and CORRUPT_MESSAGE or
+   * similar if a whole batch cannot be read.
+   */
   readonly error: KafkaError
   /** The record's raw key; null for a batch. */
   readonly key: Buffer | null
   /** The record's raw value; for a batch, the bytes of the whole batch. */
   readonly value: Buffer | null
-  /** Empty for a batch, and for a record with more than a million headers. */
+  /** Empty if a whole batch failed, or if the record has more than a million headers. */
   readonly headers: readonly RecordHeader[]
   /** Milliseconds since the Unix epoch; -1 for a batch or a record without a timestamp. */
   readonly timestamp: number

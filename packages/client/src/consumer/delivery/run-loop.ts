@@ -1,5 +1,5 @@
-// Implements `run`: passes messages or batches to the application's handler, sequentially within a
-// partition and concurrently across partitions, until it is stopped or fails.
+// Implements `Consumer.run`: passes messages or batches to the application's handler, sequentially
+// within a partition and concurrently across partitions, until the consumer is stopped or fails.
 
 import { backoffMs } from '@klamm/base'
 import type { ClientCore } from '../../core.ts'
@@ -16,7 +16,7 @@ import type { RecordErrors } from './record-errors.ts'
 import { RecordFailed } from './record-failure.ts'
 import type { RunningHandlers } from './running-handlers.ts'
 
-/** The second argument of a handler. */
+/** The second argument that is passed to an `eachMessage` or `eachBatch` handler. */
 export interface HandlerContext {
   /** Aborts when the partition is revoked or lost, or the consumer stops. */
   readonly signal: AbortSignal
@@ -45,7 +45,10 @@ export interface RunOptions<K, V> {
   readonly signal?: AbortSignal | undefined
 }
 
-/** The maximum number of consecutive messages from one partition before switching to another. */
+/**
+ * The maximum number of consecutive messages that a worker processes from one partition before it
+ * switches to another partition.
+ */
 const maxConsecutive = 1_000
 
 interface RunLoopDependencies<K, V> {
@@ -57,7 +60,7 @@ interface RunLoopDependencies<K, V> {
   readonly recordErrors: RecordErrors
 }
 
-/** One of the `concurrency` loops that call the handler. */
+/** A loop that calls the handler. The `concurrency` option sets the number of these loops. */
 interface Worker<K, V> {
   readonly task: TrackedTask
   partition: OwnedPartition<K, V> | undefined
@@ -71,7 +74,7 @@ export class RunLoop<K, V> {
   /** The monotonic times of recent handler failures, in ms. */
   #crashes: number[] = []
 
-  /** Throws ERR_INVALID_ARGUMENT. */
+  /** Throws ERR_INVALID_ARGUMENT if the options in `run` are invalid. */
   constructor(deps: RunLoopDependencies<K, V>, run: RunOptions<K, V>, signal: AbortSignal) {
     const { eachMessage, eachBatch, concurrency = 1 } = run
     if ((eachMessage === undefined) === (eachBatch === undefined)) {
@@ -131,7 +134,10 @@ export class RunLoop<K, V> {
     }
   }
 
-  /** The hot path: awaits only real promises and avoids allocations per message. */
+  /**
+   * Passes the partition's messages to `eachMessage`. This is the hot path, so it awaits the
+   * handler's result only if that is a promise, and avoids allocations per message.
+   */
   async #messages(partition: OwnedPartition<K, V>, task: TrackedTask): Promise<void> {
     const { reader, fetch } = partition
     const yielder = this.#yielder
@@ -156,7 +162,8 @@ export class RunLoop<K, V> {
       if (fetch.version === version) fetch.done(message.offset + 1, message.leaderEpoch)
       if (yielder.isDue()) await yielder.yieldNow()
       // Enter a new async context, so that a timer left behind by a finished handler is not
-      // mistaken for the next handler. Doing this for each message would reduce throughput.
+      // mistaken for the next handler. Doing this for each message would reduce throughput, so it
+      // is done only when the yielder has just read the clock.
       if (yielder.hasReadClock) task.enter()
     }
   }
@@ -250,7 +257,8 @@ export class RunLoop<K, V> {
       await this.#deps.recordErrors.handle(error.failure, this.#signal)
     } catch (fatal) {
       partition.rewind()
-      // Stopped while writing a dead letter: the record will be read again.
+      // The consumer was stopped while it was writing to the dead-letter topic. The record will be
+      // read again.
       if (this.#signal.aborted) return
       throw fatal
     }
@@ -285,7 +293,8 @@ export class RunLoop<K, V> {
     partition.blockedUntilMs = nowMs + waitMs
     core.scope.spawn('handler retry', async signal => {
       await clock.sleep(waitMs, signal)
-      // Clear the delay: timers may fire slightly early, and nothing else requeues the partition.
+      // Unblock the partition explicitly. The timer may fire slightly before `blockedUntilMs`, and
+      // if the partition were still blocked, nothing would queue it again later.
       partition.blockedUntilMs = 0
       this.#deps.delivery.ready(partition)
     })

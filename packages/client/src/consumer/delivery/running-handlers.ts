@@ -1,5 +1,5 @@
-// Tracks the running handlers and loop bodies, so that `stop` can detect when one of them is its
-// caller: waiting for that handler would deadlock.
+// Tracks the application's running handlers and `for await` loop bodies, so that `stop` can detect
+// when one of them is its caller. Waiting for that handler to return would deadlock.
 
 import { type TrackedTask, trackedTask } from '../../default-env.ts'
 
@@ -10,7 +10,10 @@ export interface HandledPartition {
   whenIdle(): Promise<void>
 }
 
-/** A worker of `run`, or an iterator. */
+/**
+ * Something that passes messages to application code: a worker loop of `Consumer.run`, or an async
+ * iterator.
+ */
 export interface Handler {
   /** The partition whose message this handler is processing. */
   partition(): HandledPartition | undefined
@@ -19,17 +22,20 @@ export interface Handler {
    * directly, because the application may then never finish processing the last item.
    */
   willReturn(): boolean
-  /** False for a loop body, which runs in an application function that we cannot identify. */
+  /**
+   * Whether we can detect what the handler is awaiting. False for the body of a `for await` loop,
+   * which runs inside an application function that we cannot identify.
+   */
   readonly isTraceable: boolean
 }
 
-/** A handler that is calling into the consumer. */
+/** A handler that has called the consumer's `stop` method. */
 export interface Caller {
   readonly partition: HandledPartition
   readonly willReturn: boolean
   /**
-   * Whether the handler is awaiting the async function that calls this method. Always true for a
-   * loop body, which cannot be traced.
+   * Whether the handler is awaiting the async function that calls this method. Always true for the
+   * body of a `for await` loop, because we cannot detect what a loop body is awaiting.
    */
   isAwaiting(): boolean
 }
@@ -92,12 +98,15 @@ export class RunningHandlers {
     return callers
   }
 
-  /** Lets the consumer stop without waiting for this handler. Its message is not committed. */
+  /**
+   * Lets the consumer stop without waiting for the partition's running handler. The offset of the
+   * message that the handler is processing is not committed.
+   */
   abandon(partition: HandledPartition): void {
     this.#waitFor(partition).abandoned.resolve()
   }
 
-  /** Resolves when the partition's handler has returned or was abandoned. */
+  /** Resolves when the partition's handler has returned, or `abandon` has been called for it. */
   whenDone(partition: HandledPartition): Promise<void> {
     return Promise.race([partition.whenIdle(), this.#waitFor(partition).abandoned.promise])
   }

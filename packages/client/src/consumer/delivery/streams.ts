@@ -1,5 +1,6 @@
-// Pull-based consumption: async iterators over messages or batches. Requesting the next item marks
-// the previous one as processed and provides backpressure. Only undecoded bytes are prefetched.
+// Pull-based consumption: async iterators over messages or batches. When the application requests
+// the next item, the previous one is marked as processed. Records are prefetched only as bytes and
+// are decoded on request, so a slow application causes backpressure.
 
 import type { Clock } from '@klamm/base/env'
 import type { TrackedTask } from '../../default-env.ts'
@@ -14,9 +15,9 @@ import type { HandledPartition, RunningHandlers } from './running-handlers.ts'
 
 /** Supplies the items of a stream. */
 export interface StreamSource<T> {
-  /** The partition of the item that was taken last. */
+  /** The partition of the item that `take` returned last. */
   readonly partition: HandledPartition | undefined
-  /** The next item; undefined when there is none now. May throw RecordFailed. */
+  /** Returns the next item, or undefined if none is available yet. May throw `RecordFailed`. */
   take(): T | undefined
   /** Marks the last item as processed. */
   finish(): void
@@ -84,13 +85,13 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
       )
     }
     this.#source.finish()
-    // As in the run loop: a timer left by a finished loop body must not be mistaken for the next
-    // iteration.
+    // Enter a new async context, as `RunLoop` does, so that a timer left behind by a finished
+    // iteration of the application's loop is not mistaken for the next iteration.
     if (this.#yielder.hasReadClock) this.#enterAgain()
     if (!this.#abort.signal.aborted && !this.#isEnded && !this.#yielder.isDue()) {
       try {
         const value = this.#source.take()
-        // V8 resolves a promise faster with an object literal, whose shape it knows.
+        // Pass an object literal directly: V8 knows its shape, and so resolves the promise faster.
         if (value !== undefined && this.#hasEntered) return Promise.resolve({ done: false, value })
         if (value !== undefined) return Promise.resolve(this.#entering(value))
       } catch (error) {
@@ -108,7 +109,10 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
     return { done: true, value: undefined }
   }
 
-  /** Like `return`, but from outside the loop: a pending `next` resolves as done. */
+  /**
+   * Ends the stream like `return`, but is called from outside the application's loop. A pending
+   * `next` call resolves with `done: true`.
+   */
   end(): void {
     this.#onAbort()
     if (this.#waiting === undefined) void this.return()
@@ -119,9 +123,10 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
   }
 
   /**
-   * Returns an iterator result whose `value` getter marks the code that reads it (the loop body) as
-   * this stream's task. Marking in the first `next` call instead would also mark code that started
-   * the loop without awaiting it.
+   * Returns an iterator result with a `value` getter. The getter marks the async context of the
+   * code that reads the value (the application's loop body) as this stream's `TrackedTask`. Doing
+   * this in the first `next` call instead would also mark code that started the loop without
+   * awaiting it.
    */
   #entering(value: T): IteratorYieldResult<T> {
     const read = (): T => {
@@ -166,7 +171,7 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
         this.#yielder.startSlice()
       }
     } catch (fatal) {
-      // Ignore errors of operations that were interrupted by the stop.
+      // Ignore errors from operations that were interrupted because the stream is stopping.
       if (!signal.aborted) {
         this.#source.abandon()
         this.#end()
@@ -208,8 +213,9 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
   }
 
   /**
-   * Called when either signal aborts. Removes the listeners from both signals immediately, because
-   * the signals may outlive the stream, and the stream may never be used again.
+   * Called when `stopSignal` or the caller's signal aborts. Removes the listeners from both signals
+   * immediately, because the signals may outlive the stream, and the stream may never be used
+   * again.
    */
   readonly #onAbort = (): void => {
     const { stopSignal, signal } = this.#options
@@ -218,7 +224,10 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
   }
 }
 
-/** The maximum number of consecutive messages from one partition before switching to another. */
+/**
+ * The maximum number of consecutive messages that a stream yields from one partition before it
+ * switches to another partition.
+ */
 const maxConsecutive = 1_000
 
 /** Supplies messages or batches from all partitions, round-robin. */

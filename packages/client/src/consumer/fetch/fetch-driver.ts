@@ -106,7 +106,8 @@ export class FetchDriver {
     try {
       const response = await core.brokers.request(plan.brokerId, Fetch, this.#request(plan), {
         signal,
-        // An express fetch must not queue behind the long-polling session fetch.
+        // An express fetch (see `FetchPlan.isExpress`) uses another connection, so that it does not
+        // queue behind the long-polling session fetch.
         lane: plan.isExpress ? 'main' : 'fetch',
         timeoutMs: core.options.requestTimeoutMs + maxWaitMs,
         maxVersion: plan.request.usesTopicIds ? undefined : lastVersionByName,

@@ -1,18 +1,19 @@
 // The last positions of partitions that are no longer assigned, with their topic ids. When such a
-// partition is assigned again, the id shows whether the topic was re-created meanwhile. A topic
-// that was reported as unknown may be unchanged, since brokers with stale metadata report that too.
+// partition is assigned again, the id shows whether the topic was re-created meanwhile. An "unknown
+// topic" error does not prove that the topic was deleted, because a broker with stale metadata
+// returns the same error.
 
 import { type Uuid, zeroUuid } from '@klamm/base'
 import { maxLastPositions } from '../../limits.ts'
 
 export interface LastPosition {
   readonly topic: string
-  /** `topic-partition`. */
+  /** The topic name and partition index, in the form `topic-partition`. */
   readonly key: string
   readonly topicId: Uuid
   /** -1 if the position was unknown. */
   readonly position: number
-  /** See `FetchPartition`. */
+  /** See `FetchPartition.isRecreated`. */
   readonly isRecreated: boolean
 }
 

@@ -1,6 +1,6 @@
 // Tracks the partitions that were created after the consumer or its group subscribed. All their
-// records were written after the subscription, so without a committed offset they start at the
-// beginning, even without `fromBeginning`. See
+// records were written after the subscription, so if such a partition has no committed offset, it
+// is read from the beginning, even if `fromBeginning` is not set. See
 // docs/decisions/0028-start-offsets-of-new-partitions.md.
 
 import { type Uuid, zeroUuid } from '@klamm/base'
@@ -22,7 +22,10 @@ export class NewPartitions {
   #subscribed: readonly (string | RegExp)[] = []
   /** The topics that existed when this consumer subscribed to them, by name. */
   readonly #initial = new Map<string, Topic>()
-  /** The first new partition by topic id, according to the group's leader or committed offsets. */
+  /**
+   * The index of each topic's first new partition, keyed by topic id, as reported by the group
+   * leader or inferred from the group's committed offsets.
+   */
   #firstNewInGroup = new Map<Uuid, number>()
 
   /** Records a new subscription, `wanted`. `existing` is the current metadata of its topics. */
@@ -52,8 +55,9 @@ export class NewPartitions {
   /**
    * Infers new partitions from the group's committed offsets. An auto-committing consumer commits
    * all its partitions, so partitions numbered above the highest one with a committed offset were
-   * added later. Offsets without a leader epoch prove nothing: they come from administrators or
-   * from KafkaJS. Decision 28 lists the cases in which an old partition is mistaken for a new one.
+   * added later. Offsets without a leader epoch are no evidence of this, because they were
+   * committed by an administrator or by KafkaJS. For the cases in which an old partition is
+   * mistaken for a new one, see docs/decisions/0028-start-offsets-of-new-partitions.md.
    */
   infer(topicId: Uuid, committed: readonly CommittedOffset[]): void {
     const count = committed.findLastIndex(({ offset }) => offset >= 0) + 1
@@ -64,9 +68,9 @@ export class NewPartitions {
   }
 
   /**
-   * The user data that a leader adds to each assignment; null when no partition is new. It has the
-   * layout of the sticky assignor's user data, because a sarama member sends this data back in its
-   * next subscription.
+   * Returns the user data that the group leader adds to each assignment, or null if no partition is
+   * new. The data has the layout of the sticky assignor's user data, because a member that uses the
+   * sarama client sends this data back in its next subscription.
    */
   encode(topics: readonly Topic[]): Uint8Array | null {
     const firsts = new Map<string, number[]>()

@@ -148,7 +148,7 @@ export interface CommittedOffset {
 }
 
 export interface CommittedOffsets {
-  /** By `topic-partition`. */
+  /** The offsets, keyed by `topic-partition`. */
   readonly offsets: ReadonlyMap<string, CommittedOffset>
   /**
    * Whether the offsets were fetched by topic id. If not, an offset may have been committed for an
@@ -180,7 +180,8 @@ export async function committedOffsets(
   const body = (version: number) => {
     isByTopicId = version > lastVersionByName
     const groups = [{ groupId, memberId: null, memberEpoch: -1, topics }]
-    // An open transaction may still commit offsets, whatever our isolation level is (KIP-447).
+    // Always set `requireStable`: an open transaction may still commit offsets, regardless of this
+    // consumer's isolation level (KIP-447).
     return { groupId, topics, groups, requireStable: true }
   }
   const brokerId = await core.coordinators.find('group', groupId, { signal })

@@ -1,5 +1,6 @@
-// Finds partitions that were added while no consumer of the group was running, or before a running
-// consumer noticed them, by comparing a topic with the group's committed offsets.
+// Finds partitions that were added while no consumer of the group was running, or that no running
+// consumer had noticed yet. It does so by comparing a topic's partitions with the partitions for
+// which the group has committed offsets.
 
 import { type Uuid, zeroUuid } from '@klamm/base'
 import type { ClientCore } from '../../core.ts'
@@ -20,8 +21,9 @@ export class PartitionHistory {
   readonly #options: Options
   readonly #newPartitions: NewPartitions
   /**
-   * Each topic is compared only once, because a later comparison could run while members are still
-   * committing their start offsets.
+   * The ids of the topics that have been compared with the committed offsets. Each topic is
+   * compared only once, because a later comparison could run while members are still committing
+   * their start offsets.
    */
   #compared: ReadonlySet<Uuid> = new Set()
 
@@ -31,7 +33,10 @@ export class PartitionHistory {
     this.#newPartitions = newPartitions
   }
 
-  /** Records the result in `NewPartitions`. Logs a failure instead of rejecting. */
+  /**
+   * Compares the topics with the group's committed offsets, and records in `NewPartitions` which
+   * partitions are new. Logs a failure instead of rejecting.
+   */
   async compare(topics: readonly TopicInfo[], signal: AbortSignal): Promise<void> {
     const { groupId, autoCommit, resetPolicy } = this.#options
     if (groupId === undefined || !autoCommit) return
@@ -53,9 +58,9 @@ export class PartitionHistory {
   }
 
   /**
-   * The topics with new partitions that may lack a committed offset. Only these belong in the user
-   * data of assignments, because a coordinator cannot convert a group to KIP-848 while its
-   * assignments have user data.
+   * Returns the topics that have new partitions which may lack a committed offset. Only these
+   * topics are listed in the user data of assignments, because a coordinator cannot convert a
+   * classic group to the KIP-848 protocol while its assignments have user data.
    */
   async withUncommitted(topics: readonly TopicInfo[], signal: AbortSignal): Promise<TopicInfo[]> {
     const { groupId } = this.#options

@@ -64,7 +64,8 @@ export class StartOffsets {
       const seek = seeks.get(fetch.key)
       const isPlainSeek = seek !== undefined && seek.topicId === undefined
       if (!isPlainSeek && core.metadata.cached(fetch.topic) === undefined) {
-        // Load the metadata first: only the topic id shows which topic an offset belongs to.
+        // Load the metadata first. Without the topic id, we cannot tell whether an offset belongs
+        // to the current topic or to a deleted topic of the same name.
         core.metadata.invalidate(fetch.topic)
         this.#retryLookup(fetch, fetch.version)
         continue
@@ -82,8 +83,8 @@ export class StartOffsets {
   }
 
   /**
-   * The position at which this consumer last left the partition; -1 if it never owned the partition
-   * or the topic has been re-created.
+   * Returns the position that this consumer had reached when the partition was last assigned to it,
+   * or -1 if it never owned the partition or the topic has been re-created.
    */
   #earlierPosition(fetch: FetchPartition): number {
     return fetch.isRecreated ? -1 : (this.#options.ownedOf(fetch)?.earlierPosition ?? -1)
@@ -163,8 +164,9 @@ export class StartOffsets {
 }
 
 /**
- * The result for a partition missing from the response. It must be retried: treating it as having
- * no committed offset would reprocess or skip the whole partition.
+ * The result for a partition that is missing from the OffsetFetch response. It has a retriable
+ * error, because treating the partition as having no committed offset would reprocess or skip all
+ * of its records.
  */
 const missingOffset: CommittedOffset = {
   error: 'COORDINATOR_NOT_AVAILABLE',

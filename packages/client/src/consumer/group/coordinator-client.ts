@@ -32,7 +32,11 @@ export class CoordinatorClient {
     return this.#cause
   }
 
-  /** Returns the result of `request`, an error code, or `LOST`. `timeoutMs` limits the lookup. */
+  /**
+   * Finds the coordinator and calls `request` with its broker id. Returns the result of `request`,
+   * an error code, or `LOST` if no response arrived. `timeoutMs` limits only the time to find the
+   * coordinator.
+   */
   async send<T>(
     signal: AbortSignal,
     request: (brokerId: number) => Promise<T>,
@@ -45,11 +49,13 @@ export class CoordinatorClient {
     } catch (error) {
       if (signal.aborted) throw error
       if (!KafkaError.is(error)) throw error
-      // Treat a FindCoordinator error as a group error.
+      // An error with an `errno` came from a FindCoordinator response. Return its code as if the
+      // group request itself had failed with it.
       if (error.errno !== undefined) return error.code as GroupFailure
       if (error.retriable) return 'LOST'
       this.#cause = error
-      // A malformed response may have been corrupted in transit; other errors are permanent.
+      // A malformed response may have been corrupted in transit, so return a code that the member
+      // retries. Other errors are permanent, so return a fatal code.
       return error.code === 'ERR_PROTOCOL' ? 'UNKNOWN_SERVER_ERROR' : 'UNSUPPORTED_VERSION'
     }
   }

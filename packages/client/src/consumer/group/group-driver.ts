@@ -12,7 +12,10 @@ import type { GroupError } from './core/error-actions.ts'
 export interface GroupListener {
   /** Called when a rebalance starts for a member that has already joined the group. */
   onRebalancing(memberId: string): void
-  /** Stops delivery, waits for handlers and commits. Always resolves, in bounded time. */
+  /**
+   * Stops delivering the partitions' messages, waits for their handlers, and commits their offsets.
+   * Always resolves, in bounded time.
+   */
   onPartitionsRevoked(partitions: Partitions): Promise<void>
   /** Drops partitions that may already belong to another member. */
   onPartitionsLost(partitions: Partitions): void
@@ -22,7 +25,10 @@ export interface GroupListener {
   onResumed(): void
   onHeartbeat(generationId: number): void
   onHeartbeatStalled(lateMs: number): void
-  /** The member has a `commitIdentity`, so queued commits may be sent. */
+  /**
+   * Called when the member has a member id and generation to commit with, so that queued commits
+   * may be sent.
+   */
   onCommitsAllowed(): void
   /** The membership has ended, and all partitions were lost. The member can only `leave`. */
   onFailed(error: KafkaError): void
@@ -32,7 +38,10 @@ export interface GroupListener {
 export interface Membership<E> {
   readonly state: string
   readonly memberId: string
-  /** Undefined while commits must wait. */
+  /**
+   * The member id and generation to commit with. Undefined while there is none, such as during a
+   * join; commits must then wait.
+   */
   readonly commitIdentity: MemberIdentity | undefined
   takeEffects(): readonly E[]
   nextDeadlineMs(): number | undefined
@@ -81,12 +90,16 @@ export abstract class GroupDriver<E = unknown> {
   /** Called when the subscription changes. */
   abstract subscribe(topics: ReadonlySet<string>): void
 
-  /** Called when metadata of `topics` changes. `isRecreated`: an assigned topic has a new id. */
+  /**
+   * Called when the metadata of `topics` changes. `isRecreated` is true if an assigned topic was
+   * re-created and so has a new id.
+   */
   abstract onMetadataChange(topics: ReadonlySet<string>, isRecreated: boolean): void
 
   /**
-   * For a protocol that assigns partitions in steps: resolves to true if the last step is done.
-   * Otherwise waits for a backoff and resolves to false. `attempt` counts from 1.
+   * Implemented only for the KIP-848 protocol, which assigns partitions incrementally. Resolves to
+   * true if the member has received its whole target assignment. Otherwise waits for a backoff and
+   * resolves to false. `attempt` counts from 1.
    */
   hasTargetAssignment?(attempt: number, signal: AbortSignal): Promise<boolean>
 
@@ -95,8 +108,9 @@ export abstract class GroupDriver<E = unknown> {
   }
 
   /**
-   * Leaves the group, if this member is configured to. Resolves when the coordinator has responded
-   * or the signal aborts. The caller must have stopped all partitions first.
+   * Leaves the group, except that a static member of a classic group sends no request. Resolves
+   * when the coordinator has responded or the signal aborts. The caller must have stopped all
+   * partitions first.
    */
   async leave(signal: AbortSignal): Promise<void> {
     this.#left ??= Promise.withResolvers()
@@ -125,7 +139,10 @@ export abstract class GroupDriver<E = unknown> {
     return this.core.env.clock.monotonicMs()
   }
 
-  /** Gives the state machine an input, then performs its effects. */
+  /**
+   * Calls `feed`, which passes an input to the state machine, and then performs the effects that
+   * the state machine has produced.
+   */
   protected input<T>(feed: (nowMs: number) => T): T {
     const result = feed(this.nowMs)
     this.#drive()
@@ -178,7 +195,8 @@ export abstract class GroupDriver<E = unknown> {
   }
 
   #drive(): void {
-    // If a listener re-enters the driver, the running loop performs the new effects.
+    // If a listener callback has re-entered the driver, return. The loop below is already running
+    // further up the call stack, and will perform the new effects.
     if (this.#isDriving) return
     this.#isDriving = true
     const { membership } = this

@@ -13,7 +13,7 @@ import type {
 import { requireArray } from './arguments.ts'
 
 export interface Acl {
-  /** `User:alice` */
+  /** For example, `User:alice`. */
   principal: string
   /** The client's IP address, or `*` for any host. */
   host: string
@@ -132,7 +132,10 @@ interface Resource {
   readonly patternType: number
 }
 
-/** Brokers may return types that KafkaJS's enums lack. */
+/**
+ * Converts a resource to KafkaJS's format. The casts are needed because brokers may return types
+ * that KafkaJS's enums lack.
+ */
 function resourceOf({ resourceType, resourceName, patternType }: Resource): AclResource {
   return {
     resourceType: resourceType as AclResourceTypes,

@@ -1,5 +1,6 @@
-// The KafkaJS admin API on top of the native admin client: it converts arguments, results and error
-// classes. Each method delegates to the module for its subject.
+// The KafkaJS admin API, implemented on top of Klamm's own admin client. It converts arguments,
+// results and error classes. Each method delegates to the module for its area, such as topics,
+// groups or configs.
 
 import { Admin as OurAdmin } from '../../admin/admin.ts'
 import type { ClientCore } from '../../core.ts'
@@ -22,7 +23,7 @@ export interface AdminConfig {
   retry?: RetryOptions
 }
 
-/** The native clients that exist while connected. */
+/** The underlying Klamm clients, which exist only while this admin client is connected. */
 interface Connected {
   readonly core: ClientCore
   readonly admin: OurAdmin
@@ -83,8 +84,8 @@ export class Admin {
   }
 
   /**
-   * Resolves with false if the only failures are existing topics. Other failures reject with
-   * KafkaJSAggregateError.
+   * Resolves with false if some topics already exist and nothing else failed. Rejects with
+   * KafkaJSAggregateError if a topic cannot be created for any other reason.
    */
   createTopics(request: topics.CreateTopicsRequest): Promise<boolean> {
     return this.#ask(({ admin }) => topics.createTopics(admin, request))
@@ -114,8 +115,8 @@ export class Admin {
   // Partitions
 
   /**
-   * Deletes records before each offset; `-1` deletes all. Rejects with
-   * KafkaJSDeleteTopicRecordsError.
+   * Deletes the records before the given offset in each partition; `-1` deletes all records.
+   * Rejects with KafkaJSDeleteTopicRecordsError if that fails for any partition.
    */
   deleteTopicRecords(request: partitions.DeleteTopicRecordsRequest): Promise<void> {
     return this.#ask(({ admin }) => partitions.deleteTopicRecords(admin, request))
@@ -134,7 +135,7 @@ export class Admin {
 
   // Groups and their offsets
 
-  /** An offset is -1 where nothing was committed. */
+  /** Returns a group's committed offsets. The offset is -1 for a partition that has none. */
   fetchOffsets(query: groups.FetchOffsetsQuery): Promise<groups.FetchedOffsets[]> {
     return this.#ask(({ admin }) => groups.fetchOffsets(admin, query))
   }

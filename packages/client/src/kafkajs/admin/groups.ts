@@ -60,8 +60,8 @@ export interface FetchOffsetsQuery {
   /** Default: all topics for which the group has committed offsets. */
   topics?: string[]
   /**
-   * Resolves the placeholder offsets `-1` and `-2`, which KafkaJS's `resetOffsets` leaves, to real
-   * offsets and commits them.
+   * Replaces the placeholder offsets `-1` (end of the log) and `-2` (start of the log), which
+   * KafkaJS's `resetOffsets` commits, with real offsets, and commits those.
    */
   resolveOffsets?: boolean
 }
@@ -80,7 +80,7 @@ export interface SetOffsetsRequest {
 export interface ResetOffsetsRequest {
   groupId: string
   topic: string
-  /** True resets to the start of the log. Default: false, the end. */
+  /** If true, resets to the start of the log; otherwise to the end. Default: false. */
   earliest?: boolean
 }
 

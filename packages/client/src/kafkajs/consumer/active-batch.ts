@@ -88,8 +88,8 @@ export class ActiveBatch {
   }
 
   /**
-   * Commits the given offsets or, without any, the resolved ones if `autoCommitInterval` or
-   * `autoCommitThreshold` is reached.
+   * Commits `offsets` if they are given. Otherwise commits the offsets marked as processed, but
+   * only if `autoCommitInterval` or `autoCommitThreshold` has been reached.
    */
   async commitIfNecessary(offsets: Offsets | undefined): Promise<void> {
     const { config, consumer, clock, progress } = this.#deps

@@ -31,7 +31,10 @@ export interface MemberAssignment {
   userData: Buffer
 }
 
-/** Applications omit the user data, although KafkaJS's types require it. */
+/**
+ * Makes `userData` optional, because applications omit it in practice, although KafkaJS's types
+ * require it.
+ */
 type OptionalUserData<T extends { userData: Buffer }> = Omit<T, 'userData'> & { userData?: Buffer }
 
 const memberMetadata = {
@@ -40,7 +43,7 @@ const memberMetadata = {
     return withVersion(encodeSubscription({ topics, userData, ...known }, 0), version)
   },
 
-  /** Throws DecodeError. */
+  /** Throws DecodeError if the buffer is malformed. */
   decode(buffer: Buffer): MemberMetadata {
     const { topics, userData } = decodeSubscription(withVersion(buffer, 0))
     return { version: buffer.readInt16BE(), topics: [...topics], userData: bufferOf(userData) }
@@ -55,7 +58,10 @@ const memberAssignment = {
     return withVersion(encodeAssignment({ assignedPartitions, userData }, 0), version)
   },
 
-  /** Returns null for an empty buffer, which means no assignment. Throws DecodeError. */
+  /**
+   * Returns null for an empty buffer, which means no assignment. Throws DecodeError if the buffer
+   * is malformed.
+   */
   decode(buffer: Buffer): MemberAssignment | null {
     if (buffer.length < 2) return null
     const { assignedPartitions, userData } = decodeAssignment(withVersion(buffer, 0))

@@ -51,7 +51,10 @@ interface PartitionSource {
   cluster: Pick<Cluster, 'findTopicPartitionMetadata'>
 }
 
-/** Wraps the native round-robin assignor, for applications that call or extend it. */
+/**
+ * Wraps Klamm's own round-robin assignor as a KafkaJS assigner, for applications that call or
+ * extend it.
+ */
 const roundRobin = ({ cluster }: PartitionSource): Assigner => ({
   name: kafkaJsRoundRobin.name,
   version: 0,
@@ -84,7 +87,7 @@ function memberOf({ memberId, memberMetadata }: GroupMember): AssignorInput['mem
   return { memberId, topics, userData, rackId: undefined, ...nothing }
 }
 
-/** Adapts a KafkaJS assigner to the native consumer. */
+/** Adapts a KafkaJS assigner so that Klamm's own consumer can use it. */
 export function assignorOf(
   create: PartitionAssigner,
   context: AssignerContext,

@@ -56,7 +56,7 @@ export function clusterOn(coreOf: () => ClientCore | undefined): Cluster {
     await translated(() => demand().metadata.topics(topics))
   }
   const notImplemented = (): never => {
-    throw new KafkaJSNotImplemented('the cluster passed to assigners provides only metadata')
+    throw new KafkaJSNotImplemented('the cluster object of an assigner provides only metadata')
   }
   return {
     isConnected: () => coreOf() !== undefined,

@@ -1,4 +1,4 @@
-// Converts the native consumer's events to KafkaJS instrumentation events.
+// Converts the events of Klamm's own consumer to KafkaJS instrumentation events.
 
 import type { Consumer as OurConsumer } from '../../consumer/consumer.ts'
 import type { ConsumerEvents as OurEvents } from '../../consumer/events.ts'
@@ -13,7 +13,7 @@ interface EventContext {
   readonly topics: readonly string[]
   readonly events: Events<ConsumerPayloads>
   readonly progress: Progress
-  /** On the monotonic clock. */
+  /** Returns the current time of the monotonic clock, in ms. */
   readonly nowMs: () => number
 }
 

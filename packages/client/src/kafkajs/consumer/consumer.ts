@@ -1,5 +1,5 @@
-// The KafkaJS consumer API on top of the native consumer. The subscription is final only at `run`,
-// so each `run` creates a new native consumer.
+// The KafkaJS consumer API, implemented on top of Klamm's own consumer. The subscription can change
+// until `run` is called, so each `run` call creates a new Klamm consumer.
 
 import { describeGroups } from '../../admin/groups.ts'
 import type { ConsumerOptions } from '../../consumer/consumer-options.ts'
@@ -62,7 +62,10 @@ export class Consumer {
   #subscriptions: Subscription[] = []
   #core: ClientCore | undefined
   #session: Session | undefined
-  /** The session that was stopped last, which may still be waiting for handlers. */
+  /**
+   * The most recently stopped `Session` (the state of one `run` call), which may still be waiting
+   * for its handlers to return.
+   */
   #stopped: Session | undefined
 
   constructor(shared: Shared, config: ConsumerConfig) {
@@ -109,8 +112,10 @@ export class Consumer {
   }
 
   /**
-   * Adds topics to the subscription; not allowed while running. Rejects with the metadata error of
-   * a named topic, such as UNKNOWN_TOPIC_OR_PARTITION if it does not exist and may not be created.
+   * Adds topics to the subscription. This is not allowed while the consumer is running. Rejects if
+   * the metadata of a topic given by name cannot be loaded, for example with
+   * UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist and automatic topic creation is
+   * disabled.
    */
   async subscribe(subscription: ConsumerSubscribeTopics | ConsumerSubscribeTopic): Promise<void> {
     if (this.#session !== undefined) {
@@ -143,10 +148,12 @@ export class Consumer {
     if (config.eachMessage === undefined && config.eachBatch === undefined) {
       throw new KafkaJSNonRetriableError('run requires an eachMessage or eachBatch handler')
     }
-    // If a handler of the previous session calls `run`, that session must not wait for the handler,
-    // or the group could not rebalance.
+    // If a handler of the previous `run` call is calling `run` again, the previous consumer must
+    // stop without waiting for that handler. Otherwise it would stay in the group and block the
+    // rebalance that the handler is waiting for.
     this.#stopped?.stopWithoutCaller(foreverMs).catch(() => {})
-    // Avoid any unnecessary await: applications call `seek` right after calling `run`.
+    // Avoid any unnecessary await: applications call `seek` right after calling `run`, and `seek`
+    // throws if the `Session` has not been created yet.
     const opened = this.#open()
     const core = opened instanceof Promise ? await opened : opened
     if (this.#session !== undefined) {
@@ -157,8 +164,8 @@ export class Consumer {
   }
 
   /**
-   * Waits for running handlers, commits, and leaves the group. The consumer can be run again. A
-   * handler may await this and `disconnect`.
+   * Waits for running handlers, commits offsets, and leaves the group. The consumer can be run
+   * again. A handler can await `stop` or `disconnect` without causing a deadlock.
    */
   async stop(): Promise<void> {
     const session = this.#session

@@ -1,5 +1,5 @@
-// Runs KafkaJS handlers on native batches. Before and after each handler, it performs the same
-// steps as KafkaJS, in the same order.
+// Runs KafkaJS handlers on the batches of Klamm's own consumer. The steps before and after each
+// handler call are the same as in KafkaJS, and in the same order.
 
 import type { BatchContext, RunOptions } from '../../consumer/delivery/run-loop.ts'
 import type { Batch as OurBatch } from '../../consumer/message.ts'
@@ -43,7 +43,10 @@ async function onBatch(
   }
 }
 
-/** Stops early if the partition is paused or revoked, or after a seek. */
+/**
+ * Returns a function that calls `eachMessage` for each message of a batch. That function stops
+ * early if the partition is paused or revoked, or after a seek.
+ */
 function byMessage(eachMessage: EachMessageHandler): Handle {
   return async (ours, work, { topic, partition, messages }) => {
     const { heartbeat, pause } = work
@@ -76,7 +79,8 @@ function byBatch({ config, progress }: WorkDependencies, eachBatch?: EachBatchHa
 const unrecoverableNames = ['RangeError', 'ReferenceError', 'SyntaxError', 'TypeError']
 
 /**
- * Errors after which KafkaJS does not retry a handler: programming errors and `retriable: false`.
+ * Whether KafkaJS would not retry a handler that threw this error. That is the case for programming
+ * errors, such as TypeError, and for errors with `retriable: false`.
  */
 export function isUnrecoverable(error: unknown): boolean {
   if (typeof error !== 'object' || error === null) return false

@@ -1,4 +1,5 @@
-// Tracks a consumer's resolved but uncommitted offsets, and counts its seeks and pauses.
+// Tracks the offsets that handlers have resolved (marked as processed) but that are not committed
+// yet, and counts the consumer's seeks and pauses.
 
 import type { TopicPartition } from '../../consumer/group/assignors/partitions.ts'
 import type { Offsets } from './run-config.ts'

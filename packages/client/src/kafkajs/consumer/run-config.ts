@@ -76,8 +76,8 @@ export interface EachMessagePayload {
   partition: number
   message: KafkaMessage
   /**
-   * Heartbeats are automatic. Rejects when the partition is being revoked; the handler should then
-   * stop.
+   * Calling this is optional, because heartbeats are sent automatically. Rejects when the partition
+   * is being revoked; the handler should then stop.
    */
   heartbeat(): Promise<void>
   /** Pauses the partition and returns a function that resumes it. */
@@ -92,8 +92,8 @@ export interface EachBatchPayload {
   heartbeat(): Promise<void>
   pause(): () => void
   /**
-   * Commits the given offsets or, without any, the resolved ones if `autoCommitInterval` or
-   * `autoCommitThreshold` is reached.
+   * Commits `offsets` if they are given. Otherwise commits the offsets marked with `resolveOffset`,
+   * but only if `autoCommitInterval` or `autoCommitThreshold` has been reached.
    */
   commitOffsetsIfNecessary(offsets?: Offsets): Promise<void>
   uncommittedOffsets(): OffsetsByTopicPartition
@@ -108,9 +108,15 @@ export type EachBatchHandler = (payload: EachBatchPayload) => Promise<void>
 
 export interface ConsumerRunConfig {
   autoCommit?: boolean
-  /** Also commits at this interval within a batch, in ms. */
+  /**
+   * Offsets are committed after each batch. If this is set, they are also committed at this
+   * interval within a batch, in ms.
+   */
   autoCommitInterval?: number | null
-  /** Also commits after this many messages within a batch. */
+  /**
+   * If set, offsets are also committed within a batch, each time this many messages have been
+   * processed.
+   */
   autoCommitThreshold?: number | null
   eachBatchAutoResolve?: boolean
   /** Default: 1. */

@@ -1,5 +1,5 @@
-// One `run` of a KafkaJS consumer: runs a native consumer until it is stopped or crashes
-// permanently, and restarts it after retriable crashes.
+// The state of one `run` call of a KafkaJS consumer. It runs Klamm's own consumer until that is
+// stopped or crashes permanently, and restarts it after retriable crashes.
 
 import { closeWithoutCaller, Consumer as OurConsumer } from '../../consumer/consumer.ts'
 import type { ConsumerOptions } from '../../consumer/consumer-options.ts'
@@ -49,7 +49,10 @@ export class Session {
    */
   #idle: Promise<void> = Promise.resolve()
 
-  /** Takes ownership of the core. Throws the native KafkaError. */
+  /**
+   * The session owns `options.core` and closes it when it ends. Errors are thrown as KafkaError,
+   * not as KafkaJS error classes.
+   */
   constructor(options: SessionOptions) {
     this.#options = options
     const { core, retry, events } = options
@@ -71,8 +74,9 @@ export class Session {
   }
 
   /**
-   * Waits for running handlers, commits, leaves the group, and closes the connections. If a handler
-   * calls this method, the promise resolves earlier, as with the native `close`.
+   * Waits for running handlers, commits offsets, leaves the group, and closes the connections. If a
+   * handler calls this method, the promise resolves without waiting for that handler, as it does
+   * with `close` of Klamm's own consumer.
    */
   async stop(): Promise<void> {
     this.#isStopped = true
@@ -108,7 +112,7 @@ export class Session {
         if (this.#isStopped) return
         const waitMs = await this.#crashed(thrown)
         if (waitMs === undefined) return
-        // Stopping disposes of the core, which aborts the sleep.
+        // Stopping the session disposes of the `ClientCore`, which aborts this sleep.
         const isOver = await clock.sleep(waitMs, core.scope.signal).then(
           () => this.#isStopped,
           () => true,
@@ -141,7 +145,10 @@ export class Session {
     return retryTime ?? waitBefore(retry, 0)
   }
 
-  /** A handler's error becomes the `cause`, as in KafkaJS. */
+  /**
+   * Converts the error that crashed the consumer to a KafkaJS error. An error thrown by a handler
+   * becomes the `cause`, as in KafkaJS.
+   */
   #errorOf(thrown: unknown): KafkaJSError {
     if (!KafkaError.is(thrown) || thrown.code !== 'ERR_HANDLER') return kafkaJsErrorOf(thrown)
     const { cause } = thrown

@@ -7,7 +7,8 @@ import { FetchSession } from './fetch-session.ts'
 export class BrokerFetchState {
   readonly session = new FetchSession()
   /**
-   * The in-flight fetch of the fetch session. It waits at the broker until there are new records.
+   * The in-flight request of the fetch session. The broker holds this request until there are new
+   * records or the maximum wait time has passed.
    */
   inFlight: FetchPlan | undefined
   /**

@@ -10,9 +10,15 @@ import type { AbortedTransaction } from './fetched-batches.ts'
 export type ResetPolicy = 'earliest' | 'latest' | 'none'
 
 export interface FetcherOptions {
-  /** Limit on buffered plus requested bytes. A single oversized batch may exceed it. */
+  /**
+   * The limit on the total of buffered bytes and bytes requested by in-flight fetches. A single
+   * oversized batch may exceed it.
+   */
   readonly maxBufferedBytes: number
-  /** Bytes requested per partition per fetch. Up to twice as many are buffered. */
+  /**
+   * The maximum bytes to request for one partition in one fetch. Up to twice this amount is
+   * buffered for each partition.
+   */
   readonly maxBytesPerPartition: number
   readonly resetPolicy: (topic: string) => ResetPolicy
   /** Whether records of open and aborted transactions are hidden (KIP-98). */
@@ -62,9 +68,15 @@ export interface FetchedPartition {
   readonly records: readonly Uint8Array[] | null
 }
 
-/** An offset request to one leader. Each entry gets its own result. */
+/**
+ * A ListOffsets or OffsetForLeaderEpoch request to one leader, with one entry for each partition.
+ * Each entry succeeds or fails separately.
+ */
 export interface OffsetRequest {
-  /** `validate` is sent as an OffsetForLeaderEpoch request. The results go to `Positions`. */
+  /**
+   * `validate` means an OffsetForLeaderEpoch request. The `Positions` class handles the results of
+   * both kinds.
+   */
   readonly kind: 'listOffsets' | 'validate'
   readonly brokerId: number
   readonly entries: readonly OffsetRequestEntry[]
@@ -93,7 +105,7 @@ export interface TopicLeaders {
 }
 
 export type FetcherEffect =
-  /** The topic's cached leaders are stale or missing. */
+  /** Refresh the topic's metadata, because its cached leaders are stale or missing. */
   | { readonly kind: 'refresh'; readonly topic: string }
   /** Like `refresh`, but the broker that supplied the metadata is known to be out of date. */
   | { readonly kind: 'distrust'; readonly topic: string }

@@ -9,7 +9,10 @@ export type FetchAction =
   | 'retry'
   /** The cached leader is stale: refresh metadata, then retry. */
   | 'refresh'
-  /** The offset is not in the log: apply the reset policy, or fall back to the leader. */
+  /**
+   * The offset is not in the log: apply the reset policy. If a read replica returned the error,
+   * fetch from the leader instead.
+   */
   | 'reset'
   /** The broker does not support the request: continue as if it had succeeded. */
   | 'pass'
@@ -43,7 +46,7 @@ const fetch: Table = new Map([
   ['OFFSET_OUT_OF_RANGE', 'reset'],
   ['UNKNOWN_TOPIC_ID', 'refresh'],
   ['INCONSISTENT_TOPIC_ID', 'refresh'],
-  // The broker could not read its own disk; another replica may lead soon.
+  // The broker could not read its own disk. Another replica may soon become the leader.
   ['CORRUPT_MESSAGE', 'retry'],
   ['OFFSET_MOVED_TO_TIERED_STORAGE', 'retry'],
 ])

@@ -5,7 +5,7 @@ import type { FetcherOptions } from './effects.ts'
 import type { FetchPartition } from './fetch-partition.ts'
 
 /**
- * The minimum part of the memory budget that a partition gets, however many partitions there are.
+ * The minimum share of the memory budget for one partition, regardless of the number of partitions.
  */
 const minShareBytes = 16_384
 
@@ -51,7 +51,10 @@ export class FetchBudget {
     return Math.max(freeBytes, nextBatchBytes)
   }
 
-  /** Returns the free bytes of the budget. If few are free, evicts paused partitions' batches. */
+  /**
+   * Returns the number of unused bytes in the budget. If that is less than one partition's share,
+   * first evicts the buffered batches of paused partitions.
+   */
   availableBytes(): number {
     let freeBytes = this.#limits.maxBufferedBytes - this.bufferedBytes - this.#requestedBytes
     for (const partition of this.#partitions()) {

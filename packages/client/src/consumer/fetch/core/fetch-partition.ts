@@ -1,6 +1,6 @@
 // The fetch state of one assigned partition: its offsets, buffered batches, leader and end offsets.
 //
-//   processed ─▶ position ─(in process)─▶ takenOffset ─(buffered)─▶ fetchOffset ─▶ not fetched
+//   processed ─▶ position ─(processing)─▶ takenOffset ─(buffered)─▶ fetchOffset ─▶ not fetched
 
 import { assert, zeroUuid } from '@klamm/base'
 import type { FetchedBatch } from './fetched-batches.ts'
@@ -24,7 +24,7 @@ export const earliestTimestamp = -2
 export class FetchPartition {
   readonly topic: string
   readonly partition: number
-  /** `topic-partition`. */
+  /** The topic name and partition index, in the form `topic-partition`. */
   readonly key: string
   phase: FetchPhase = 'positioning'
   /** The next offset to process; all earlier offsets are processed. -1 while unknown. */
@@ -37,7 +37,10 @@ export class FetchPartition {
   fetchOffset = -1
   /** Leader epoch of the record before `fetchOffset`; -1 if unknown. */
   fetchEpoch = -1
-  /** While `resetting`: ms since the Unix epoch, `latestTimestamp` or `earliestTimestamp`. */
+  /**
+   * The timestamp to look up in the `resetting` phase: ms since the Unix epoch, `latestTimestamp`
+   * or `earliestTimestamp`.
+   */
   resetTimestamp = latestTimestamp
   /** The id of the topic being read. It changes when the topic is re-created. */
   topicId = zeroUuid
@@ -63,8 +66,9 @@ export class FetchPartition {
   /** The id of the in-flight fetch that includes this partition, if any. */
   inFlightFetchId: number | undefined
   /**
-   * Set when an extra, non-waiting fetch found no new records: the id of the long-polling session
-   * fetch that was in flight at the time.
+   * The id of the long-polling session fetch that was in flight when an express fetch (see
+   * `FetchPlan.isExpress`) found no new records for this partition. No further express fetch
+   * includes the partition until that session fetch completes.
    */
   caughtUpDuring: number | undefined
   /** The size of the next batch, if it did not fit in the last fetch. */
@@ -133,7 +137,10 @@ export class FetchPartition {
     if (this.hasPosition) this.#goTo(this.position, this.positionEpoch)
   }
 
-  /** Moves to the first record at or after `timestamp`, whose offset must be looked up. */
+  /**
+   * Moves the position to the first record at or after `timestamp`. The position is unknown until a
+   * ListOffsets request has returned that record's offset.
+   */
   reset(timestamp: number): void {
     this.#seekEpoch += 1
     this.#drop()
@@ -142,7 +149,10 @@ export class FetchPartition {
     this.position = -1
   }
 
-  /** Moves to the committed offset, which must be looked up. */
+  /**
+   * Moves the position to the committed offset. The position is unknown until that offset has been
+   * looked up.
+   */
   reposition(): void {
     this.#seekEpoch += 1
     this.#drop()
@@ -172,7 +182,10 @@ export class FetchPartition {
     if (leaderEpoch >= 0) this.fetchEpoch = leaderEpoch
   }
 
-  /** Takes the next batch. Its bytes count as buffered until `release` is called. */
+  /**
+   * Removes the next batch from the buffer and returns it. Its size remains part of `bufferedBytes`
+   * until `release` is called.
+   */
   take(): FetchedBatch | undefined {
     const batch = this.#batches[this.#head]
     if (batch === undefined) return undefined
@@ -187,7 +200,7 @@ export class FetchPartition {
     return batch
   }
 
-  /** Releases the bytes of all batches taken so far. */
+  /** Subtracts from `bufferedBytes` the size of all batches that `take` has returned so far. */
   release(): void {
     this.bufferedBytes -= this.#workBytes
     this.#workBytes = 0
@@ -197,7 +210,8 @@ export class FetchPartition {
   /** Marks all offsets before `offset` as processed. */
   done(offset: number, leaderEpoch: number): void {
     if (!this.hasPosition || offset < this.position) return
-    // The offset is among records that were going to be redelivered, so skip ahead to it.
+    // After a rewind, `offset` may lie beyond records that were going to be redelivered. Those
+    // records now count as processed, so skip ahead to `offset`.
     if (offset > this.takenOffset) this.#goTo(offset, leaderEpoch)
     this.position = offset
     this.positionEpoch = leaderEpoch

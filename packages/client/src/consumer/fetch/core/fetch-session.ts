@@ -6,7 +6,7 @@ import type { ErrorName } from '@klamm/protocol/errors'
 
 /** The fetch parameters of one partition. */
 export interface PartitionRequest {
-  /** `topic-partition`. */
+  /** The topic name and partition index, in the form `topic-partition`. */
   readonly key: string
   readonly topic: string
   readonly topicId: Uuid
@@ -49,13 +49,16 @@ export class FetchSession {
     return this.#cached.size
   }
 
-  /** Builds a request that leaves exactly `partitionRequests` in the broker's session. */
+  /**
+   * Builds a request after which the broker's session contains exactly the partitions in
+   * `partitionRequests`.
+   */
   request(partitionRequests: readonly PartitionRequest[], usesTopicIds: boolean): SessionRequest {
     // A session cannot mix ids and names: the broker would return FETCH_SESSION_TOPIC_ID_ERROR.
     if (usesTopicIds !== this.#usesTopicIds) this.restart()
-    // A partition that is cached by the broker but needs a response has been assigned again.
-    // Restart the session, because the broker has already reported the partition in this session
-    // and would omit it from the response.
+    // If a partition is in the broker's session but has `needsResponse` set, it was revoked and
+    // then assigned to this consumer again. Restart the session, because the broker has already
+    // reported the partition in this session and would omit it from the response.
     if (partitionRequests.some(({ key, needsResponse }) => needsResponse && this.#cached.has(key)))
       this.restart()
     this.#usesTopicIds = usesTopicIds

@@ -38,8 +38,8 @@ export interface FetchedRecords {
 }
 
 /**
- * Skips batches that end before the requested `fetchOffset`. `aborted` is null for
- * `read_uncommitted`.
+ * Splits fetched bytes into batches, skipping those that end before the requested `fetchOffset`.
+ * `aborted` lists the aborted transactions, and is null for `read_uncommitted`.
  */
 export function fetchedRecords(
   chunks: readonly Uint8Array[],
@@ -76,7 +76,11 @@ export function fetchedRecords(
   return { batches, leaderEpoch, partialBatchBytes: Math.max(0, partialBatchBytes), problem }
 }
 
-/** A batch may stay buffered for a long time, and must not pin a much larger response in memory. */
+/**
+ * The maximum ratio of a response buffer's size to the size of one partition's bytes in it. Above
+ * this ratio the bytes are copied, because a batch may stay buffered for a long time and must not
+ * keep a much larger response in memory.
+ */
 const maxRetained = 4
 
 /**

@@ -244,7 +244,8 @@ export class Fetcher {
     const planned = new Map<string, PlannedPartition>()
     const partitionRequests: PartitionRequest[] = []
     let wantedBytes = 0
-    // Rotate the order: the broker guarantees at least one batch only for the first partition.
+    // Rotate the order of the partitions. A batch that exceeds the size limits is returned only for
+    // the first partition with data, so each partition must sometimes be first.
     const first = id % chosen.length
     for (let i = 0; i < chosen.length; i++) {
       const partition = chosen[(first + i) % chosen.length]
@@ -293,8 +294,8 @@ export class Fetcher {
       const { partition } = planned
       if (partition.inFlightFetchId !== plan.id) continue
       partition.inFlightFetchId = undefined
-      // If an extra, non-waiting fetch found no records, send no further extra fetch for this
-      // partition before the next session fetch.
+      // If an express fetch found no records, exclude this partition from further express fetches
+      // until the in-flight session fetch completes.
       const isCaughtUp = plan.isExpress && partition.fetchOffset === planned.fetchOffset
       partition.caughtUpDuring = isCaughtUp ? sessionFetchId : undefined
     }
@@ -302,7 +303,8 @@ export class Fetcher {
 
   #isCurrent({ partition, version, fetchOffset }: PlannedPartition): boolean {
     if (this.#partitions.get(partition.key) !== partition) return false
-    // During validation, a response from the previous leader may come from a diverged log.
+    // While the position is being validated against a new leader, ignore responses. They may come
+    // from the previous leader, whose log may have diverged.
     if (partition.phase !== 'fetching') return false
     return partition.version === version && partition.fetchOffset === fetchOffset
   }
@@ -333,11 +335,14 @@ export class Fetcher {
     else this.#malformed(partition, fetched.problem, nowMs)
   }
 
-  /** Handles malformed bytes, possibly corrupted in transit, with a limited number of refetches. */
+  /**
+   * Handles malformed record bytes. They may have been corrupted in transit, so they are fetched
+   * again a limited number of times before the partition fails.
+   */
   #malformed(partition: FetchPartition, problem: string, nowMs: number): void {
     if (partition.hasBatches) return
     this.#backOff(partition, nowMs)
-    const message = `${partition.key} at offset ${partition.fetchOffset}: ${problem}`
+    const message = `cannot read ${partition.key} at offset ${partition.fetchOffset}: ${problem}`
     if (partition.failures >= maxMalformedResponses)
       this.#fail(partition, 'CORRUPT_MESSAGE', message)
     else this.#effects.push({ kind: 'warning', message })

@@ -14,9 +14,9 @@ import { fetchActionFor } from './error-actions.ts'
 import { earliestTimestamp, type FetchPartition, latestTimestamp } from './fetch-partition.ts'
 
 /**
- * How many times metadata is refreshed while the leader epoch in the metadata is lower than the
- * position's epoch. After that many refreshes, the committed offset is assumed to come from a
- * deleted topic of the same name, whose leader epochs were higher.
+ * The maximum number of metadata refreshes while the leader epoch in the metadata is lower than the
+ * leader epoch of the consumer's position. After that many refreshes, the committed offset is
+ * assumed to come from a deleted topic of the same name, whose leader epochs were higher.
  */
 const maxStaleLeaderRetries = 10
 
@@ -34,7 +34,10 @@ export class Positions {
     this.#host = host
   }
 
-  /** Returns the partitions whose committed offsets are needed now, and marks them in flight. */
+  /**
+   * Returns the partitions whose committed offsets must be looked up now, and sets
+   * `isLookupInFlight` on each of them.
+   */
   takeUnpositioned(nowMs: number): readonly FetchPartition[] {
     const taken: FetchPartition[] = []
     for (const partition of this.#host.partitions()) {
@@ -66,7 +69,10 @@ export class Positions {
     this.#host.backOff(partition, nowMs)
   }
 
-  /** A re-created topic has a new log, so the start offset must be looked up again. */
+  /**
+   * Records the partition's topic id. A changed id means that the topic was re-created and has a
+   * new log, so the start offset must be looked up again.
+   */
   updateTopic(partition: FetchPartition, topicId: Uuid): void {
     const before = partition.topicId
     partition.topicId = topicId
@@ -80,7 +86,10 @@ export class Positions {
     )
   }
 
-  /** Applies a partition's leader from metadata; undefined if the partition no longer exists. */
+  /**
+   * Applies a partition's leader from metadata. `leader` is undefined if the partition no longer
+   * exists.
+   */
   updateLeader(partition: FetchPartition, leader: PartitionLeader | undefined): void {
     const leaderId = leader?.leaderId ?? -1
     const leaderEpoch = leader?.leaderEpoch ?? -1
@@ -188,8 +197,8 @@ export class Positions {
   }
 
   /**
-   * Handles log truncation: on the leader, the epoch of the last fetched record ends before the
-   * fetch offset.
+   * Handles log truncation, which was detected because the leader epoch of the last fetched record
+   * ends before the consumer's fetch offset in the leader's log.
    */
   #truncated(
     partition: FetchPartition,
@@ -197,8 +206,9 @@ export class Positions {
   ): void {
     const { key, fetchOffset, position } = partition
     if (end !== undefined && end.endOffset >= position && partition.positionEpoch >= 0) {
-      // The truncation may have removed or replaced the buffered records. It may also affect
-      // processed records of an earlier leader epoch, so that epoch is validated next.
+      // The truncation may have removed or replaced buffered records, so drop them. It may also
+      // affect records that were already processed, if those belong to an earlier leader epoch, so
+      // validate the epoch of the last processed record next.
       partition.rewind()
       this.#validate(partition)
       return

@@ -1,5 +1,5 @@
-// The assignor interface, which distributes partitions among a group's members. Only the group
-// leader runs it; all members must have an assignor of the same name.
+// The interface of an assignor, which distributes partitions among a group's members. Only the
+// group leader runs the assignor, but every member must support an assignor of the same name.
 
 import { compareText, type Partitions } from './partitions.ts'
 
@@ -9,7 +9,10 @@ export interface GroupMember {
   /** Set by a static member. */
   readonly groupInstanceId: string | undefined
   readonly topics: readonly string[]
-  /** The member's current partitions; empty for eager members, which revoke all before joining. */
+  /**
+   * The member's current partitions. Empty with the eager protocol, in which a member revokes all
+   * its partitions before it joins.
+   */
   readonly owned: Partitions
   /** The generation in which `owned` was assigned; -1 if unknown. */
   readonly generationId: number
@@ -20,9 +23,9 @@ export interface GroupMember {
 
 export interface AssignorInput {
   readonly members: readonly GroupMember[]
-  /** Topic → number of its partitions; a topic that does not exist is missing. */
+  /** The number of partitions of each topic. A topic that does not exist has no entry. */
   readonly partitionCounts: ReadonlyMap<string, number>
-  /** Topic → racks of each partition's replicas; missing if unknown. */
+  /** For each topic, the racks of each partition's replicas. Omitted if the racks are unknown. */
   readonly partitionRacks?: ReadonlyMap<string, readonly (readonly string[])[]> | undefined
 }
 

@@ -1,5 +1,5 @@
-// The algorithm of both sticky assignors: balances as evenly as the subscriptions allow, and moves
-// a partition only if balance requires it.
+// The algorithm of both sticky assignors. It spreads partitions across members as evenly as their
+// subscriptions allow, and moves a partition away from its owner only if balance requires it.
 
 import { assert, present } from '@klamm/base'
 import {
@@ -12,20 +12,23 @@ import {
 import { listOf, partitionsOf, type TopicPartition } from './partitions.ts'
 import { rackMatcher, swapForRacks } from './rack-locality.ts'
 
-/** A member's working assignment. */
+/** The partitions given to one member so far, while the assignment is being computed. */
 interface MemberLoad {
   readonly member: GroupMember
-  /** Position in the sorted member list; breaks ties between equal loads. */
+  /**
+   * The member's position in the sorted member list. It breaks ties between members that have the
+   * same number of partitions.
+   */
   readonly index: number
-  /** Topic → partitions held. */
+  /** The member's partitions, by topic. */
   readonly held: Map<string, number[]>
   count: number
 }
 
 /**
- * Guarantees that if member A could take over a partition from member B, then B has at most one
- * partition more than A. Owners keep their partitions unless balance or rack locality requires a
- * move.
+ * Computes a balanced assignment: if member A subscribes to the topic of any of member B's
+ * partitions, then B has at most one partition more than A. Owners keep their partitions unless
+ * balance or rack locality requires a move.
  */
 export function balance(input: AssignorInput): GroupAssignment {
   const loads = sortedMembers(input.members).map((member, index): MemberLoad => {
@@ -64,8 +67,9 @@ export function balance(input: AssignorInput): GroupAssignment {
 }
 
 /**
- * Resolves ownership claims. If two members claim a partition, the later generation wins; with
- * equal generations, neither does. Claims to deleted partitions or unsubscribed topics are ignored.
+ * Determines the current owner of each partition from the members' claims. If two members claim a
+ * partition, the member with the later generation wins; if the generations are equal, the partition
+ * has no owner. Claims to deleted partitions or unsubscribed topics are ignored.
  */
 function ownersOf(
   loads: readonly MemberLoad[],

@@ -51,7 +51,10 @@ export function difference(a: Partitions, b: Partitions): Partitions {
   )
 }
 
-/** `orders-0 orders-1 users-3`; `none` when there are none. For logs and tests. */
+/**
+ * Formats the set for logs and tests, for example `orders-0 orders-1 users-3`. Returns `none` for
+ * an empty set.
+ */
 export function partitionsText(partitions: Partitions): string {
   const list = listOf(partitions)
   if (list.length === 0) return 'none'

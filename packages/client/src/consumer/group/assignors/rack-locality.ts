@@ -1,12 +1,15 @@
-// Rack-aware assignment (KIP-881): a consumer can fetch a partition within its own rack if a
-// replica is there (KIP-392).
+// Rack-aware assignment (KIP-881). It prefers a consumer in the same rack as one of a partition's
+// replicas, because that consumer can fetch without leaving its rack (KIP-392).
 
 import type { AssignorInput, GroupMember } from './assignor.ts'
 import { compareText, type TopicPartition } from './partitions.ts'
 
 export type IsSameRack = (member: GroupMember, topic: string, partition: number) => boolean
 
-/** Returns undefined if racks make no difference to the assignment. */
+/**
+ * Returns a function that checks whether a partition has a replica in a member's rack, or undefined
+ * if racks make no difference to the assignment.
+ */
 export function rackMatcher({ members, partitionRacks }: AssignorInput): IsSameRack | undefined {
   const places = new Set(members.flatMap(({ rackId }) => rackId ?? []))
   if (partitionRacks === undefined || places.size === 0) return undefined

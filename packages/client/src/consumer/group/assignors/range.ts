@@ -55,7 +55,10 @@ function groupCopartitioned(
   return groups.values()
 }
 
-/** Returns the owner of each partition number, which is the same in all of the topics. */
+/**
+ * Returns the member that owns each partition number. The topics are co-partitioned, so a given
+ * partition number has the same owner in all of them.
+ */
 function split(
   topics: readonly string[],
   subscribers: readonly GroupMember[],

@@ -13,7 +13,10 @@ import { partitionsOf, type TopicPartition } from './partitions.ts'
 /** Equivalent to Java's RoundRobinAssignor. */
 export const roundRobin: Assignor = { name: 'roundrobin', isCooperative: false, assign }
 
-/** The same algorithm under the name of KafkaJS's only assignor, to share a group with KafkaJS. */
+/**
+ * The same algorithm under the name of KafkaJS's only assignor, so that this client can be in the
+ * same group as KafkaJS consumers.
+ */
 export const kafkaJsRoundRobin: Assignor = {
   name: 'RoundRobinAssigner',
   isCooperative: false,

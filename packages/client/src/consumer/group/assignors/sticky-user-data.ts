@@ -1,6 +1,7 @@
-// The subscription user data of Java's sticky assignors. `sticky`: the previous assignment, [topic,
-// [partition]], and since v1 the generation. `cooperative-sticky`: the generation. Malformed data
-// from other members is treated as absent.
+// Encodes and decodes the subscription user data of Java's sticky assignors. For `sticky`, the data
+// is the member's previous assignment (a list of topics, each with a list of partitions), followed
+// since version 1 by the generation. For `cooperative-sticky`, it is only the generation. Malformed
+// data from other members is treated as absent.
 
 import { type Partitions, partitionsOf, type TopicPartition } from './partitions.ts'
 

@@ -22,12 +22,14 @@ export const cooperativeSticky: Assignor = {
   name: 'cooperative-sticky',
   isCooperative: true,
   assign: assignCooperatively,
-  // Subscriptions have a generation field only since v2, so older leaders need it in the user data.
+  // Subscriptions have a generation field only since version 2, so a group leader that reads an
+  // older version needs the generation in the user data.
   userData: (_owned, generationId) => encodeGeneration(generationId),
 }
 
 /**
- * An eager member's subscription lists no owned partitions; its previous ones are in the user data.
+ * Returns the member with the partitions and generation from its user data. An eager member's
+ * subscription lists no owned partitions, so it reports its previous partitions in the user data.
  */
 function withUserData(member: GroupMember): GroupMember {
   const reported = member.userData === undefined ? undefined : decodeStickyUserData(member.userData)
@@ -55,7 +57,8 @@ function assignCooperatively(input: AssignorInput): GroupAssignment {
   return new Map(
     members.map(({ memberId, owned }) => {
       const all = wanted.get(memberId) ?? new Map()
-      // A partition that a member keeps is never withheld, even if another member also claims it.
+      // If the member already owns the partition, assign it now, even if another member also claims
+      // it. Only partitions that change owner wait for the second rebalance.
       const kept = listOf(all).filter(({ topic, partition }) => {
         const isMine = owned.get(topic)?.includes(partition) === true
         return isMine || withheld.get(topic)?.includes(partition) !== true

@@ -25,7 +25,8 @@ export class AssignedTopicsWatcher implements Disposable {
   watch(partitionCounts: ReadonlyMap<string, number>): void {
     this.#partitionCounts = partitionCounts
     this.#watch.update(partitionCounts.keys())
-    // The watch does not report changes that arrived while the assignor ran, so check now.
+    // The metadata watch does not report changes that arrived while the assignor was running, so
+    // compare with the cached metadata now.
     const known = [...partitionCounts.keys()].flatMap(name => this.#metadata.cached(name) ?? [])
     this.#onMetadataChange({ changed: known, gone: [] })
   }

@@ -138,7 +138,8 @@ export class ClassicDriver extends GroupDriver<ClassicEffect> {
         const message = `this member does not support the selected assignor ${protocolName}`
         throw new KafkaError('INCONSISTENT_GROUP_PROTOCOL', message)
       }
-      // Stop waiting on abort: a custom assignor may itself be waiting for the consumer to close.
+      // Stop waiting for the assignor when the signal aborts. Otherwise closing could deadlock,
+      // because a custom assignor may itself be waiting for the consumer to close.
       const assigning = assignGroup(this.core, assignor, members, signal, async topics => {
         await this.#history.compare(topics, signal)
         return this.#newPartitions.encode(await this.#history.withUncommitted(topics, signal))
@@ -156,8 +157,8 @@ export class ClassicDriver extends GroupDriver<ClassicEffect> {
   }
 
   /**
-   * Watches the topics of an assignment that this member computed earlier, or that its predecessor
-   * with the same group instance id computed.
+   * Watches the topics of an existing assignment for partition changes. The assignment was computed
+   * earlier, by this member or by a previous member with the same group instance id.
    */
   async #watchTopics({ members }: Effect<'watchTopics'>, signal: AbortSignal): Promise<void> {
     const counts = await countTopics(this.core, members, signal)

@@ -1,5 +1,5 @@
-// The requests of a member of a classic group. Each returns a response or a `GroupError` that
-// `ClassicMembership` can handle.
+// Sends the requests of a classic group's member to the coordinator. Each method returns a response
+// or a `GroupError` that `ClassicMembership` can handle.
 
 import {
   DescribeGroups,
@@ -21,10 +21,15 @@ import type { GroupError } from '../core/error-actions.ts'
 import type { JoinResult, MemberAssignment } from './core/effects.ts'
 import { noAssignment, type OwnAssignment, readAssignment } from './leader.ts'
 
-/** Time allowed for a response beyond the rebalance timeout, in ms. */
+/**
+ * JoinGroup and SyncGroup requests time out after the rebalance timeout plus this margin, in ms.
+ */
 const graceMs = 5_000
 
-/** When a request was sent. The coordinator cannot have restarted its session timer earlier. */
+/**
+ * The time at which a request was sent. The coordinator restarts the member's session timer only
+ * after it receives the request, so it is safe to count the session timeout from this time.
+ */
 interface Sent {
   readonly sentAtMs: number
 }
@@ -150,7 +155,10 @@ export class ClassicRequests {
     return this.#core.env.clock.monotonicMs()
   }
 
-  /** Options for slow requests, which use their own connection so that they do not block others. */
+  /**
+   * Options for JoinGroup and SyncGroup, which can take a long time. They use a separate connection
+   * so that they do not block other requests.
+   */
   get #blockingOptions() {
     const timeoutMs = this.#options.rebalanceTimeoutMs + graceMs
     return { lane: 'coordinator' as const, timeoutMs }

@@ -37,7 +37,10 @@ export interface Assigned {
   readonly assignments: readonly MemberAssignment[]
   /** The partition counts that the assignment is based on; see `countTopics`. */
   readonly partitionCounts: ReadonlyMap<string, number>
-  /** Some partitions stay unassigned until their owners revoke them and rejoin (KIP-429). */
+  /**
+   * Whether a second rebalance is needed, because some partitions stay unassigned until their
+   * current owners revoke them and rejoin (KIP-429).
+   */
   readonly needsSecondRound: boolean
 }
 
@@ -123,7 +126,10 @@ function racksOf({ metadata }: ClientCore, topics: Iterable<string>) {
   )
 }
 
-/** A member whose subscription cannot be decoded uses another protocol and gets no partitions. */
+/**
+ * Decodes a member's subscription. If that fails, the member is assumed to use another protocol,
+ * and is returned without topics so that it is assigned no partitions.
+ */
 function memberOf(core: ClientCore, { memberId, groupInstanceId, metadata }: JoinedMember) {
   try {
     const subscription = subscriptionOf(metadata)
@@ -146,7 +152,10 @@ function memberOf(core: ClientCore, { memberId, groupInstanceId, metadata }: Joi
   }
 }
 
-/** KafkaJS writes its assigner's version in the version field, but always uses the v0 layout. */
+/**
+ * Decodes a subscription, and on failure tries again as version 0. KafkaJS writes its assigner's
+ * version in the version field, but always uses the version 0 layout.
+ */
 function subscriptionOf(metadata: Uint8Array): Subscription {
   try {
     return decodeSubscription(metadata)

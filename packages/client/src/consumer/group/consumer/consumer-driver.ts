@@ -1,5 +1,6 @@
-// Drives the `ConsumerMembership` state machine (`groupProtocol: 'consumer'`, KIP-848): sends its
-// heartbeats to the coordinator, and gives it the ids of the subscribed topics.
+// Drives the `ConsumerMembership` state machine (`groupProtocol: 'consumer'`, KIP-848): sends the
+// member's heartbeats to the coordinator, and passes the ids of the subscribed topics to the state
+// machine.
 
 import { backoffMs, uuidFrom } from '@klamm/base'
 import { ConsumerGroupDescribe, ConsumerGroupHeartbeat, errorNameOf } from '@klamm/protocol'
@@ -171,10 +172,10 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
   }
 
   /**
-   * Looks for partitions that were added since the group last committed, as a classic leader does.
-   * The check must run before this member subscribes: after that, other members commit start
-   * offsets for some of a topic's partitions, which makes the remaining partitions look newly
-   * added.
+   * Checks for partitions that were added since the group last committed offsets, as the leader of
+   * a classic group does. The check must run before this member subscribes. After that, other
+   * members commit start offsets for some of a topic's partitions, which makes the remaining
+   * partitions look newly added.
    */
   #compareWithOffsets(topics: ReadonlySet<string>): void {
     const { scope, metadata } = this.core
@@ -216,7 +217,8 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
       rackId: isFull ? (rackId ?? null) : null,
       rebalanceTimeoutMs: isFull ? rebalanceTimeoutMs : -1,
       subscribedTopicNames: topics,
-      // Patterns are matched by the client, so that they mean the same under both protocols.
+      // The client matches topic patterns itself, so that a pattern means the same with the classic
+      // and the KIP-848 group protocol.
       subscribedTopicRegex: null,
       serverAssignor: isFull ? (groupRemoteAssignor ?? null) : null,
       topicPartitions: owned,

@@ -1,9 +1,13 @@
-// The effects that the membership state machines of both group protocols request from their driver.
+// The effects (actions) that the membership state machines of both group protocols ask their driver
+// to perform.
 
 import type { Partitions } from '../assignors/partitions.ts'
 import type { GroupError } from './error-actions.ts'
 
-/** The member id and generation, or member epoch, with which offsets are committed. */
+/**
+ * The member id and the generation with which offsets are committed. In a KIP-848 group,
+ * `generationId` is the member epoch.
+ */
 export interface MemberIdentity {
   readonly memberId: string
   readonly generationId: number
@@ -25,7 +29,10 @@ export interface NewAssignment {
 export type GroupEffect =
   /** Rediscover the coordinator before the next request. */
   | { readonly kind: 'forgetCoordinator' }
-  /** Stop fetching these partitions, wait for their handlers, commit, and report `revoked`. */
+  /**
+   * Stop fetching these partitions, wait for their handlers, commit their offsets, and then call
+   * the state machine's `revoked` method.
+   */
   | { readonly kind: 'revoke'; readonly token: number; readonly partitions: Partitions }
   /** These partitions may have a new owner already: drop them without committing. */
   | { readonly kind: 'lose'; readonly partitions: Partitions }

@@ -57,7 +57,8 @@ const join: Table = new Map([
 
 const sync: Table = new Map([
   ...common,
-  // The group may have rebalanced meanwhile, so the member must rejoin.
+  // If a SyncGroup request gets no response, the group may have rebalanced meanwhile. The member
+  // therefore finds the coordinator and rejoins, instead of resending the SyncGroup.
   ['LOST', 'findCoordinator'],
   ['REBALANCE_IN_PROGRESS', 'rejoin'],
   ['INCONSISTENT_GROUP_PROTOCOL', 'fail'],
@@ -65,12 +66,16 @@ const sync: Table = new Map([
 
 const heartbeat: Table = new Map([...common, ['REBALANCE_IN_PROGRESS', 'rejoin']])
 
-/** Errors of a joining ConsumerGroupHeartbeat (epoch 0). The member keeps its id (KIP-1082). */
+/**
+ * Errors of a ConsumerGroupHeartbeat request that joins the group (member epoch 0). The member
+ * keeps its member id when it rejoins (KIP-1082).
+ */
 const consumerJoin: Table = new Map([
   ...common,
   ['UNKNOWN_MEMBER_ID', 'resetGeneration'],
   ['FENCED_MEMBER_EPOCH', 'resetGeneration'],
-  // A crashed predecessor of a static member holds the instance id until its session expires.
+  // A crashed static member holds its instance id until its session expires, so its replacement
+  // must retry.
   ['UNRELEASED_INSTANCE_ID', 'retry'],
 ])
 
@@ -100,7 +105,10 @@ const fetchOffsets: Table = new Map([
   ['TOPIC_AUTHORIZATION_FAILED', 'fail'],
 ])
 
-/** A non-retriable LeaveGroup error is ignored: the member has left either way. */
+/**
+ * Errors of a request to leave the group. After a non-retriable error, the member ignores the error
+ * and considers itself to have left.
+ */
 const leave: Table = new Map([
   ['LOST', 'findCoordinator'],
   ['NONE', 'succeed'],

@@ -10,9 +10,9 @@ interface HeartbeatTimings {
 const stallIntervals = 3
 
 /**
- * Measures the session timeout from when an acknowledged request was *sent*. The coordinator's
- * timer cannot have started earlier, so the session never expires later here than on the
- * coordinator.
+ * Measures the session timeout from the time at which the last acknowledged request was *sent*. The
+ * coordinator's timer cannot have started earlier, so the member never considers its session alive
+ * after the coordinator has expired it.
  */
 export class HeartbeatState {
   readonly #options: HeartbeatTimings
@@ -66,14 +66,17 @@ export class HeartbeatState {
     return nowMs - this.#acknowledgedAtMs - this.#options.heartbeatIntervalMs
   }
 
-  /** Whether the session may have expired. Returns true only once per suspension. */
+  /**
+   * Returns true if the session may have expired, and records that message delivery is now
+   * suspended. After that, returns false until `takeSuspension` is called.
+   */
   takeExpiry(nowMs: number): boolean {
     if (this.#isSuspended || nowMs < this.#expiresAtMs) return false
     this.#isSuspended = true
     return true
   }
 
-  /** Clears the suspension and returns whether there was one. */
+  /** Records that message delivery is no longer suspended, and returns whether it was suspended. */
   takeSuspension(): boolean {
     const wasSuspended = this.#isSuspended
     this.#isSuspended = false

@@ -15,13 +15,16 @@ import type { ClassicEffect, ClassicOptions, JoinResult, MemberAssignment } from
 import { MemberPartitions, noGeneration } from './member-partitions.ts'
 import { type ClassicState, isFinal, isInGroup, isSettled } from './state.ts'
 
-/** After this many unanswered LeaveGroup requests, the member relies on the session timeout. */
+/**
+ * After this many LeaveGroup requests without a response, the member stops retrying. The
+ * coordinator then removes the member when its session times out.
+ */
 const maxLostLeaves = 2
 
 /** The member fails if it gets this many UNKNOWN_SERVER_ERRORs before it becomes stable. */
 const maxUnknownErrors = 5
 
-/** Invariant: at most one request whose response changes the state is outstanding. */
+/** Invariant: at most one in-flight request has a response that can change the member's state. */
 export class ClassicMembership {
   readonly #options: ClassicOptions
   readonly #backoff: Backoff
@@ -126,7 +129,7 @@ export class ClassicMembership {
     }
   }
 
-  /** Reports that a `revoke` effect has completed. */
+  /** Called by the driver when it has finished revoking the partitions of a `revoke` effect. */
   revoked(token: number, nowMs: number): void {
     if (token !== this.#token) return
     if (this.#state === 'revoking') {
@@ -166,8 +169,9 @@ export class ClassicMembership {
     this.#resumeIfSuspended()
     const { protocolName, members } = result
     if (this.isLeader && !result.skipAssignment) {
-      // The coordinator keeps the first assignment that it gets for a generation. An earlier
-      // SyncGroup may still arrive, with an assignment from older metadata.
+      // This member has already sent an assignment for this generation, and that earlier SyncGroup
+      // request may still arrive. The coordinator keeps the first assignment that it receives for a
+      // generation, which may be based on older metadata, so rebalance again afterwards.
       if (result.generationId === this.#assignedGenerationId) {
         this.#rejoinReason ??= 'an outdated assignment may have been stored'
       }
@@ -176,19 +180,23 @@ export class ClassicMembership {
       this.#effects.push({ kind: 'assign', token: this.#token, protocolName, members })
       return
     }
-    // The assignment is unchanged, but the leader must still watch for topic changes (KIP-814).
+    // With `skipAssignment`, the existing assignment stays in place, but the leader must still
+    // watch for topic changes (KIP-814).
     if (this.isLeader) this.#effects.push({ kind: 'watchTopics', members })
     this.#sendSync([])
   }
 
-  /** Reports the assignor's result. */
+  /** Called by the driver with the assignments that the assignor computed. */
   assigned(token: number, assignments: readonly MemberAssignment[]): void {
     if (token !== this.#token || this.#state !== 'assigning') return
     this.#assignedGenerationId = this.#generationId
     this.#sendSync(assignments)
   }
 
-  /** `partitions` is the assignment in the response; it is ignored on error. */
+  /**
+   * Handles the SyncGroup result. `partitions` is the assignment in the response, and is ignored if
+   * there is an error.
+   */
   synced(
     token: number,
     error: GroupError,
@@ -215,7 +223,7 @@ export class ClassicMembership {
 
   onHeartbeatResponse(token: number, error: GroupError, nowMs: number): void {
     const sentAtMs = this.#heartbeats.onHeartbeatResponse(token)
-    // The heartbeat belongs to an earlier generation, which a join has superseded.
+    // Ignore the response to a heartbeat from an earlier generation, which a join has superseded.
     if (sentAtMs === undefined || !this.#sendsHeartbeats) return
     const action = actionFor('heartbeat', error)
     if (action === 'succeed' || action === 'rejoin') {
@@ -238,7 +246,9 @@ export class ClassicMembership {
     }
   }
 
-  /** Reports that a commit with this identity failed. */
+  /**
+   * Called when an offset commit that was sent with the given member id and generation has failed.
+   */
   onCommitFailed(identity: MemberIdentity, error: GroupError, nowMs: number): void {
     const isCurrent =
       identity.memberId === this.#memberId && identity.generationId === this.#generationId
@@ -281,7 +291,10 @@ export class ClassicMembership {
     return true
   }
 
-  /** Fails permanently, for example if the assignor threw or there is no common API version. */
+  /**
+   * Puts the member permanently in the `failed` state, for example if the assignor threw or the
+   * client and the broker have no API version in common.
+   */
   fail(error: GroupError, during: string): void {
     if (isFinal(this.#state)) return
     this.#lose()
@@ -410,7 +423,8 @@ export class ClassicMembership {
   #lose(): void {
     const lost = this.#partitions.lose()
     if (countOf(lost) > 0) this.#effects.push({ kind: 'lose', partitions: lost })
-    // Lift any suspension so that the next assignment is consumed.
+    // If message delivery was suspended because the session may have expired, resume it, so that
+    // the partitions of the next assignment are consumed.
     this.#resumeIfSuspended()
   }
 

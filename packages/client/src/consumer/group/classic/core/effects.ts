@@ -1,4 +1,5 @@
-// The effects that `ClassicMembership` requests from its driver, and the driver's inputs.
+// The effects (actions) that `ClassicMembership` asks its driver to perform, and the types of the
+// inputs that the driver passes to `ClassicMembership`.
 
 import type { Partitions } from '../../assignors/partitions.ts'
 import type { GroupEffect, MemberIdentity } from '../../core/effects.ts'
@@ -31,7 +32,7 @@ export interface JoinResult {
   readonly leader: string
   readonly protocolName: string
   readonly skipAssignment: boolean
-  /** All members, for the leader only. */
+  /** All members of the group if this member is the leader; otherwise empty. */
   readonly members: readonly JoinedMember[]
 }
 

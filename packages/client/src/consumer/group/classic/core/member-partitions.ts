@@ -1,4 +1,5 @@
-// Tracks a member's owned and assigned partitions, and derives which to revoke and which are new.
+// Tracks the partitions that a member currently owns and the partitions that the leader has
+// assigned to it. The difference determines which partitions to revoke and which are new.
 
 import {
   countOf,
@@ -9,10 +10,13 @@ import {
   partitionsOf,
 } from '../../assignors/partitions.ts'
 
-/** Kafka's "no generation". */
+/** The generation id that Kafka uses for a member that has no generation. */
 export const noGeneration = -1
 
-/** Invariant: owned partitions always have the generation that assigned them. */
+/**
+ * Invariant: while the member owns partitions, `generationId` is the generation in which they were
+ * assigned.
+ */
 export class MemberPartitions {
   readonly #isCooperative: boolean
   #topics: ReadonlySet<string> = new Set()
@@ -72,13 +76,14 @@ export class MemberPartitions {
     this.#assigned = partitionsOf(wanted)
   }
 
-  /** The partitions to revoke after `assign`. */
+  /** The owned partitions that are not in the assignment last passed to `assign`. */
   get toRevoke(): Partitions {
     return difference(this.#owned, this.#assigned)
   }
 
   /**
-   * Takes ownership of the assignment after the revocation. Returns the added partitions.
+   * Makes the assigned partitions the owned ones, once any revocation has finished. Returns the
+   * partitions that the member did not own before.
    */
   acceptAssignment(generationId: number): Partitions {
     const added = difference(this.#assigned, this.#owned)

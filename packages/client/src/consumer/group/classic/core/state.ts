@@ -27,7 +27,10 @@ export function isInGroup(state: ClassicState): boolean {
   return !isFinal(state) && state !== 'leaving' && state !== 'idle'
 }
 
-/** Whether the member's partitions belong to its current generation; false during join and sync. */
+/**
+ * Whether the member's partitions were assigned in its current generation. False while the member
+ * is joining or syncing.
+ */
 export function isSettled(state: ClassicState): boolean {
   return state === 'stable' || state === 'revoking' || state === 'releasing'
 }

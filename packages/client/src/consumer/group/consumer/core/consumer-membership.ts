@@ -33,16 +33,20 @@ const staticLeaveEpoch = -2
 /** Kafka's defaults. They apply until the coordinator has sent its heartbeat interval. */
 const defaults = { sessionTimeoutMs: 45_000, heartbeatIntervalMs: 5_000 }
 
-/** Keeps a coordinator that sends an interval of 0 from causing a busy loop. */
+/** Prevents a busy loop if the coordinator sends a heartbeat interval of 0. */
 const minHeartbeatIntervalMs = 10
 
 /**
- * How long a static member waits for its instance id to become free, in ms. A crashed predecessor
- * holds the id until its session expires, by default after at most 60 s.
+ * How long a static member waits for its instance id to become free, in ms. A crashed consumer with
+ * the same instance id holds the id until its session expires, which takes at most 60 s with the
+ * default broker settings.
  */
 export const instanceIdWaitMs = 65_000
 
-/** After this many unanswered requests to leave, the member relies on the session timeout. */
+/**
+ * After this many leave requests without a response, the member stops retrying. The coordinator
+ * then removes the member when its session times out.
+ */
 const maxLostLeaves = 2
 
 /** The member fails after this many consecutive UNKNOWN_SERVER_ERRORs. */
@@ -59,7 +63,10 @@ export class ConsumerMembership {
   #epoch = joinEpoch
   /** True if the last heartbeat succeeded and no heartbeat is in flight. */
   #isInSync = false
-  /** The fields that the next heartbeat must include. After a failure, all fields are due. */
+  /**
+   * The fields that the next heartbeat must include. After a failed heartbeat, it must include all
+   * of them.
+   */
   #due = { full: true, topics: false, owned: false }
   /**
    * True while the in-flight heartbeat carries a subscription that the assignment may not reflect
@@ -90,7 +97,10 @@ export class ConsumerMembership {
     return this.#options.memberId
   }
 
-  /** The identity to commit with. The epoch does not change while partitions are being revoked. */
+  /**
+   * The member id and member epoch to send with offset commits. The epoch does not change while
+   * partitions are being revoked.
+   */
   get commitIdentity(): MemberIdentity | undefined {
     return this.#isMember ? { memberId: this.memberId, generationId: this.#epoch } : undefined
   }
@@ -122,7 +132,7 @@ export class ConsumerMembership {
     this.#sendHeartbeat(nowMs)
   }
 
-  /** Reports a change of the subscribed topics or of their ids. */
+  /** Called by the driver when the subscribed topics or their ids have changed. */
   subscribe(topics: SubscribedTopics, nowMs: number): void {
     if (!this.#sendsHeartbeats) return
     const before = this.#partitions.topics
@@ -151,8 +161,8 @@ export class ConsumerMembership {
       return
     }
     const intervalMs = Math.max(minHeartbeatIntervalMs, result.heartbeatIntervalMs)
-    // Remember the longest heartbeat interval: the coordinator may send a shorter one while the
-    // member waits for partitions.
+    // Estimate the session timeout from the longest heartbeat interval seen, because the
+    // coordinator may send a shorter interval while the member is waiting for partitions.
     this.#setTimings(Math.max(intervalMs, this.#isMember ? this.#timings.heartbeatIntervalMs : 0))
     this.#backoff.succeeded()
     this.#hasJoined = true
@@ -175,7 +185,7 @@ export class ConsumerMembership {
     this.#reconcile(nowMs)
   }
 
-  /** Reports that a `revoke` effect has completed. */
+  /** Called by the driver when it has finished revoking the partitions of a `revoke` effect. */
   revoked(token: number, nowMs: number): void {
     if (token !== this.#revokeToken || this.#revoking === undefined) return
     this.#partitions.release(this.#revoking)
@@ -196,9 +206,9 @@ export class ConsumerMembership {
   }
 
   /**
-   * Returns true if this member has all partitions that the coordinator intends for it, or if there
-   * is no way to find out. Otherwise the member asks for its partitions without waiting for the
-   * heartbeat interval.
+   * Handles a ConsumerGroupDescribe response. Returns true if this member has received its whole
+   * target assignment, or if an error makes it impossible to find out. If the assignment is
+   * incomplete, sends a heartbeat early to request the remaining partitions.
    */
   onDescribeResponse(group: DescribedGroup | GroupError, nowMs: number): boolean {
     if (typeof group === 'string') {
@@ -208,8 +218,8 @@ export class ConsumerMembership {
     }
     const targets = group.members.flatMap(member => member.targetAssignment.topicPartitions)
     const assignedIds = new Set(targets.map(({ topicId }) => topicId))
-    // If no member is assigned a subscribed topic, either the coordinator does not know that topic
-    // yet, or the client has missed its deletion.
+    // If a subscribed topic is not assigned to any member, either the coordinator does not know
+    // that topic yet, or the topic was deleted and the client has not noticed.
     const lacksTopic = [...this.#partitions.topics.values()].some(topicId => {
       return topicId !== undefined && !assignedIds.has(topicId)
     })
@@ -221,10 +231,11 @@ export class ConsumerMembership {
     return false
   }
 
-  /** The caller must have revoked all partitions. */
+  /** Leaves the group. The caller must have revoked all partitions. */
   leave(): void {
     if (this.#state === 'idle') this.#state = 'left'
-    // A failed member that had joined also leaves, or the group would wait for its session timeout.
+    // A failed member also sends a leave request if it had joined. Otherwise the group would wait
+    // for that member's session to time out.
     if (!this.#sendsHeartbeats && !(this.#state === 'failed' && this.#hasJoined)) return
     this.#partitions.lose()
     this.#revoking = undefined
@@ -313,7 +324,8 @@ export class ConsumerMembership {
   }
 
   #onHeartbeatError(error: GroupError, nowMs: number): void {
-    // The coordinator may or may not have applied the request.
+    // The coordinator may or may not have applied the failed request, so the next heartbeat must
+    // include all fields.
     this.#due.full = true
     this.#unknownErrors = error === 'UNKNOWN_SERVER_ERROR' ? this.#unknownErrors + 1 : 0
     const action = actionFor(this.#isMember ? 'consumerHeartbeat' : 'consumerJoin', error)
@@ -336,7 +348,10 @@ export class ConsumerMembership {
     }
   }
 
-  /** Whether another member has held the instance id for too long to be a crashed predecessor. */
+  /**
+   * Whether another member has held this member's instance id for `instanceIdWaitMs`. A crashed
+   * consumer's session would have expired by then, so the other member must be running.
+   */
   #isTaken(error: GroupError, nowMs: number): boolean {
     if (error !== 'UNRELEASED_INSTANCE_ID') return false
     if (this.#instanceIdDeadlineMs === undefined) this.#effects.push({ kind: 'instanceIdInUse' })
@@ -355,7 +370,8 @@ export class ConsumerMembership {
     if (partitions.size === 0) return
     this.#due.owned = true
     this.#effects.push({ kind: 'lose', partitions })
-    // If the member still owns partitions, delivery stays suspended until a response arrives.
+    // Resume suspended delivery only if the member owns no partitions. Otherwise delivery stays
+    // suspended until a heartbeat response arrives.
     if (this.#partitions.owned.size === 0) this.#resumeIfSuspended()
   }
 

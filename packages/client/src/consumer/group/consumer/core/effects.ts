@@ -1,4 +1,5 @@
-// The effects that `ConsumerMembership` requests from its driver, and the driver's inputs.
+// The effects (actions) that `ConsumerMembership` asks its driver to perform, and the types of the
+// inputs that the driver passes to `ConsumerMembership`.
 
 import type { Uuid } from '@klamm/base'
 import type { GroupEffect } from '../../core/effects.ts'
@@ -23,7 +24,10 @@ export interface PartitionsOfTopic {
   readonly partitions: readonly number[]
 }
 
-/** The variable part of a ConsumerGroupHeartbeat request. Null means unchanged. */
+/**
+ * The fields of a ConsumerGroupHeartbeat request that vary between requests. Null means that the
+ * field is unchanged since the last heartbeat.
+ */
 export interface Heartbeat {
   /** 0 to join, -1 to leave, -2 to leave as a static member. */
   readonly memberEpoch: number
@@ -63,7 +67,10 @@ export type ConsumerEffect =
   | { readonly kind: 'heartbeat'; readonly token: number; readonly request: Heartbeat }
   /** Send ConsumerGroupHeartbeat, and pass the result to `onLeaveResponse`. */
   | { readonly kind: 'leave'; readonly request: Heartbeat }
-  /** The assignment contains a topic id that matches none of the subscribed topics' known ids. */
+  /**
+   * Refresh the metadata, because the assignment contains a topic id that the client does not know
+   * as the id of any subscribed topic.
+   */
   | { readonly kind: 'refreshMetadata' }
   /** Another member holds this member's instance id; joining is retried. */
   | { readonly kind: 'instanceIdInUse' }

@@ -13,7 +13,10 @@ import {
 } from '../../assignors/partitions.ts'
 import type { PartitionsOfTopic, SubscribedTopics } from './effects.ts'
 
-/** Invariant: every owned partition belongs to the topic id that `#topicIds` has for its name. */
+/**
+ * Invariant: if a partition is owned, `#topicIds` maps its topic name to the id of the topic that
+ * it was assigned from, not to the id of a re-created topic.
+ */
 export class Reconciliation {
   #topics: SubscribedTopics = new Map()
   /** The last known id of each topic that is subscribed to or owned. */
@@ -51,9 +54,10 @@ export class Reconciliation {
   }
 
   /**
-   * Drops and returns the owned partitions of re-created topics: the partitions that now have those
-   * names may belong to other members. A topic that is missing from the metadata keeps its id,
-   * because a broker with stale metadata reports an existing topic as unknown.
+   * Sets the subscribed topics. If a topic was re-created, drops and returns its owned partitions,
+   * because the new topic's partitions may be assigned to other members. A topic that is missing
+   * from the metadata keeps its id, because a broker with stale metadata may report an existing
+   * topic as unknown.
    */
   subscribe(topics: SubscribedTopics): Partitions {
     this.#topics = topics
