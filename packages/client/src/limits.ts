@@ -4,8 +4,8 @@
 export const maxQueuedRequests = 10_000
 
 /**
- * Delay before connecting to the next candidate in parallel, in ms: a bootstrap address that drops
- * packets must not use up the whole connection timeout.
+ * How long to wait for a connection, in ms, before also trying the next address in parallel.
+ * Otherwise a bootstrap address that drops packets would use up the whole connection timeout.
  */
 export const nextCandidateMs = 1_000
 
@@ -16,13 +16,15 @@ export const nextCandidateMs = 1_000
 export const shareForOneBroker = 1 / 3
 
 /**
- * A broker counts as silent after this many ms without a response, beyond any long-poll wait. The
- * client then refreshes metadata to detect a failover, instead of waiting for the request timeout.
+ * A broker is considered unresponsive if it has not responded for this many ms, in addition to any
+ * long-poll wait. The client then refreshes metadata to detect a failover, instead of waiting for
+ * the request timeout.
  */
 export const silentMs = 2_000
 
 /**
- * Interval of metadata refreshes while a broker stays silent, in ms: each may reveal a new leader.
+ * The interval between metadata refreshes while a broker is unresponsive, in ms. Each refresh may
+ * reveal a new leader.
  */
 export const silentBrokerRefreshMs = 500
 
@@ -43,14 +45,15 @@ export const maxEagerlyDecodedHeaders = 64
 export const maxDecodedHeaders = 1_000_000
 
 /**
- * How long to wait for an unknown topic without auto-creation, in ms: a new topic takes time to
- * propagate to all brokers.
+ * How long to wait for an unknown topic to appear when auto-creation is off, in ms. A new topic
+ * takes time to propagate to all brokers.
  */
 export const unknownTopicMs = 2_000
 
 /**
- * How long to wait for a topic that may be auto-created, in ms: enough for a controller failover.
- * Brokers do not report whether auto-creation is enabled.
+ * How long to wait for a topic that may be auto-created, in ms. It is long enough for a controller
+ * failover. The wait must be limited, because brokers do not report whether auto-creation is
+ * enabled.
  */
 export const createdTopicMs = 10_000
 

@@ -32,16 +32,17 @@ export interface KafkaOptions {
   /** How long cached metadata is used before it is refreshed, in ms. Default: 5 min. */
   readonly metadataMaxAgeMs?: number
   /**
-   * A pino logger, a logger that takes the message first, or the minimum level to log to standard
-   * error. Default: no logging.
+   * A pino logger, a logger whose methods take the message as their first argument, or a log level.
+   * With a level, messages of at least that level are written to standard error. Default: no
+   * logging.
    */
   readonly logger?: Logger | ApplicationLogger | LogLevel
   /**
-   * Overrides parts of the environment, for in-process networks or virtual time. `env.network`
-   * cannot be combined with `ssl`.
+   * Overrides parts of the client's runtime environment, for example to use an in-process network
+   * or a simulated clock. `env.network` cannot be combined with `ssl`.
    */
   readonly env?: Partial<ClientEnv>
-  /** Aborting it closes every producer, consumer and admin client of this `Kafka`. */
+  /** Aborting this signal closes every producer, consumer and admin client of this `Kafka`. */
   readonly signal?: AbortSignal
 }
 
@@ -65,7 +66,10 @@ const defaultPort = 9092
  */
 export const maxRequestTimeoutMs = 2 ** 31 - 1
 
-/** Throws ERR_INVALID_ARGUMENT with a message that names the option. */
+/**
+ * Validates the options and applies the defaults. If an option is invalid, throws
+ * ERR_INVALID_ARGUMENT with a message that names the option.
+ */
 export function resolveOptions(options: KafkaOptions): ResolvedOptions {
   const { brokers, clientId = 'klamm', retry = {} } = options
   const texts = entriesOf(brokers)
@@ -96,8 +100,8 @@ export function resolveOptions(options: KafkaOptions): ResolvedOptions {
 }
 
 /**
- * JavaScript callers may pass a number. It is converted to a string, so that the address parser's
- * error can suggest the intended address.
+ * Splits the `brokers` option into its entries. JavaScript callers may pass a number, which is
+ * converted to a string so that the address parser's error can suggest the intended address.
  */
 function entriesOf(brokers: unknown): readonly unknown[] {
   if (Array.isArray(brokers)) return brokers
@@ -105,7 +109,10 @@ function entriesOf(brokers: unknown): readonly unknown[] {
   throw invalid('brokers must be a string or an array of strings, got an object')
 }
 
-/** `host:port`, `host`, `[v6]:port`, `[v6]`, a bare IPv6 address, `unix:/path`. */
+/**
+ * Parses a broker address in one of these forms: `host:port`, `host`, `[v6]:port`, `[v6]`, an IPv6
+ * address without brackets, or `unix:/path`.
+ */
 export function parseAddress(text: string): Address {
   if (text.startsWith('unix:')) {
     const path = text.slice('unix:'.length)
@@ -114,7 +121,7 @@ export function parseAddress(text: string): Address {
   }
   const shown = text.replace(/^([a-z_]+:\/\/)?.*@/i, '$1***@')
   if (/^[a-z_]+:\/\//i.test(text)) {
-    throw invalid(`brokers: ${shown} is a URL; write host:port (TLS is the option \`ssl\`)`)
+    throw invalid(`brokers: ${shown} is a URL; write host:port (for TLS, set the option \`ssl\`)`)
   }
   // An IPv6 address without brackets has no port. Text counts as such an address if it contains
   // `::` or has all the colon-separated groups.

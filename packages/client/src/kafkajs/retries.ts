@@ -1,4 +1,4 @@
-// KafkaJS's retry options, backoff and final error.
+// Implements KafkaJS's retry options and backoff, and the error thrown when retries run out.
 
 import type { ClientCore } from '../core.ts'
 import { KafkaJSNumberOfRetriesExceeded } from './errors.ts'
@@ -38,7 +38,10 @@ export function waitsOf(retry: RetryOptions): number {
   return Math.min(totalMs, foreverMs)
 }
 
-/** Rejects with KafkaJSNumberOfRetriesExceeded, or immediately with a non-retriable error. */
+/**
+ * Calls `attempt` until it succeeds. Rejects with KafkaJSNumberOfRetriesExceeded when the retries
+ * run out. A non-retriable error is rethrown immediately.
+ */
 export async function retried<T>(
   { env, scope }: ClientCore,
   retry: RetryOptions,

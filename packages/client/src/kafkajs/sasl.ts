@@ -1,4 +1,4 @@
-// KafkaJS's SASL options, and their conversion to the native ones.
+// KafkaJS's SASL options, and their conversion to the Klamm client's SASL options.
 
 import { Buffer } from 'node:buffer'
 import type { SaslOptions } from '../network/sasl-options.ts'
@@ -58,8 +58,8 @@ export interface Mechanism {
 }
 
 /**
- * A custom mechanism always receives the host and port of `broker`, even when the connection is to
- * a different broker.
+ * Converts KafkaJS's SASL options to Klamm's. A custom mechanism always receives the host and port
+ * of `broker`, even when the connection is to a different broker.
  */
 export function ourSasl(
   given: SASLOptions | Mechanism,

@@ -1,4 +1,5 @@
-// Converts native errors to KafkaJS's classes. The native error, with more detail, is the `cause`.
+// Converts Klamm's errors to KafkaJS's error classes. The original error, which has more detail,
+// becomes the `cause`.
 
 import { KafkaError } from '../errors.ts'
 import {
@@ -13,7 +14,7 @@ import {
 } from './errors.ts'
 import { detailsOf, requestOf } from './network-events.ts'
 
-/** KafkaJS uses the former names of these errors. */
+/** Maps current Kafka error names to the former names that KafkaJS still uses. */
 const olderNames: ReadonlyMap<string, string> = new Map([
   ['UNKNOWN_SERVER_ERROR', 'UNKNOWN'],
   ['NOT_LEADER_OR_FOLLOWER', 'NOT_LEADER_FOR_PARTITION'],
@@ -30,7 +31,10 @@ export interface ProtocolErrorDetails {
   readonly retriable: boolean
 }
 
-/** Converts one item's broker error. A client-side error is thrown, failing the whole call. */
+/**
+ * Converts the error that a broker returned for one item of a request, such as a topic. If the
+ * error originated in the client instead, it is thrown, which fails the whole operation.
+ */
 export function brokerErrorOf(error: KafkaError): ProtocolErrorDetails {
   const said = protocolDetailsOf(error)
   if (said === undefined) throw translate(error)
@@ -55,7 +59,7 @@ export function kafkaJsErrorOf(error: unknown): KafkaJSError {
   return new KafkaJSNonRetriableError(String(translated), { cause: translated })
 }
 
-/** Awaits `attempt` and converts its error to KafkaJS's class. */
+/** Awaits `attempt` and converts any error that it throws to the matching KafkaJS error. */
 export async function translated<T>(attempt: () => T | Promise<T>): Promise<T> {
   try {
     return await attempt()
@@ -65,8 +69,8 @@ export async function translated<T>(attempt: () => T | Promise<T>): Promise<T> {
 }
 
 /**
- * Like `translated`, for calls that KafkaJS retries: a retriable error is wrapped in
- * KafkaJSNumberOfRetriesExceeded, because the retries have run out.
+ * Like `translated`, but for operations that KafkaJS retries. `attempt` has already used up its
+ * retries when it fails, so a retriable error is wrapped in KafkaJSNumberOfRetriesExceeded.
  */
 export async function translatedAfterRetries<T>(attempt: () => T | Promise<T>): Promise<T> {
   try {

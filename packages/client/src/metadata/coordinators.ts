@@ -45,9 +45,9 @@ export class Coordinators {
   }
 
   /**
-   * Set after a stale or failed lookup: the brokers that were wrongly reported as coordinator. A
-   * broker in a network partition may return a stale coordinator or none, so the next lookup goes
-   * to a random broker outside this set.
+   * The brokers that were wrongly reported as a coordinator. Defined only after a lookup failed or
+   * its result proved stale. A broker in a network partition may return a stale coordinator or
+   * none, so the next lookup goes to a random broker outside this set.
    */
   #staleBrokers: Set<number> | undefined
 
@@ -70,7 +70,8 @@ export class Coordinators {
     return retrying(env, { retry, deadlineMs, signal, closed: scope.signal }, async () => {
       const remainingMs = Math.max(0, deadlineMs - clock.monotonicMs())
       const asked = this.#ask[type].ask([key])
-      const found = await within(asked, clock, remainingMs, `coordinator of ${key}`, { signal })
+      const what = `looking up the coordinator of ${key}`
+      const found = await within(asked, clock, remainingMs, what, { signal })
       const brokerId = found.get(key)
       if (typeof brokerId === 'number') return brokerId
       throw brokerId ?? notAvailable(key)
@@ -133,10 +134,10 @@ export class Coordinators {
 function failure(key: string, errorCode: number, message: string | null): KafkaError {
   if (errorCode === 0) return notAvailable(key)
   const code = errorNameOf(errorCode)
-  return new KafkaError(code, `coordinator of ${key}: ${message || code}`)
+  return new KafkaError(code, `cannot find the coordinator of ${key}: ${message || code}`)
 }
 
 function notAvailable(key: string): KafkaError {
   const code = 'COORDINATOR_NOT_AVAILABLE'
-  return new KafkaError(code, `coordinator of ${key}: ${code}`)
+  return new KafkaError(code, `cannot find the coordinator of ${key}: ${code}`)
 }

@@ -118,7 +118,7 @@ export class Metadata implements Disposable {
     if (fresh !== undefined) return fresh
     const mayCreate = options.allowAutoTopicCreation ?? false
     const unknownUntilMs = clock.monotonicMs() + (mayCreate ? createdTopicMs : unknownTopicMs)
-    return this.#retrying(options, `metadata of ${name}`, unknownUntilMs, async () => {
+    return this.#retrying(options, `fetching metadata for ${name}`, unknownUntilMs, async () => {
       const found = (await (mayCreate ? this.#requestAndCreate : this.#ask).ask([name])).get(name)
       if (found === undefined) throw topicError(name, 'UNKNOWN_TOPIC_OR_PARTITION')
       if (KafkaError.is(found)) throw found
@@ -127,13 +127,13 @@ export class Metadata implements Disposable {
   }
 
   /**
-   * Fetches the named topics, or all, bypassing the cache. Topics that do not exist are omitted;
-   * other per-topic errors reject as in `topic`.
+   * Fetches metadata for the named topics, or for all topics, bypassing the cache. Topics that do
+   * not exist are omitted. Any other per-topic error rejects the promise, as in `topic()`.
    */
   async topics(names: Iterable<string> | 'all', options: TopicOptions = {}): Promise<TopicInfo[]> {
     const list = names === 'all' ? 'all' : [...new Set(names)]
     if (list.length === 0) return []
-    return this.#retrying(options, 'metadata of topics', 0, async () => {
+    return this.#retrying(options, 'fetching topic metadata', 0, async () => {
       const ask = options.allowAutoTopicCreation === true ? this.#requestAndCreate : this.#ask
       const found = await (list === 'all' ? this.#requestAll.ask([]) : ask.ask(list))
       const topics: TopicInfo[] = []
@@ -149,8 +149,9 @@ export class Metadata implements Disposable {
 
   /**
    * Marks a topic (by default, all topics) as stale, for example after NOT_LEADER_OR_FOLLOWER, and
-   * starts a background refresh. `cached` still returns it; `topic` fetches it again. Calls are
-   * coalesced into one request, and failures back off.
+   * starts a background refresh. `cached()` still returns the stale entry, whereas `topic()`
+   * fetches it again. Calls are coalesced into one request, and a failed refresh is retried with
+   * backoff.
    */
   invalidate(topic?: string): void {
     if (topic !== undefined) this.#cache.invalidate(topic)
@@ -159,8 +160,8 @@ export class Metadata implements Disposable {
   }
 
   /**
-   * Invalidates a topic whose metadata came from a broker that is known to be behind. The next
-   * request goes to a random broker, not just a connected one.
+   * Invalidates a topic whose metadata came from a broker that is known to lag behind. The next
+   * Metadata request goes to a random broker, even if that requires a new connection.
    */
   distrust(topic: string): void {
     this.#isSourceStale = true
@@ -205,7 +206,7 @@ export class Metadata implements Disposable {
     return true
   }
 
-  /** Keeps topics fresh: every `metadataMaxAgeMs`, and sooner after `invalidate`. */
+  /** Refreshes the topics' metadata every `metadataMaxAgeMs`, and sooner after `invalidate()`. */
   watch(topics: Iterable<string> | 'all', options: WatchOptions = {}): Watch {
     const events = {
       onUpdate: () => {
@@ -340,6 +341,8 @@ export class Metadata implements Disposable {
 
 function topicError(name: string, code: ErrorName): KafkaError {
   const isUnknown = code === 'UNKNOWN_TOPIC_OR_PARTITION'
-  const message = isUnknown ? `topic ${name} does not exist` : `metadata of ${name}: ${code}`
+  const message = isUnknown
+    ? `topic ${name} does not exist`
+    : `cannot fetch metadata for ${name}: ${code}`
   return new KafkaError(code, message, { topic: name })
 }

@@ -32,8 +32,8 @@ export class Refresher implements Disposable {
   #lastMs = Number.NEGATIVE_INFINITY
   #isRunning = false
   /**
-   * `#isRequestedAgain` is set if `now` was called during a refresh, and `#isInvalidatedAgain` if
-   * `soon` was.
+   * `#isRequestedAgain` is set if `now()` was called during a refresh. `#isInvalidatedAgain` is set
+   * if `soon()` was called during a refresh.
    */
   #isRequestedAgain = false
   #isInvalidatedAgain = false

@@ -49,7 +49,8 @@ export class TopicCache {
   }
 
   /**
-   * Merges a topic from a response. Returns the result and whether it differs from the cached one.
+   * Merges a topic from a Metadata response into the cache. Returns the merged topic, and whether
+   * it differs from the previously cached version.
    */
   learn(
     topic: TopicResponse,
@@ -63,7 +64,10 @@ export class TopicCache {
     return { info, hasChanged }
   }
 
-  /** Sets a partition's leader if the epoch is newer, and then returns the updated topic. */
+  /**
+   * Sets a partition's leader and returns the updated topic. Returns undefined if the partition is
+   * not cached or `epoch` is not newer than the cached leader epoch.
+   */
   lead(name: string, partition: number, leaderId: number, epoch: number): TopicInfo | undefined {
     const entry = this.#entries.get(name)
     const known = entry?.info.partitions[partition]
@@ -83,7 +87,8 @@ export class TopicCache {
 
 function infoOf(topic: TopicResponse, name: string, known: TopicInfo | undefined): TopicInfo {
   const { topicId, isInternal } = topic
-  // A re-created topic restarts at leader epoch 0.
+  // A re-created topic restarts at leader epoch 0, so ignore the cached partitions and their epochs
+  // if the topic id has changed.
   const before = known?.topicId === topicId ? known.partitions : []
   const partitions: PartitionInfo[] = []
   for (const response of topic.partitions) {

@@ -20,7 +20,7 @@ export interface TopicInfo {
   /** `zeroUuid` if the broker is too old to support topic ids. */
   readonly topicId: Uuid
   readonly isInternal: boolean
-  /** Partition `n` at index `n`. */
+  /** The topic's partitions, indexed by partition number. */
   readonly partitions: readonly PartitionInfo[]
 }
 

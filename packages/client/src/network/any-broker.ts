@@ -1,5 +1,6 @@
-// Requests that any broker can serve. After a stale response the request goes to a different
-// broker, and a slow request is hedged so that one hung broker does not block it.
+// Sends requests that any broker can serve. After a stale response, the next request goes to a
+// different broker. A slow request is also sent to a second broker, so that one hung broker does
+// not block it.
 
 import type { ClientEnv } from '../env.ts'
 import { shareForOneBroker, silentMs } from '../limits.ts'
@@ -15,7 +16,10 @@ export interface AnyOptions {
   readonly env: ClientEnv
   readonly brokers: Brokers
   readonly requestTimeoutMs: number
-  /** Set after a stale response: the brokers to avoid because they are probably stale too. */
+  /**
+   * The brokers to avoid because their metadata is probably stale. Undefined unless the previous
+   * response was stale.
+   */
   readonly avoided: ReadonlySet<number> | undefined
 }
 

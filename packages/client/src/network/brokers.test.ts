@@ -89,7 +89,7 @@ test('an API that the broker does not speak is refused without asking', async ()
   await using core = await opened(fake)
   const error = await fake.rejection(core.brokers.request(1, ListOffsets, offsetsOf('a')))
   expect(error).toMatchObject({ code: 'ERR_UNSUPPORTED_VERSION', retriable: false })
-  expect(error.message).toContain('no version of it')
+  expect(error.message).toContain('no version of this API')
 })
 
 test('a broker that knows ApiVersions only in an old version is understood', async () => {

@@ -1,5 +1,5 @@
-// The client's connection pool: broker addresses, one connection per broker and lane, and API
-// versions. All requests go through it.
+// The client's connection pool, through which all requests go. It tracks broker addresses and API
+// versions, and holds one connection per broker and traffic type (`Lane`).
 
 import type { BackoffOptions, Random } from '@klamm/base'
 import { type Address, addressText } from '@klamm/base/env'
@@ -16,21 +16,25 @@ import type { SaslOptions } from './sasl-options.ts'
 import { within } from './with-timeout.ts'
 
 /**
- * Each lane is a separate connection to the same broker. Responses arrive in request order, so a
- * long poll, a pending JoinGroup or a Produce waiting for replication would block later requests.
+ * A traffic type that gets its own connection to each broker. Responses arrive in request order, so
+ * on a shared connection a long poll, a pending JoinGroup or a Produce waiting for replication
+ * would block later requests.
  */
 export type Lane = 'main' | 'produce' | 'fetch' | 'coordinator'
 
 export interface RequestOptions {
   readonly signal?: AbortSignal | undefined
   /**
-   * How long to wait for the response, connecting included, in ms. Default: the client's
-   * `requestTimeoutMs`. Long polls must add their maximum wait time.
+   * How long to wait for the response, including the time to connect, in ms. Default: the client's
+   * `requestTimeoutMs`. For a long poll, the caller must add the request's maximum wait time.
    */
   readonly timeoutMs?: number | undefined
   /** Which of the connections to the broker to use. Default: `main`. */
   readonly lane?: Lane | undefined
-  /** The highest API version to use, for example when topic ids are unknown. */
+  /**
+   * The highest API version to use. For example, a caller that does not know the topic ids must
+   * avoid the versions that require them.
+   */
   readonly maxVersion?: number | undefined
 }
 
@@ -55,7 +59,10 @@ export interface BrokerEndpoint {
 export interface BrokersOptions {
   readonly env: ClientEnv
   readonly clientId: string
-  /** At least one. Used until brokers are known, and again when none of them is reachable. */
+  /**
+   * The bootstrap addresses (at least one). They are used until the brokers have been discovered,
+   * and again when no known broker is reachable.
+   */
   readonly bootstrap: readonly Address[]
   readonly sasl: SaslOptions | undefined
   readonly connectionTimeoutMs: number
@@ -75,7 +82,10 @@ export class Brokers implements AsyncDisposable {
   readonly #options: BrokersOptions
   readonly #login: SaslAuthenticator | undefined
   readonly #authProbe = new AuthProbe()
-  /** Keyed by lane and address, so a bootstrap connection is reused once its broker is known. */
+  /**
+   * Keyed by `Lane` and address rather than by broker id, so that a connection to a bootstrap
+   * address is reused once the id of the broker at that address is known.
+   */
   readonly #channels = new Map<string, Channel>()
   /**
    * Caches lookups in `#channels` by broker id. Cleared whenever addresses change or channels
@@ -98,7 +108,7 @@ export class Brokers implements AsyncDisposable {
 
   /**
    * Sends a request in the highest version that both sides support and resolves with the response,
-   * whatever error codes it holds. Requests on one lane to one broker are written in call order,
+   * whatever error codes it holds. Requests with the same broker and `Lane` are written in order,
    * synchronously if the connection is ready.
    *
    * Rejects with KafkaError ERR_CONNECTION (the broker may have processed the request),
@@ -126,7 +136,10 @@ export class Brokers implements AsyncDisposable {
     return this.#call(target, schema, body, options, false) as Promise<void>
   }
 
-  /** The version that `request` would use now. Connects if needed; rejects as `request` does. */
+  /**
+   * Returns the API version that `request()` would use now. Connects if necessary, and rejects with
+   * the same errors as `request()`.
+   */
   async versionFor(
     target: Target,
     schema: ApiSchema,
@@ -307,8 +320,8 @@ export class Brokers implements AsyncDisposable {
   }
 
   /**
-   * Whether other brokers should be preferred to this one. A problem on any one of the connections
-   * to the broker is enough.
+   * Whether other brokers should be preferred to the broker at `address`. True if any connection to
+   * that broker is failing, slow or throttled.
    */
   #isSuspect({ address }: Pick<Channel, 'address'>): boolean {
     for (const channel of this.#channels.values()) {
@@ -332,7 +345,10 @@ export class Brokers implements AsyncDisposable {
     return firstReady(this.#options.env.clock, this.#candidates(lane))
   }
 
-  /** Known brokers, then bootstrap addresses, each shuffled; suspect ones last. */
+  /**
+   * Returns the channels to try, in order: known brokers, then bootstrap addresses, each group
+   * shuffled. Channels to failing, slow or throttling brokers come last.
+   */
   #candidates(lane: Lane): Channel[] {
     const { env, bootstrap } = this.#options
     const known = [...this.#endpoints.values()].map(addressOf)

@@ -5,7 +5,10 @@ import type { Clock, Timer } from '@klamm/base/env'
 import type { ApiSchema, RequestOf } from '@klamm/protocol'
 import { abortedError, KafkaError } from '../errors.ts'
 
-/** Trace data of a request. Fields set when the request is written are undefined until then. */
+/**
+ * The trace data of a request. The fields that are set when the request is written to the socket
+ * are undefined before that.
+ */
 export interface RequestTrace {
   readonly clientId: string
   readonly brokerId: number | undefined
@@ -24,7 +27,10 @@ export interface RequestTrace {
 
 /** Observes the requests of one client. */
 export interface RequestObserver {
-  /** The request was issued. It is queued for a connection unless it was already written. */
+  /**
+   * Called when a request is issued. At that point, the request is either queued for a connection
+   * or already written to the socket.
+   */
   begun(request: RequestTrace): void
   /**
    * The request was written to the socket. For a request that was not queued, this is called before
@@ -35,7 +41,9 @@ export interface RequestObserver {
   ended(request: RequestTrace, error?: unknown): void
 }
 
-/** A body of any API. `Brokers.request` has already type-checked it against the schema. */
+/**
+ * The request body of any API. `Brokers.request` has already type-checked it against the schema.
+ */
 type Body = RequestOf<ApiSchema> | ((version: number) => RequestOf<ApiSchema>)
 
 export interface CallOptions {
@@ -58,7 +66,7 @@ export class Call {
   readonly maxVersion: number | undefined
   readonly hasAnswer: boolean
   readonly brokerId: number | undefined
-  /** The response; undefined when there is none. */
+  /** Resolves with the response, or with undefined for a request that has no response. */
   readonly promise: Promise<unknown>
   /** The API version in which the request was written; -1 until then. */
   version = -1
@@ -109,7 +117,10 @@ export class Call {
     return this.#timeoutMs
   }
 
-  /** Builds the request body for this version. Propagates errors of the caller's body function. */
+  /**
+   * Builds the request body for this API version. If the caller passed a function as the body, any
+   * error that the function throws is propagated.
+   */
   bodyFor(version: number): RequestOf<ApiSchema> {
     this.version = version
     if (this.#trace !== undefined) this.#trace.version = version

@@ -1,5 +1,5 @@
-// A reconnecting connection to one address on one lane. It connects on demand, queues requests in
-// order meanwhile, and backs off after each failure.
+// A reconnecting connection to one address, for one traffic type (`Lane`). It connects on demand,
+// queues requests in order while connecting, and backs off after each failure.
 
 import { Backoff, type BackoffOptions } from '@klamm/base'
 import { type Address, addressText, Deadline, NetworkError, type Timer } from '@klamm/base/env'
@@ -39,7 +39,8 @@ export interface ChannelOptions {
 const earliestRenewal = 0.85
 
 /**
- * Body of the ApiVersions request. The name may contain letters, digits, dots and dashes (KIP-511).
+ * The body of the ApiVersions request. `clientSoftwareName` may contain only letters, digits, dots
+ * and dashes (KIP-511).
  */
 export const introduction = {
   clientSoftwareName: 'klamm',
@@ -81,7 +82,8 @@ export class Channel {
   }
 
   /**
-   * True if the last attempt failed, responses are overdue, or the broker is throttling the client.
+   * True if the last connection attempt failed, responses are overdue, or the broker is throttling
+   * the client.
    */
   get isSuspect(): boolean {
     if (this.#backoff.failures > 0 || this.#connection?.isOverdue === true) return true
@@ -143,7 +145,7 @@ export class Channel {
   /** Starts connecting on behalf of the queued requests. */
   #connectSoon(): void {
     this.ready().then(undefined, () => {
-      // `#connect` has already failed every queued request.
+      // Ignore the error: `#connect` has already rejected every queued request with it.
     })
   }
 
@@ -299,7 +301,7 @@ export class Channel {
     if (this.#closed.signal.aborted) return
     if (!connection.hasServed) this.#options.authProbe.closedEarly()
     // A KafkaError means that the client closed the connection after a timeout or a malformed
-    // response: prefer other brokers for now.
+    // response. Count this as a failure, so that other brokers are preferred for now.
     if (KafkaError.is(error)) this.#backoff.failed()
     log.debug('connection lost', { ...this.#event, error })
     if (isInDoubt) this.#options.onStaleMetadata()
@@ -332,7 +334,7 @@ export class Channel {
     const reason = cause instanceof Error ? cause.message : `${cause}`
     const what = reason.includes(this.address) ? reason : `connecting to ${this.address}: ${reason}`
     const code = cause instanceof NetworkError ? cause.code : undefined
-    const hint = code === 'closed' ? '; the broker may not use TLS (check the option `ssl`)' : ''
+    const hint = code === 'closed' ? '; the broker might not use TLS (check the option `ssl`)' : ''
     // TLS failures, such as an untrusted certificate, do not go away on retry.
     return new KafkaError('ERR_CONNECTION', what + hint, { cause, retriable: code !== 'tls' })
   }

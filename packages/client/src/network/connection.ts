@@ -1,6 +1,6 @@
-// One connection to a broker. Requests are written in `send` order and responses are matched by
-// correlation id. It holds the broker's API versions. It never reconnects: `Channel` opens a new
-// one.
+// One connection to a broker, along with the API versions that the broker supports. Requests are
+// written in the order of the `send()` calls, and responses are matched by correlation id. A
+// `Connection` never reconnects: `Channel` opens a new one instead.
 
 import { int32At } from '@klamm/base'
 import {
@@ -32,8 +32,8 @@ export interface ConnectionOptions {
   /** The remote address for error messages, such as `127.0.0.1:9092`. */
   readonly address: string
   /**
-   * The connection is closed after this many ms without any response. A request with a shorter
-   * timeout fails without closing it.
+   * The connection is closed after this many ms without any response. If a request with a shorter
+   * timeout times out, only that request fails and the connection stays open.
    */
   readonly requestTimeoutMs: number
   /**
@@ -109,7 +109,7 @@ export class Connection {
     return this.#inFlight.size
   }
 
-  /** Whether the broker has not responded for `silentMs` beyond any long-poll wait. */
+  /** Whether the broker has not responded for `silentMs`, in addition to any long-poll wait. */
   get isSilent(): boolean {
     return this.#isSilent
   }
@@ -167,7 +167,7 @@ export class Connection {
       )
   }
 
-  /** Writes the request now. Errors fail the call instead of being thrown. */
+  /** Writes the request now. Never throws: an error rejects the request's promise instead. */
   send(call: Call): void {
     try {
       const version = this.#versions.choose(call.schema, call.maxVersion)
@@ -177,7 +177,10 @@ export class Connection {
     }
   }
 
-  /** Closes immediately. In-flight requests fail with ERR_CONNECTION and this cause. */
+  /**
+   * Closes the connection immediately. In-flight requests fail with ERR_CONNECTION, with `error` as
+   * the cause.
+   */
   close(error: Error): void {
     if (this.#isClosed) return
     this.#failure ??= error
@@ -226,15 +229,17 @@ export class Connection {
   }
 
   /**
-   * Responses arrive in order, so a missing response blocks all later ones: close the connection.
+   * Called when a written request times out or is aborted. Closes the connection if the oldest
+   * request has waited too long: responses arrive in order, so one missing response blocks all
+   * later ones.
    */
   readonly #onAbandoned = (call: Call, why: 'timeout' | 'abort'): void => {
     if (why === 'abort') return
     this.#overdue += 1
     const { clock, requestTimeoutMs, address } = this.#options
     const [oldest = call] = this.#inFlight.values()
-    // Use the oldest request's timeout if it is longer, as for a long poll, and subtract 10%
-    // because timers are inexact.
+    // Use the oldest request's timeout if it exceeds `requestTimeoutMs`, as it does for a long
+    // poll. Subtract 10% because timers are inexact.
     const limitMs = 0.9 * Math.max(requestTimeoutMs, oldest.timeoutMs)
     const silentMs = Math.round(clock.monotonicMs() - this.#oldestAtMs)
     if (silentMs < limitMs) return
@@ -286,7 +291,7 @@ export class Connection {
     }
   }
 
-  /** The error for a call that is in flight when the connection closes. */
+  /** Returns the error for a request that is still in flight when the connection closes. */
   #failureOf(call: Call, error: Error | undefined): unknown {
     if (KafkaError.is(error) && error.code !== 'ERR_CONNECTION') {
       if (error.code !== 'ERR_PROTOCOL') return error
@@ -300,8 +305,8 @@ export class Connection {
   }
 
   /**
-   * Includes the likely cause, because a broker that expects TLS or SASL just closes the
-   * connection.
+   * The error message for a lost connection. It includes the likely cause, because a broker that
+   * expects TLS or SASL closes the connection without sending an error.
    */
   get #lossText(): string {
     if (this.#hasServed) return 'the connection was lost before the response arrived'
@@ -352,7 +357,10 @@ function protocolError(error: Error, address: string): KafkaError {
   })
 }
 
-/** Gives a clear error for the two most common wrong ports: a TLS listener and an HTTP server. */
+/**
+ * Throws a clear error for the two most common cases of connecting to the wrong port: a TLS
+ * listener and an HTTP server.
+ */
 function checkFirstBytes(chunk: Uint8Array): void {
   const [first, second] = chunk
   if (beginsWithTls(chunk)) {

@@ -1,5 +1,6 @@
-// Finds the first candidate that connects. Each attempt starts when the previous one has failed or
-// is slow, so an address that drops packets costs at most a second.
+// Tries several broker addresses and finds the first that accepts a connection. Each attempt starts
+// when the previous one has failed or is slow, so an address that drops packets delays the search
+// by at most a second.
 
 import type { Clock } from '@klamm/base/env'
 import { KafkaError } from '../errors.ts'
@@ -46,7 +47,8 @@ export function firstReady<C extends Candidate>(
 }
 
 /**
- * Prefers a non-retriable error, such as failed authentication, to the generic connection error.
+ * Returns the error to report when all connection attempts have failed. A non-retriable error, such
+ * as failed authentication, takes precedence over the generic connection error.
  */
 function noneReady(errors: readonly unknown[]): unknown {
   const permanent = errors.find(error => KafkaError.is(error) && !error.retriable)

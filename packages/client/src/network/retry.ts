@@ -14,7 +14,7 @@ export interface RetryOptions {
    */
   readonly deadlineMs?: number | undefined
   readonly signal?: AbortSignal | undefined
-  /** Aborts when the client itself is closed, which ends every wait. */
+  /** A signal that aborts when the client is closed. It interrupts the backoff between attempts. */
   readonly closed?: AbortSignal | undefined
   /** Selects the errors to retry. Default: KafkaErrors that are `retriable`. */
   readonly isRetriable?: ((error: unknown) => boolean) | undefined

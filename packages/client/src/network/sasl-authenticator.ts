@@ -1,5 +1,5 @@
-// SASL authentication with the configured mechanism (KIP-43, KIP-152). Independent of the
-// connection: requests go through an `Ask` function.
+// SASL authentication with the configured mechanism (KIP-43, KIP-152). This code does not use the
+// connection directly: it sends requests through a `SendRequest` function.
 
 import {
   type ApiSchema,

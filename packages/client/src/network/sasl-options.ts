@@ -36,7 +36,10 @@ export interface CustomSasl {
 
 export type SaslOptions = PasswordSasl | BearerSasl | CustomSasl
 
-/** Throws ERR_INVALID_ARGUMENT. The message never contains credentials. */
+/**
+ * Validates the SASL options, and throws ERR_INVALID_ARGUMENT if they are invalid. The error
+ * message never contains credentials.
+ */
 export function checkSasl(options: SaslOptions): void {
   const problem = problemWith(options)
   if (problem !== undefined) throw new KafkaError('ERR_INVALID_ARGUMENT', `sasl: ${problem}`)

@@ -15,7 +15,9 @@ export class Versions {
     this.#ranges = ranges
   }
 
-  /** The highest version that both sides support, or -1. `limit` caps it. */
+  /**
+   * Returns the highest version, up to `limit`, that both sides support, or -1 if there is none.
+   */
   highest(schema: ApiSchema, limit = Number.POSITIVE_INFINITY): number {
     const range = this.#ranges.get(schema.key)
     if (range === undefined) return -1
@@ -24,7 +26,7 @@ export class Versions {
     return version >= Math.max(ourMin, range.minVersion) ? version : -1
   }
 
-  /** As `highest`; throws ERR_UNSUPPORTED_VERSION when there is none. */
+  /** Like `highest()`, but throws ERR_UNSUPPORTED_VERSION if there is no such version. */
   choose(schema: ApiSchema, limit?: number): number {
     const version = this.highest(schema, limit)
     if (version >= 0) return version
@@ -32,7 +34,7 @@ export class Versions {
     const [ourMin, ourMax] = schema.versions
     const theirs =
       range === undefined
-        ? 'no version of it'
+        ? 'no version of this API'
         : `versions ${range.minVersion} to ${range.maxVersion}`
     const most = Math.min(ourMax, limit ?? ourMax)
     throw new KafkaError(

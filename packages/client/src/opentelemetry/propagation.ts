@@ -10,8 +10,8 @@ const fromHeaders: TextMapGetter<Headers> = {
 
 /**
  * Returns the trace context in which a message was sent, or the root context if its headers have
- * none. Use it when iterating over messages: `context.with(contextOf(message), …)`. Handlers of
- * `run` get their context automatically.
+ * none. Use it when iterating over messages: `context.with(contextOf(message), …)`. Handlers passed
+ * to `consumer.run()` get their context automatically.
  */
 export function contextOf({ headers }: { readonly headers: Headers }): Context {
   return propagation.extract(ROOT_CONTEXT, headers, fromHeaders)

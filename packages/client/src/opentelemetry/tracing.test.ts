@@ -162,7 +162,7 @@ test('what fails is told with Kafka’s name for it, and after the end nothing i
   expect(failed?.attributes['error.type']).toBe('TOPIC_AUTHORIZATION_FAILED')
   expect(failed?.status).toEqual({
     code: SpanStatusCode.ERROR,
-    message: 'a record of t-0: TOPIC_AUTHORIZATION_FAILED',
+    message: 'failed to send a record to t-0: TOPIC_AUTHORIZATION_FAILED',
   })
   sdk[Symbol.dispose]()
   await cluster.settle(producer.send({ topic: 't', messages: [{ value: 'b' }] }))

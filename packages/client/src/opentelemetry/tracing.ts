@@ -1,5 +1,6 @@
-// Turns the client's diagnostics events into spans that follow the messaging semantic conventions.
-// Records carry the context of their `send` span in headers, and the consumer's span continues it.
+// Turns the client's diagnostics events into spans that follow OpenTelemetry's semantic conventions
+// for messaging. Records carry the context of their `send` span in their headers, so that the
+// consumer's span continues the same trace.
 
 import {
   type Attributes,
@@ -31,8 +32,9 @@ interface Ended {
 }
 
 /**
- * Enables tracing for all clients in this process: a span for every `send`, and one around every
- * call of a `run` handler. Dispose of the result to stop.
+ * Enables tracing for all clients in this process. Creates a span for every `producer.send()`, and
+ * a span around every call of a handler passed to `consumer.run()`. Dispose of the returned object
+ * to stop tracing.
  */
 export function traceClients({ tracerProvider }: TracingOptions = {}): Disposable {
   const tracer = (tracerProvider ?? trace).getTracer('@klamm/client')
@@ -84,8 +86,8 @@ function startProcess(tracer: Tracer, event: ProcessEvent): Span {
     ...(isOne && typeof first.key === 'string' ? { 'messaging.kafka.message.key': first.key } : {}),
     ...(isOne && first.value === null ? { 'messaging.kafka.message.tombstone': true } : {}),
   }
-  // Do not use the active context as the parent: it belongs to the caller of `run` and ended long
-  // ago.
+  // Do not use the active context as the parent: it belongs to the code that called
+  // `consumer.run()`, whose span ended long ago.
   const parent = isOne ? contextOf(first) : ROOT_CONTEXT
   const links = messages.flatMap(linkTo)
   const options = { kind: SpanKind.CONSUMER, attributes, links }
@@ -116,7 +118,7 @@ function linkTo(message: ProcessEvent['messages'][number]): Link[] {
   return sent === undefined ? [] : [{ context: sent }]
 }
 
-/** The partition and offset attributes of a `send` of a single record. */
+/** Returns the partition and offset span attributes, if the `send` contained a single record. */
 function placeOf(result: unknown): Attributes {
   const [first, second] = result as readonly RecordMetadata[]
   if (first === undefined || second !== undefined) return {}

@@ -1,5 +1,6 @@
-// The encoded form of one batch: a builder while records arrive, finished bytes once it is sent.
-// The bytes are kept for retries, and restamped or split when the accumulator requires it.
+// The encoded form of one batch: a `BatchBuilder` while records are being appended, and the
+// finished bytes once the batch has been sent. The bytes are kept for retries. When the accumulator
+// requires it, they are split, or their producer id, epoch and sequence number are rewritten.
 
 import { assert, present } from '@klamm/base'
 import {
@@ -48,11 +49,11 @@ export class BatchBytes implements RecordSink {
   }
 
   growthFor(recordBytes: number): number {
-    return present(this.#builder, 'cannot append: the batch was sent').growthFor(recordBytes)
+    return present(this.#builder, 'cannot append: batch already sent').growthFor(recordBytes)
   }
 
   append(record: NewRecord): void {
-    const builder = present(this.#builder, 'cannot append: the batch was sent')
+    const builder = present(this.#builder, 'cannot append: batch already sent')
     builder.append(record)
     this.#recordCount += 1
     this.#sizeInBytes = builder.sizeInBytes
@@ -95,7 +96,7 @@ export class BatchBytes implements RecordSink {
       const { key, value, timestamp } = cursor
       picked.append({ key, value, timestamp, headers: cursor.headers() })
     }
-    assert(at === indexes.length, 'cannot split a batch: a selected record index is not in it')
+    assert(at === indexes.length, 'cannot split a batch: a record index is out of range')
     return picked
   }
 }

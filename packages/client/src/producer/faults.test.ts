@@ -232,14 +232,14 @@ test('a record that is too large by itself is told with its size, the others are
     code: 'MESSAGE_TOO_LARGE',
     topic: 'a',
     message:
-      `a record of a-0: the batch of ${refusedBytes} bytes ` +
+      `failed to send a record to a-0: the batch of ${refusedBytes} bytes ` +
       "exceeds the topic's max.message.bytes",
   })
   // What the broker says itself is the better text.
   const errorMessage = '2000 bytes exceed max.message.bytes=1000'
   fake.on(Produce, request => refusal(request, 'MESSAGE_TOO_LARGE', { errorMessage }))
   const refused = producer.send({ topic: 'a', messages: numbered(1) })
-  expect((await fake.rejection(refused)).message).toBe(`a record of a-0: ${errorMessage}`)
+  expect((await fake.rejection(refused)).message).toBe(`failed to send a record to a-0: ${errorMessage}`)
   await fake.settle(producer.close())
 })
 
@@ -260,7 +260,7 @@ test('the records that a broker names fail alone', async () => {
     { value: [{ offset: 1 }] },
   ])
   expect((results[1] as PromiseRejectedResult).reason.message).toBe(
-    'a record of a-0: a compacted topic needs keys',
+    'failed to send a record to a-0: a compacted topic needs keys',
   )
   expect(values(fake, 'a')).toEqual(['v0', 'v2'])
   await fake.settle(producer.close())
@@ -276,7 +276,7 @@ test('of a call with many records the error tells how many failed', async () => 
   const error = await fake.rejection(producer.send({ topic: 'a', messages }))
   expect(error).toMatchObject({
     code: 'TOPIC_AUTHORIZATION_FAILED',
-    message: '2 of 4 records of a-1: TOPIC_AUTHORIZATION_FAILED',
+    message: 'failed to send 2 of 4 records to a-1: TOPIC_AUTHORIZATION_FAILED',
     partition: 1,
     retriable: false,
   })
@@ -291,7 +291,7 @@ test('a record that nobody acknowledges in time is given up, and the error says 
   expect(refused).toMatchObject({
     code: 'ERR_DELIVERY_TIMEOUT',
     message:
-      'a record of a-0: not acknowledged within 12000 ms, ' +
+      'failed to send a record to a-0: not acknowledged within 12000 ms, ' +
       'the last attempt ended with NOT_ENOUGH_REPLICAS',
     cause: { code: 'NOT_ENOUGH_REPLICAS' },
   })

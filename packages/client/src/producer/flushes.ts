@@ -18,7 +18,7 @@ export class Flushes {
     return this.#generations.length > 1
   }
 
-  /** Registers a call; pass the result to `ended` when it settles. */
+  /** Registers a `send()` call. Pass the returned generation to `ended()` when the call settles. */
   begun(): Generation {
     const last = this.#generations[this.#generations.length - 1] as Generation
     last.open += 1
@@ -37,7 +37,8 @@ export class Flushes {
   }
 
   /**
-   * Calls `done` once all calls started so far have settled; synchronously if they already have.
+   * Invokes `done` once all `send()` calls started so far have settled. If they have already
+   * settled, `done` is invoked synchronously.
    */
   flush(done: () => void): void {
     const last = this.#generations[this.#generations.length - 1] as Generation
@@ -45,7 +46,7 @@ export class Flushes {
       done()
       return
     }
-    // If no call started since the previous flush, the new flush completes together with that one.
+    // If no `send()` has started since the previous flush, both flushes complete together.
     const waited = last.open > 0 ? last : (this.#generations.at(-2) as Generation)
     waited.waiters.push(done)
     if (waited === last) this.#generations.push({ open: 0, waiters: [] })

@@ -1,5 +1,5 @@
-// Moves the records of `send` calls into the accumulator's batches. Calls wait first for topic
-// metadata and then for buffer space, in call order.
+// Moves the records of `send()` calls into the accumulator's batches. Each `send()` waits first for
+// topic metadata and then for buffer space, in the order in which the calls were made.
 
 import type { NewRecord } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
@@ -19,7 +19,7 @@ export interface IntakeOptions {
   readonly core: ClientCore
   readonly accumulator: Accumulator<BatchBytes, SendCall>
   readonly options: ResolvedProducerOptions
-  /** Called when records arrive or leaders change, so that a batch may be ready to send. */
+  /** Called when records arrive or leaders change, since a batch may then be ready to send. */
   readonly onReady: () => void
 }
 
@@ -31,14 +31,17 @@ export class Intake implements Disposable {
   readonly #placement: Placement
   readonly #topics = new Map<string, TopicState>()
   /**
-   * Send calls whose records have been assigned partitions and wait for buffer space, oldest first.
+   * The `send()` calls whose records have been assigned partitions and are waiting for buffer
+   * space, oldest first.
    */
   readonly #queue: SendCall[] = []
   readonly #watch: Watch
   readonly #record: Scratch = { key: null, value: null, headers: undefined, timestamp: -1 }
-  /** Total size in bytes of the send calls whose records are not in the accumulator yet. */
+  /**
+   * The total size, in bytes, of the `send()` calls whose records are not yet in the accumulator.
+   */
   #waitingBytes = 0
-  /** No waiting call expires before this time. */
+  /** None of the waiting `send()` calls reaches its delivery deadline before this time. */
   #overdueAtMs = Number.POSITIVE_INFINITY
 
   constructor({ core, accumulator, options, onReady }: IntakeOptions) {
@@ -54,12 +57,15 @@ export class Intake implements Disposable {
     })
   }
 
-  /** True while calls wait for buffer space; batches should then be sent without lingering. */
+  /**
+   * True while any `send()` is waiting for buffer space. Batches should then be sent without
+   * lingering.
+   */
   get isFull(): boolean {
     return this.#queue.length > 0
   }
 
-  /** The earliest deadline of the waiting calls; Infinity if there are none. */
+  /** The earliest delivery deadline of the waiting `send()` calls; Infinity if there are none. */
   get wakeAtMs(): number {
     let atMs = this.#queue[0]?.deadlineMs ?? Number.POSITIVE_INFINITY
     for (const { waiting } of this.#topics.values()) {
@@ -69,7 +75,7 @@ export class Intake implements Disposable {
     return atMs
   }
 
-  /** Whether a call of this size would be rejected with ERR_BUFFER_FULL. */
+  /** Whether a `send()` of this size would be rejected with ERR_BUFFER_FULL. */
   refuses(bytes: number): boolean {
     if (this.#options.onFull === 'wait') return false
     const bufferedBytes = this.#accumulator.bufferedBytes + this.#waitingBytes
@@ -101,9 +107,12 @@ export class Intake implements Disposable {
     if (isNew) this.#onReady()
   }
 
-  /** Fails the records of expired calls that have not reached the accumulator. */
+  /**
+   * For each `send()` call whose deadline has passed, fails the records that have not yet reached
+   * the accumulator.
+   */
   giveUpOverdue(nowMs: number): void {
-    // Avoid scanning the waiting calls, possibly thousands, for every new record.
+    // Avoid scanning the waiting `send()` calls, possibly thousands, for every new record.
     if (nowMs < this.#overdueAtMs) return
     for (const { waiting, lookupFailure } of this.#topics.values())
       expire(waiting, nowMs, lookupFailure)
@@ -118,7 +127,7 @@ export class Intake implements Disposable {
     this.dropOver()
   }
 
-  /** Removes finished calls. */
+  /** Removes the `send()` calls that have no records left to append from the waiting lists. */
   dropOver(): void {
     for (const { waiting } of this.#topics.values()) this.#removeOver(waiting)
     this.#removeOver(this.#queue)
@@ -174,7 +183,7 @@ export class Intake implements Disposable {
     this.#onReady()
   }
 
-  /** Appends as many of the call's records as the buffer has space for. */
+  /** Appends as many records of this `send()` call as the buffer has space for. */
   #write(call: SendCall): void {
     const accumulator = this.#accumulator
     const topic = this.#topic(call.topic)
@@ -209,8 +218,8 @@ export class Intake implements Disposable {
   }
 
   /**
-   * Fetches the topic's metadata repeatedly until no send call is waiting for it. One fetch may not
-   * be enough: a newer call may need a partition that is not known yet.
+   * Fetches the topic's metadata repeatedly until no `send()` is waiting for it. One fetch may not
+   * be enough, because a later `send()` may need a partition that is not known yet.
    */
   async #fetchMetadata(topic: TopicState, signal: AbortSignal): Promise<void> {
     while (topic.waiting.length > 0) {
@@ -218,8 +227,8 @@ export class Intake implements Disposable {
       try {
         info = await this.#find(topic, signal)
       } catch (error) {
-        // Keep trying after a transient error: each send call expires at its own deadline, and some
-        // calls may have just arrived.
+        // Keep trying after a transient error: each `send()` expires at its own deadline, and some
+        // may have only just started waiting.
         if (isTransient(error)) continue
         topic.isRequesting = false
         this.#failWaiting(topic, error)
@@ -240,7 +249,7 @@ export class Intake implements Disposable {
     }
     const options = { signal, allowAutoTopicCreation, onRetry }
     if (metadata.cached(topic.name) === undefined) return metadata.topic(topic.name, options)
-    // The topic is cached but lacks a partition that a call needs, so bypass the cache.
+    // The topic is cached but lacks a partition that a `send()` needs, so bypass the cache.
     const [fresh] = await metadata.topics([topic.name], options)
     return fresh ?? metadata.topic(topic.name, options)
   }
@@ -271,8 +280,8 @@ export class Intake implements Disposable {
 const bufferFull: Failure = { code: 'ERR_BUFFER_FULL', message: 'the producer buffer was full' }
 
 /**
- * Fails the send calls whose deadline has passed. `before` describes what they were waiting for,
- * for the error message.
+ * Fails the `send()` calls whose deadline has passed. `before` describes what they were waiting
+ * for, and is included in the error message.
  */
 function expire(calls: readonly SendCall[], nowMs: number, before: Failure | undefined): void {
   for (const call of calls) {
@@ -290,7 +299,7 @@ function failureOf(error: KafkaError): Failure {
   return { code: error.code, message: error.message, cause: error }
 }
 
-/** Whether the call has no records left to append. */
+/** Whether the `send()` call has no records left to append. */
 function isDone(call: SendCall): boolean {
   return call.isOver || call.next === call.count
 }
@@ -302,7 +311,7 @@ function noPartition({ topic, partitions }: SendCall, info: TopicInfo): KafkaErr
   return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', message, { topic, partition })
 }
 
-/** Creates a separate error for each call, so that callers do not share one. */
+/** Creates a new error for each failed `send()`, so that callers do not share an error object. */
 function topicError(topic: string, cause: unknown): KafkaError {
   if (!KafkaError.is(cause)) {
     return new KafkaError('ERR_CONNECTION', `failed to fetch the metadata of ${topic}`, {

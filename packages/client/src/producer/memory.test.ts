@@ -220,7 +220,9 @@ test('close waits no longer than it is told, tells everybody, and leaves nothing
   const [onItsWay, inLine, unknown] = await fake.settle(rejected)
   expect(onItsWay).toMatchObject({
     code: 'ERR_CLOSED',
-    message: 'a record of a-0: the producer was closed; it is unknown whether they were stored',
+    message:
+      'failed to send a record to a-0: the producer was closed; ' +
+      'it is unknown whether they were stored',
   })
   expect(inLine).toMatchObject({ code: 'ERR_CLOSED' })
   expect(unknown).toMatchObject({ topic: 'later' })

@@ -9,12 +9,14 @@ import type { Acks } from './accumulator/batch.ts'
  */
 export type RawData = string | Uint8Array
 
-/** Several values under one name become several headers, in that order. */
+/**
+ * The value of a header. An array of values under one name produces one header per value, in order.
+ */
 export type HeaderValue = RawData | null | undefined
 
 /**
- * An object, or name-value pairs if the order across names matters. Strings are sent as UTF-8; a
- * header with an undefined value is omitted.
+ * Headers as an object, or as name-value pairs if the order of headers with different names
+ * matters. Strings are sent as UTF-8. A header with an undefined value is omitted.
  */
 export type ProducerHeaders =
   | { readonly [name: string]: HeaderValue | readonly HeaderValue[] }
@@ -28,7 +30,7 @@ export interface ProducerMessage<K = RawData, V = RawData> {
   readonly headers?: ProducerHeaders | undefined
   /** An explicit partition, regardless of the key. Default: chosen by the partitioner. */
   readonly partition?: number | undefined
-  /** In ms since the epoch. Default: the time of the call. */
+  /** In ms since the epoch. Default: the time at which `send()` was called. */
   readonly timestamp?: number | undefined
 }
 
@@ -62,7 +64,10 @@ export interface SingleRecord<K = RawData, V = RawData>
   readonly topic: string
 }
 
-/** Where a record was stored. Offsets and times are numbers, exact up to 2^53 - 1; no bigint. */
+/**
+ * Where a record was stored. Offsets and timestamps are numbers rather than bigints, and are exact
+ * up to 2^53 - 1.
+ */
 export interface RecordMetadata {
   readonly topic: string
   readonly partition: number
@@ -73,8 +78,9 @@ export interface RecordMetadata {
    */
   readonly timestamp: number
   /**
-   * Set if a Klamm schedule topic dropped the record: a duplicate job, or a tombstone that found no
-   * job to cancel.
+   * Set if the broker discarded the record. This happens only on a Klamm schedule topic, which
+   * holds the delayed jobs of a queue: the record was a duplicate job, or a tombstone that matched
+   * no job to cancel.
    */
   readonly isDropped?: true
 }

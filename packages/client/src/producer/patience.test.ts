@@ -38,7 +38,7 @@ test('with every broker down each record gets all of its time, and the error say
   for (const error of await fake.settle(Promise.all([first, second]))) {
     expect(error).toMatchObject({ code: 'ERR_DELIVERY_TIMEOUT', cause: { code: 'ERR_CONNECTION' } })
     expect(error.message).toMatch(
-      /^a record of a: not acknowledged within 10000 ms, .* ERR_CONNECTION: no broker can be reached/,
+      /^failed to send a record to a: not acknowledged within 10000 ms, .* ERR_CONNECTION: no broker can be reached/,
     )
   }
   expect(fake.nowMs - atMs).toBeCloseTo(10_000, 0)
@@ -60,7 +60,7 @@ test('a record that joins others in waiting for a leader is not given up with th
   await fake.run(9_000)
   const second = producer.send(record('v1'))
   expect((await fake.settle(first)).message).toBe(
-    'a record of a-0: not acknowledged within 10000 ms, ' +
+    'failed to send a record to a-0: not acknowledged within 10000 ms, ' +
       'the last attempt ended with LEADER_NOT_AVAILABLE: a-0 has no leader',
   )
   fake.moveLeader('a', 0, 2)

@@ -1,5 +1,5 @@
-// Assigns partitions to a call's records, all or none: an invalid result from the partitioner for
-// one record must not leave the call partly sent.
+// Assigns partitions to all records of a `send()` call, or to none of them: if the partitioner
+// returns an invalid result for one record, the other records must not be sent.
 
 import { KafkaError } from '../errors.ts'
 import type { Partitioner, RecordToPlace } from './partitioners/partitioner.ts'
@@ -59,7 +59,7 @@ export class Placement {
     }
     if (isPartition(partition, topic.count)) return partition
     const range = `0 to ${topic.count - 1}`
-    return this.#error(call, `must return ${range}, got ${String(partition)}`)
+    return this.#error(call, `must return a partition from ${range}, got ${String(partition)}`)
   }
 
   #error({ topic }: SendCall, problem: string, cause?: unknown): KafkaError {

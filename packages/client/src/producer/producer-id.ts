@@ -1,5 +1,5 @@
-// Obtains a producer id from any broker, when the first records need sequence numbers and again
-// when the id is exhausted or fenced.
+// Obtains a producer id from any broker. An id is needed when the first records need sequence
+// numbers, and again when the current id is fenced or its epochs are exhausted.
 
 import { Backoff } from '@klamm/base'
 import { errorCodes, errorNameOf, InitProducerId } from '@klamm/protocol'
@@ -21,7 +21,7 @@ const newProducer = {
 export interface IdentificationOptions {
   readonly core: ClientCore
   readonly accumulator: Accumulator<BatchBytes, SendCall>
-  /** Called when the background attempts to obtain a producer id end, successfully or not. */
+  /** Called when the background task that obtains a producer id finishes, successfully or not. */
   readonly onOver: () => void
 }
 
@@ -54,7 +54,10 @@ export class Identification {
     throw new KafkaError(name, `failed to obtain a producer id: ${name}`)
   }
 
-  /** Retries in the background until it succeeds, fails permanently, or no records are left. */
+  /**
+   * Requests a producer id in the background. Retries until a request succeeds or fails
+   * permanently, or until no records are left to send.
+   */
   start(): void {
     if (this.#isRequesting) return
     this.#isRequesting = true

@@ -273,7 +273,7 @@ test('a partitioner that gives nonsense or throws fails the call, and nothing of
     const error = await fake.rejection(producer.send({ topic: 'a', messages: numbered(2) }))
     expect(error).toMatchObject({
       code: 'ERR_INVALID_ARGUMENT',
-      message: `the partitioner for a must return 0 to 1, got ${shown}`,
+      message: `the partitioner for a must return a partition from 0 to 1, got ${shown}`,
       topic: 'a',
     })
   }

@@ -42,8 +42,9 @@ export interface CloseOptions {
 const maxRequestBytes = 1024 * 1024
 
 /**
- * Sends records to topics. Records of one partition are stored in call order. Every `send` promise
- * settles: on acknowledgement, an error, the delivery timeout, or `close`.
+ * Sends records to topics. The records of each partition are stored in the order of the `send()`
+ * calls. Every promise from `send()` eventually settles: on acknowledgement, on an error, at the
+ * delivery timeout, or on `close()`.
  */
 export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   readonly #core: ClientCore
@@ -59,7 +60,10 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   #closeTimeoutMs = 30_000
   readonly #close = once(() => this.#shutDown())
 
-  /** Takes ownership of the core. Does not connect. Throws ERR_INVALID_ARGUMENT. */
+  /**
+   * Takes ownership of `core`, and does not connect yet. Throws ERR_INVALID_ARGUMENT if an option
+   * is invalid.
+   */
   constructor(core: ClientCore, given: ProducerOptions<K, V> = {}) {
     const { env, options: coreOptions } = core
     const options = resolveProducerOptions(given, env.random.fork('producer'))
@@ -99,9 +103,10 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   }
 
   /**
-   * Connects now; rejects with ERR_CONNECTION if no broker is reachable. Optional: the first `send`
-   * connects too, and waits for brokers to become available. A transactional producer fences its
-   * predecessors now, instead of at its first transaction.
+   * Connects now, and rejects with ERR_CONNECTION if no broker is reachable. Calling this method is
+   * optional: the first `send()` also connects, and waits for brokers to become available. A
+   * transactional producer fences earlier producers with the same transactional id now, instead of
+   * at its first transaction.
    */
   async connect({ signal }: SendOptions = {}): Promise<void> {
     this.#throwIfClosed()
@@ -119,22 +124,26 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
 
   /**
    * Sends messages to one topic. Resolves with each message's partition and offset, in message
-   * order, once all are acknowledged. If any fails, rejects with the first failure after all have
-   * settled; the others may be stored. After ERR_SERIALIZATION, ERR_INVALID_ARGUMENT or
-   * ERR_BUFFER_FULL nothing was sent.
+   * order, once all are acknowledged. If any message fails, rejects with the first failure after
+   * all messages have settled; the other messages may have been stored. If the error is
+   * ERR_SERIALIZATION, ERR_INVALID_ARGUMENT or ERR_BUFFER_FULL, nothing was sent.
    */
   send(record: ProducerRecord<K, V>, options: SendOptions = {}): Promise<RecordMetadata[]> {
     return this.#driver === undefined ? this.#send(record, options) : outsideTransaction()
   }
 
-  /** Like `send`, for several topics. Results are ordered by topic, then by message, as given. */
+  /**
+   * Like `send()`, but for several topics. The results are in the order in which the topics and
+   * their messages were given.
+   */
   sendBatch(batch: ProducerBatch<K, V>, options: SendOptions = {}): Promise<RecordMetadata[]> {
     return this.#driver === undefined ? this.#sendBatch(batch, options) : outsideTransaction()
   }
 
   /**
-   * Sends one message and resolves with its own result. Always handle the promise: it is easy to
-   * forget when sending many, and an unhandled rejection terminates the process.
+   * Sends one message and resolves with that message's result. Always handle the returned promise.
+   * This is easy to forget when sending many messages, and an unhandled rejection terminates the
+   * process.
    */
   enqueue(record: SingleRecord<K, V>, options: SendOptions = {}): Promise<RecordMetadata> {
     return this.send(
@@ -144,9 +153,10 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   }
 
   /**
-   * Runs `work` in a transaction, commits when it returns, and resolves with its result. Aborts if
-   * it throws or any of its writes fails, and rejects with that error. ERR_COMMIT_UNKNOWN is the
-   * only error after which the transaction may have committed. One transaction runs at a time.
+   * Runs `work` in a transaction, commits when `work` returns, and resolves with its result. If
+   * `work` throws or any of its writes fails, aborts the transaction and rejects with that error.
+   * ERR_COMMIT_UNKNOWN is the only error after which the transaction may have committed. One
+   * transaction runs at a time.
    */
   async transaction<T>(
     work: (transaction: TransactionScope<K, V>) => T | PromiseLike<T>,
@@ -178,9 +188,10 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   }
 
   /**
-   * Stops accepting records, delivers pending ones until the timeout, and closes the connections.
-   * Sends still pending then reject with ERR_CLOSED. Repeated calls wait for the same shutdown.
-   * An open transaction is aborted, unless its commit was requested.
+   * Stops accepting records, delivers pending records until the timeout, and closes the
+   * connections. Sends that are still pending at the timeout reject with ERR_CLOSED. Calling
+   * `close()` again waits for the same shutdown. An open transaction is aborted, unless its commit
+   * was requested.
    */
   close({ timeoutMs }: CloseOptions = {}): Promise<void> {
     if (timeoutMs !== undefined && !this.#isClosed) this.#closeTimeoutMs = timeoutMs
@@ -246,7 +257,9 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     })
   }
 
-  /** `together` lists all calls that belong to the same `send` or `sendBatch`. */
+  /**
+   * `together` lists all `SendCall`s of the same `send()` or `sendBatch()`, one per topic entry.
+   */
   #start(
     together: readonly SendCall[],
     call: SendCall,
@@ -268,7 +281,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     call: SendCall,
     signal: AbortSignal | undefined,
   ): Promise<RecordMetadata[]> {
-    // This call was already rejected together with an earlier call of the same `sendBatch`.
+    // This `SendCall` was already rejected along with an earlier one of the same `sendBatch()`.
     if (call.isOver) return call.promise
     call.generation = this.#flushes.begun()
     if (signal !== undefined) this.#listen(call, signal)

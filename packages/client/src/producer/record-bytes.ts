@@ -27,7 +27,8 @@ export function fieldBytes<T>(
   const { topic, field } = context
   throw new KafkaError(
     'ERR_SERIALIZATION',
-    `the ${field} of a record of ${topic} is ${kindOf(data)}: give the producer a serializer for it`,
+    `the ${field} of a record for ${topic} is ${kindOf(data)}: ` +
+      'give the producer a serializer for it',
     { topic },
   )
 }
@@ -82,7 +83,7 @@ function addHeader(
   if (value === null || value instanceof Uint8Array) list.push({ key, value })
   else if (typeof value === 'string') list.push({ key, value: Buffer.from(value) })
   else {
-    const problem = `the header ${key} of a record of ${topic} is ${kindOf(value)}`
+    const problem = `the header ${key} of a record for ${topic} is ${kindOf(value)}`
     throw new KafkaError('ERR_INVALID_ARGUMENT', `${problem}; it must be a string or bytes`, {
       topic,
     })

@@ -32,11 +32,12 @@ export interface ResolvedProducerOptions {
 const maxIdempotentInFlight = 5
 
 /**
- * Bytes of keyless records sent to one partition before switching: enough for an efficient batch.
+ * How many bytes of keyless records go to one partition before the partitioner switches to another.
+ * This is enough for an efficient batch.
  */
 const stickyRunBytes = 64 * 1024
 
-/** Throws ERR_INVALID_ARGUMENT. */
+/** Throws ERR_INVALID_ARGUMENT if an option is invalid. */
 export function resolveProducerOptions<K, V>(
   options: ProducerOptions<K, V>,
   random: Random,
@@ -81,7 +82,7 @@ export function resolveProducerOptions<K, V>(
   }
 }
 
-/** Merges a call's overrides with the producer's settings. */
+/** Merges the overrides passed to one `send()` with the producer's settings. */
 export function settingsOf(call: SendSettings, own: BatchSettings): BatchSettings {
   if (call.acks === undefined && call.compression === undefined) return own
   return {
@@ -124,6 +125,6 @@ function integer(name: string, value: number, least: number): number {
 function milliseconds(name: string, value: number, least: number): number {
   if (typeof value === 'number' && value >= least) return value
   throw invalid(
-    `${name} must be a number of milliseconds of at least ${least}, got ${String(value)}`,
+    `${name} must be a number, at least ${least} ms, got ${String(value)}`,
   )
 }

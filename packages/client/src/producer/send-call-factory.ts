@@ -44,7 +44,8 @@ export class SendCallFactory<K, V> {
       {
         topic,
         settings,
-        // Without acks=all, records can be lost unnoticed, which would leave sequence gaps.
+        // Idempotence requires acks=all. With fewer acks, records can be lost unnoticed, which
+        // would leave gaps in the sequence numbers.
         isIdempotent: this.#options.isIdempotent && settings.acks === 'all',
         deliveryTimeoutMs,
         deadlineMs: nowMs + deliveryTimeoutMs,
@@ -78,7 +79,7 @@ export class SendCallFactory<K, V> {
       throw invalid(`a message for ${topic} must have a value; use null for a tombstone`, topic)
     }
     if (partition !== undefined && partition !== null && !isIndex(partition)) {
-      const message = `partition must be a non-negative integer for ${topic}, got ${partition}`
+      const message = `the partition for ${topic} must be a non-negative integer, got ${partition}`
       throw invalid(message, topic)
     }
     if (timestamp !== undefined && !isTimestamp(timestamp)) {

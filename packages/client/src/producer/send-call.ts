@@ -1,5 +1,5 @@
-// One `send` to one topic: its records and their outcomes. There is one promise per call, and the
-// only per-record allocation is the result.
+// Represents one `send()` to one topic: its records and their delivery results. There is one
+// promise for the whole `send()`, and the only per-record allocation is the `RecordMetadata`.
 
 import { Buffer } from 'node:buffer'
 import type { RecordHeader } from '@klamm/protocol'
@@ -15,7 +15,7 @@ export interface CallFrame {
   readonly settings: BatchSettings
   readonly isIdempotent: boolean
   readonly deliveryTimeoutMs: number
-  /** On the monotonic clock. */
+  /** The delivery deadline, on the monotonic clock. */
   readonly deadlineMs: number
   /** Timestamp of records that have none of their own. */
   readonly wallMs: number
@@ -28,8 +28,9 @@ interface FailedAt {
 }
 
 /**
- * Invariant: the records before index `next` were passed to the accumulator; `#open` counts the
- * unsettled records; once the call has settled, its result does not change.
+ * Invariants: the records before index `next` have been passed to the accumulator. `#open` counts
+ * the records that have been neither acknowledged nor failed. Once the promise has settled, its
+ * result does not change.
  */
 export class SendCall implements CallFrame {
   readonly topic: string
@@ -51,7 +52,7 @@ export class SendCall implements CallFrame {
   /** An upper bound on the size of all records. */
   bytes = 0
   next = 0
-  /** The group of calls, delimited by flushes, in which this call started; see `Flushes`. */
+  /** The group of `send()` calls between two flushes to which this call belongs; see `Flushes`. */
   generation: Generation | undefined
   /** Removes the listener from the caller's abort signal. */
   stopListening: (() => void) | undefined
@@ -168,7 +169,7 @@ export class SendCall implements CallFrame {
       this.failed(failure, { partition: undefined, mayBeStored: false })
   }
 
-  /** Rejects the call now, whatever happens to its records. */
+  /** Rejects the promise of this `send()` now, regardless of what later happens to its records. */
   end(error: KafkaError): void {
     if (this.#isOver) return
     this.#over()
@@ -193,12 +194,11 @@ export class SendCall implements CallFrame {
     const { topic } = this
     const { partition } = failure
     const where = partition === undefined ? topic : `${topic}-${partition}`
-    const what =
-      this.count === 1 ? `a record of ${where}` : `${this.#failedCount} of ${this.count} records`
-    const place = this.count === 1 ? '' : ` of ${where}`
+    const what = this.count === 1 ? 'a record' : `${this.#failedCount} of ${this.count} records`
     const doubt = this.#mayBeStored ? '; it is unknown whether they were stored' : ''
     const why = this.#reason(failure)
-    return new KafkaError(failure.code as KafkaErrorCode, `${what}${place}: ${why}${doubt}`, {
+    const message = `failed to send ${what} to ${where}: ${why}${doubt}`
+    return new KafkaError(failure.code as KafkaErrorCode, message, {
       topic,
       ...(partition === undefined ? {} : { partition }),
       mayBeStored: this.#mayBeStored,

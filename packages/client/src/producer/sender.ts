@@ -95,7 +95,8 @@ export class Sender implements Disposable {
   }
 
   /**
-   * Notes that a call was aborted, so that unsent batches with only aborted records are dropped.
+   * Records that a `send()` was aborted, so that unsent batches that contain only aborted records
+   * are dropped.
    */
   aborted(): void {
     this.#hasAborted = true
@@ -330,7 +331,7 @@ function notifyOwners({ queue, batch, outcome }: Settlement<BatchBytes, SendCall
   const { baseOffset, logAppendTimeMs } = outcome
   const dropped = outcome.dropped?.length ? new Set(outcome.dropped) : undefined
   for (let index = 0; index < owners.length; index++) {
-    const owner = present(owners[index], 'a record in a batch has no send call')
+    const owner = present(owners[index], 'a batched record belongs to no send() call')
     const offset = baseOffset < 0 ? -1 : baseOffset + index
     owner.stored(
       places[index] as number,

@@ -1,5 +1,5 @@
-// The producer's state for one topic: its partitions for the partitioner, their queues, and the
-// calls that are waiting for its metadata.
+// The producer's state for one topic: the partition information that the partitioner needs, each
+// partition's queue, and the `send()` calls that are waiting for the topic's metadata.
 
 import type { TopicInfo } from '../metadata/metadata.ts'
 import type { PartitionQueue } from './accumulator/partition-queue.ts'
@@ -10,7 +10,10 @@ import type { SendCall } from './send-call.ts'
 
 export class TopicState implements PartitionsView {
   readonly name: string
-  /** Calls waiting for metadata, oldest first. The current lookup is for the oldest call. */
+  /**
+   * The `send()` calls that are waiting for metadata, oldest first. The current lookup is for the
+   * oldest of them.
+   */
   readonly waiting: SendCall[] = []
   isRequesting = false
   /** Why the last metadata lookup failed. */

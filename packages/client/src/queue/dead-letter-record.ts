@@ -11,14 +11,14 @@ const prefix = '__dlq.errors.'
 interface DeadLetterFields {
   readonly id: string
   /**
-   * The job's position in its topic. If a dead letter was written twice, both copies have the same
-   * origin.
+   * The topic, partition and offset of the original job. If a dead letter was written twice, both
+   * copies have the same origin.
    */
   readonly origin: string
   readonly topic: string | undefined
   readonly error: string
   readonly attemptsMade: number
-  /** Why the broker could not copy the job's data. */
+  /** If the broker could not copy the job's data into the dead letter, the reason why. */
   readonly omitted: string | undefined
 }
 
@@ -36,16 +36,19 @@ export function deadLetterFields({ headers, offset, key }: StoredRecord): DeadLe
   }
 }
 
-/** The headers that describe the job's previous pass through the queue; a redrive drops them. */
+/**
+ * The headers that describe the job's previous pass through the queue. They are removed when a dead
+ * letter is redriven (added to the queue again).
+ */
 const dropped: ReadonlySet<string> = new Set([
   ...Object.values(jobHeaders).filter(name => name !== jobHeaders.name),
   addedHeader,
 ])
 
 /**
- * Builds the record that redrives a dead letter through the schedule topic, with the attempts
- * reset. Its key is derived from the dead letter, so that the broker drops a second redrive of the
- * same dead letter.
+ * Builds the record that adds a dead letter to the queue again (a redrive), with its attempt count
+ * reset. The record is written to the schedule topic. Its key is derived from the dead letter, so
+ * that the broker drops a second redrive of the same dead letter as a duplicate.
  */
 export function redriveMessage(
   topics: QueueTopics,

@@ -1,7 +1,8 @@
-// Lists, redrives and removes dead letters. Single records cannot be deleted from a log, so the
-// offsets of handled dead letters are stored as ranges in records of the control topic. Each such
-// record also contains the ranges of all records that its writer had read; a reader merges in the
-// ranges of records that were written concurrently.
+// Lists, redrives (adds to the queue again) and removes dead letters. Individual records cannot be
+// deleted from a log, so the offsets of redriven and removed dead letters are stored as ranges in
+// records of the queue's control topic. Each such record also repeats the ranges of all records
+// that its writer had read. A reader therefore needs only the last record, plus any records that
+// were written concurrently with it.
 
 import { Buffer } from 'node:buffer'
 import type { StoredRecord } from '@klamm/protocol'
@@ -22,8 +23,8 @@ import type { DeadLetter, ListOptions } from './types.ts'
 export type DeadLetterSelection = { readonly ids: readonly string[] } | { readonly all: true }
 
 /**
- * A header whose value is an offset in the control topic. The record with this header also contains
- * the handled ranges of all records below that offset.
+ * A header whose value is an offset in the control topic. A record with this header repeats the
+ * ranges of redriven and removed dead letters from all records below that offset.
  */
 const includesHeader = 'klamm.includes'
 
@@ -129,8 +130,8 @@ export class DeadLetters<Data = unknown> {
   }
 
   /**
-   * Passes the selected dead letters to `handle` in pages, and marks those that `handle` returns as
-   * handled.
+   * Passes the selected dead letters to `handle`, one page at a time. The dead letters that
+   * `handle` returns are recorded as handled (redriven or removed).
    */
   async #handle(
     which: DeadLetterSelection,
@@ -177,8 +178,8 @@ async function readState(context: QueueContext): Promise<DeadLetterState> {
   // collapses all ranges below that offset into one.
   let handled: OffsetRange[] = [{ start: 0, end: all.start }]
   /**
-   * Merges the ranges of the records between two offsets into `handled`. Resolves with the
-   * `klamm.includes` header of the last record.
+   * Reads the control topic's records from `from` to `until`, and merges the offset ranges that
+   * they contain into `handled`. Resolves with the `klamm.includes` header of the last record.
    */
   const merge = async (from: number, until: number): Promise<number> => {
     let includes = 0

@@ -17,7 +17,7 @@ interface DueJobs {
   readonly active: number
   readonly backingOff: number
   readonly oldestWaitingAt: number | undefined
-  /** Offsets that are known to be finished. */
+  /** The offsets of the jobs that are known to be finished. */
   readonly finished: readonly OffsetRange[]
 }
 
@@ -72,7 +72,7 @@ export function describeOnLeader(
   })
 }
 
-/** Apache Kafka reports only the lag, in which running jobs count as waiting. */
+/** Apache Kafka reports only the share group's lag, so running jobs are counted as waiting. */
 async function describeOnKafka(
   { core, name }: QueueContext,
   partitions: readonly TopicPartition[],

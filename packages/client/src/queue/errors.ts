@@ -1,8 +1,12 @@
-// The error with which a handler ends a job's retries, and helpers for the queue's own errors.
+// `UnrecoverableError`, which a job handler throws to prevent further retries, and helpers for the
+// queue's own errors.
 
 import { KafkaError } from '../errors.ts'
 
-/** Thrown by a handler to move the job to the dead letters without further attempts. */
+/**
+ * A job handler throws this error to move the job to the dead letter topic without further
+ * attempts.
+ */
 export class UnrecoverableError extends Error {
   override readonly name = 'UnrecoverableError'
 }
@@ -32,18 +36,21 @@ export function isDenied(error: unknown): error is KafkaError {
   return KafkaError.is(error) && error.code.endsWith('_AUTHORIZATION_FAILED')
 }
 
-/** A handler may throw anything; listeners always receive an Error. */
+/**
+ * Converts a thrown value to an Error. A job handler may throw any value, but event listeners
+ * always receive an Error.
+ */
 export function asError(thrown: unknown): Error {
   if (thrown instanceof Error) return thrown
   return new Error(typeof thrown === 'string' ? thrown : shown(thrown), { cause: thrown })
 }
 
-/** The text of an error in a dead letter. */
+/** Formats an error as the text that is stored in a dead letter. */
 export function errorText({ name, message }: Error): string {
   return name === 'Error' || name === 'KafkaError' ? `${message}` : `${name}: ${message}`
 }
 
-/** A value as it appears in an error message. */
+/** Formats a value for use in an error message. */
 export function shown(value: unknown): string {
   if (typeof value === 'string') return `'${value.length > 60 ? `${value.slice(0, 60)}…` : value}'`
   if (typeof value === 'function') return 'a function'

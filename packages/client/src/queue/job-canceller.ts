@@ -1,5 +1,6 @@
-// Cancels jobs. A delayed job is deleted from the schedule topic. Any other job stays in its log,
-// so its id is written to the control topic, which every worker follows.
+// Cancels jobs. A delayed job is deleted from the schedule topic. Any other job cannot be deleted
+// from its log, so its id is written to the queue's control topic, which every worker reads
+// continuously.
 
 import { KafkaError } from '../errors.ts'
 import type { Producer } from '../producer/producer.ts'

@@ -1,6 +1,6 @@
 // Turns jobs into records and sends them. A plain job goes straight to the topic that workers read.
-// A job with a time, an id or an order key goes to the schedule topic, whose leader later moves the
-// job to the topic that workers read.
+// A job with a `delay`, `runAt`, `jobId` or `key` option goes to the schedule topic, whose leader
+// later moves the job to the topic that workers read.
 
 import { jobHeaders } from '@klamm/protocol'
 import { invalid } from '../errors.ts'
@@ -61,7 +61,7 @@ export class JobProducer<Data> {
     return this.#lastStamp
   }
 
-  /** Throws for an invalid job; sends nothing. */
+  /** Validates a job and builds its record, without sending it. Throws if the job is invalid. */
   prepare(
     name: string,
     data: Data,
@@ -94,7 +94,7 @@ export class JobProducer<Data> {
     return { id, name, addedAt, topic: topics.later, message }
   }
 
-  /** Resolves with one result per job, in their order. */
+  /** Sends the jobs, and resolves with one result per job, in the same order. */
   async sendAll(jobs: readonly OutgoingJob[], options: AddOptions): Promise<RecordMetadata[]> {
     const byTopic = new Map<string, ProducerMessage[]>()
     const places = jobs.map(({ topic, message }) => {

@@ -4,12 +4,12 @@ const hourMs = 3_600_000
 const dayMs = 24 * hourMs
 
 /**
- * Maximum size of job data, a result or progress. With the headers added, the record is still
- * within the default batch limit of 1 MiB.
+ * The maximum size of a job's data, result or progress value. Even with its headers, the record
+ * then stays within the default batch limit of 1 MiB.
  */
 export const maxPayloadBytes = 1_000_000
 
-/** The longest job id, job name, order key or scheduler id, in characters. */
+/** The maximum length of a job id, job name, ordering key or scheduler id, in characters. */
 export const maxLabelLength = 256
 
 /**
@@ -50,7 +50,10 @@ export const clockSkewMs = 10_000
  */
 export const completionLingerMs = 25
 
-/** An event reader remembers at least this many jobs or bytes, and at most twice as many. */
+/**
+ * An `EventReader` starts a new cache generation when the current one holds this many jobs or
+ * bytes. It keeps two generations, so it caches at most twice these amounts.
+ */
 export const rememberedJobs = 100_000
 export const rememberedBytes = 16 * 1024 * 1024
 
@@ -58,8 +61,8 @@ export const rememberedBytes = 16 * 1024 * 1024
 export const idleReaderMs = 30_000
 
 /**
- * How long a worker holds back jobs while it cannot read cancellations. This period is longer than
- * a failover takes.
+ * How long a worker postpones running jobs while it cannot read cancellations from the control
+ * topic. This period is longer than a broker failover takes.
  */
 export const cancellationWaitMs = 20_000
 
@@ -69,13 +72,19 @@ export const cancellationWaitMs = 20_000
  */
 export const abortGraceMs = 1_000
 
-/** How long a handler in a thread has to react to its signal before the thread is terminated. */
+/**
+ * How long a handler that runs in a worker thread has to react to its abort signal before the
+ * thread is terminated.
+ */
 export const threadGraceMs = 100
 
 /** How long a thread may take to start and import the handler's module. */
 export const threadStartMs = 60_000
 
-/** The highest concurrency of a handler in threads: each running job has a thread. */
+/**
+ * The maximum concurrency for a handler that runs in worker threads, where each running job needs
+ * its own thread.
+ */
 export const maxThreads = 256
 
 export const maxConcurrency = 100_000
@@ -83,5 +92,7 @@ export const maxConcurrency = 100_000
 /** The longest delay of Node's timers. */
 export const maxTimerMs = 2 ** 31 - 1
 
-/** The highest `limit` of a listing, whose jobs are all held in memory. */
+/**
+ * The maximum `limit` option of the methods that list jobs, which hold all listed jobs in memory.
+ */
 export const maxListed = 10_000

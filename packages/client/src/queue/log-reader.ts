@@ -1,4 +1,5 @@
-// Reads single partitions from their leaders without a consumer, for listings and events.
+// Reads individual partitions directly from their leaders, without a consumer. Used to list jobs
+// and to read job events.
 
 import {
   Fetch,
@@ -53,7 +54,10 @@ export function requestLeader<T>(
   })
 }
 
-/** The error of a partition in a response, or an error if the response lacks the partition. */
+/**
+ * Returns the error that a response reports for a partition, if any. Also returns an error if the
+ * partition is missing from the response.
+ */
 export function partitionError(
   { topic, partition }: TopicPartition,
   action: string,
@@ -66,7 +70,10 @@ export function partitionError(
   return errorOf(response.errorCode, response.errorMessage ?? null, name, { topic, partition })
 }
 
-/** `latest` is the last stable offset. Returns -1 if no record is at or after a given time. */
+/**
+ * Looks up an offset with ListOffsets. `latest` means the last stable offset. If `spec` is a
+ * timestamp and no record is at or after it, returns -1.
+ */
 export async function offsetAt(
   core: ClientCore,
   at: TopicPartition,
@@ -130,8 +137,8 @@ export async function* readRanges(
   let offset = 0
   for (let range = rangeFor(offset); range !== undefined; range = rangeFor(offset)) {
     offset = Math.max(offset, range.start)
-    // The fetch's maximum wait matters only while a new leader's high watermark is still below the
-    // end of the range.
+    // The records in the range already exist, so the fetch normally returns immediately. It waits
+    // only while a new leader's high watermark is still below the end of the range.
     const { records, nextOffset } = await readPage(core, at, offset, 5_000)
     if (nextOffset <= offset) {
       const message = `reading ${at.topic}-${at.partition}: offset ${offset} is not available`
@@ -161,8 +168,8 @@ export function pageOf({ batches }: ReturnType<typeof fetchedRecords>, from: num
       }
     } catch (error) {
       if (!(error instanceof RecordsError)) throw error
-      // End the page here: the unreadable batch may have been decompressed up to the size limit
-      // before the error occurred.
+      // End the page here, as if it were full: the unreadable batch may already have been
+      // decompressed up to the size limit before the error occurred.
       pageBytes = maxPageBytes
     }
     if (pageBytes >= maxPageBytes) return { records, nextOffset }

@@ -1,5 +1,5 @@
 // Validates the options of queues, jobs and workers. An unknown option is an error, because a
-// misspelled or BullMQ-only option would otherwise change nothing without notice.
+// misspelled or BullMQ-only option would otherwise be silently ignored.
 
 import { Buffer } from 'node:buffer'
 import { maxJobIdBytes, maxScheduleTimeMs } from '@klamm/protocol'
@@ -29,8 +29,8 @@ const removed = 'remove it: finished jobs are deleted automatically, and dead le
 const locks = 'remove it: locks are renewed automatically, and jobs of a crashed worker run again'
 
 /**
- * Advice for the error message about an option that belongs to another call, or that exists only in
- * BullMQ or pg-boss.
+ * Hints to include in the error message for an option that belongs to a different method, or that
+ * exists only in BullMQ or pg-boss.
  */
 const advice: ReadonlyMap<string, string> = new Map([
   ...settingNames.map(name => [name, ofQueue(name)] as const),

@@ -1,5 +1,5 @@
-// Reads the state of a queue over connections that it does not own, for tools that show many
-// queues. It has no producer, and changes nothing.
+// Reads the state of a queue for tools that display many queues. It uses the caller's connections
+// instead of opening its own, has no producer, and changes nothing.
 
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
@@ -25,8 +25,8 @@ import type { DelayedJob, JobCounts, QueueSettings } from './types.ts'
 const noData = { serialize: () => '', deserialize: () => undefined }
 
 export async function countJobs(context: QueueContext): Promise<JobCounts> {
-  // Count the states in the order in which jobs usually pass through them, so that a job that
-  // changes state is counted twice rather than missed.
+  // Count the jobs in each state, in the order in which jobs usually pass through the states, so
+  // that a job that changes state is counted twice rather than missed.
   const delayed = context.isKlamm ? await countDelayed(context) : 0
   const { backingOff, ...due } = await countDueJobs(context)
   return { ...due, delayed: delayed + backingOff, dead: await countDeadLetters(context) }

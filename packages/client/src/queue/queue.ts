@@ -1,4 +1,5 @@
-// The public queue. It validates its arguments, and delegates to the module for each subject.
+// The public `Queue` class. It validates arguments and delegates the work to the other modules in
+// this directory.
 
 import { once } from '@klamm/base/env'
 import { type ClientOwner, ownedClient, requireOpenOwner } from '../client-owner.ts'
@@ -127,7 +128,10 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
     core.scope.signal.addEventListener('abort', () => void this.#watcher.close())
   }
 
-  /** Resolves when the job is stored. In a transaction, it runs only after the commit. */
+  /**
+   * Adds a job, and resolves when the job is stored. A job that is added in a transaction runs only
+   * after the transaction commits.
+   */
   async add(
     name: string,
     data: Data,
@@ -141,8 +145,8 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
   }
 
   /**
-   * Like `add`, for many jobs. If one is invalid, none is sent. If sending fails, some may be
-   * stored, unless they are in a transaction.
+   * Like `add()`, but for many jobs. If any job is invalid, none is sent. If sending fails, some of
+   * the jobs may still have been stored, unless they were added in a transaction.
    */
   async addBulk(
     jobs: readonly BulkJob<Data>[],
@@ -160,8 +164,9 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
   }
 
   /**
-   * Starts a worker. A handler that returns completes its job; one that throws fails the attempt.
-   * Given the URL or absolute path of a module, the worker runs its default export in threads.
+   * Starts a worker. If the handler returns, the job is completed; if it throws, the attempt fails.
+   * If `handler` is the URL or absolute path of a module, the module's default export runs in
+   * worker threads.
    */
   worker(
     handler: JobHandler<Data, Result> | URL | string,
@@ -183,26 +188,28 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
   }
 
   /**
-   * Resolves with `removed` if the job was delayed, and so never runs. Otherwise with `requested`:
-   * workers skip the job, or abort its signal if it is running. A finished job is not affected.
+   * Cancels a job. Resolves with `removed` if the job was still delayed, in which case it never
+   * runs. Otherwise resolves with `requested`: workers skip the job, or abort its signal if it is
+   * already running. A finished job is not affected.
    */
   async cancel(id: string): Promise<'removed' | 'requested'> {
     checkJobId(id)
     if (id.startsWith(schedulerPrefix)) {
-      throw invalid(`cannot cancel ${shown(id)}: remove a scheduler with removeJobScheduler`)
+      throw invalid(`cannot cancel ${shown(id)}: it is a scheduler; use removeJobScheduler`)
     }
     return await this.#canceller.cancel(id, this.#jobs.stamp(true))
   }
 
   /**
-   * Like `AddedJob.waitUntilFinished`, in any process, for up to an hour after the job finished.
+   * Like `AddedJob.waitUntilFinished`, but takes a job id, so it works in any process. The result
+   * remains available for up to an hour after the job has finished.
    */
   async waitUntilFinished(id: string, options?: WaitOptions): Promise<Result> {
     checkJobId(id)
     return await this.#watcher.wait({ id }, options)
   }
 
-  /** A job's progress and outcome remain available for an hour. */
+  /** Returns the status of a job. Its progress and final result remain available for an hour. */
   async getJobStatus(id: string): Promise<JobStatus<Result>> {
     checkJobId(id)
     return await this.#watcher.status(id)
@@ -247,7 +254,10 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
     await this.#jobs.send(topics.later, [message], noOptions)
   }
 
-  /** Resolves with false if there is no such scheduler. The jobs that it has added stay. */
+  /**
+   * Removes a scheduler, but not the jobs that it has already added. Resolves with false if there
+   * is no such scheduler.
+   */
   async removeJobScheduler(id: string): Promise<boolean> {
     checkLabel('the id of a scheduler', id)
     return (
@@ -309,7 +319,7 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
 
 function checkBulkJob(job: BulkJob<unknown>): void {
   const misplaced = typeof job === 'object' && jobOptionNames.find(name => name in (job ?? {}))
-  if (misplaced) throw invalid(`${misplaced} of a job in addBulk must be inside its opts`)
+  if (misplaced) throw invalid(`addBulk: ${misplaced} must be set in the job's opts object`)
   checkNames('a job in addBulk', job, bulkJobNames)
   if (job.opts !== undefined) checkNames('a job', job.opts, jobOptionNames)
 }

@@ -18,8 +18,9 @@ import type { JobPriority, StoredJob } from './types.ts'
 export const addedHeader = 'klamm.added'
 
 /**
- * Generates ids of the form `time.instance_counter`, all in base 36. The separators are unusual, so
- * that a `jobId` such as `transfer-1234567890-1` is not read as a time.
+ * Generates job ids of the form `time.instance_counter`, with each field in base 36. The separators
+ * are deliberately unusual, so that a user's `jobId` such as `transfer-1234567890-1` is not
+ * mistaken for a generated id that contains a time.
  */
 export class JobIds {
   readonly #instance: string
@@ -43,9 +44,9 @@ export function timeOfId(id: string): number | undefined {
 const identityPrefix = 'klamm.job:'
 
 /**
- * The key of a job on Apache Kafka. It holds the job's id and name, because Apache Kafka copies the
- * key to a dead letter but not the headers. On Apache Kafka all ids are generated, so the id
- * contains no colon.
+ * Builds the record key of a job on an Apache Kafka cluster. The key holds the job's id and name,
+ * because Apache Kafka copies a record's key to the dead letter but not its headers. A colon is a
+ * safe separator: on Apache Kafka all ids are generated, and generated ids contain no colon.
  */
 export function identityKey(id: string, name: string): string {
   return `${identityPrefix}${id}:${name}`
@@ -77,7 +78,10 @@ export function textOf(bytes: Uint8Array | null | undefined): string | undefined
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString()
 }
 
-/** Any producer can set headers, so a malformed number counts as absent. */
+/**
+ * Reads a header as an integer. Any producer can set headers, so the value may be malformed; it is
+ * then treated as absent.
+ */
 export function numberHeader(headers: readonly RecordHeader[], key: string): number | undefined {
   const value = headerInteger(headers, key)
   return Number.isNaN(value) ? undefined : value
@@ -121,7 +125,7 @@ export class Payloads<T> {
       throw this.#failed(job, 'serialized', cause)
     }
     if (bytes.length <= maxPayloadBytes) return bytes
-    const size = `has ${bytes.length} bytes, but the limit is ${maxPayloadBytes}`
+    const size = `is ${bytes.length} bytes, but the limit is ${maxPayloadBytes}`
     const message = `the ${this.#what} of job ${job} ${size}; store it elsewhere and pass a reference`
     throw new KafkaError('MESSAGE_TOO_LARGE', message, { topic: this.#context.topic })
   }

@@ -1,4 +1,5 @@
-// Reads the schedule topic of a queue through its leader's index, and builds cron schedulers.
+// Queries the delayed jobs and cron schedulers in a queue's schedule topic, using the index that
+// the topic's leader maintains. Also builds the records that define cron schedulers.
 
 import { Buffer } from 'node:buffer'
 import {
@@ -114,7 +115,10 @@ export async function listSchedulers(
   })
 }
 
-/** The broker validates the cron pattern and the time zone, and computes the run times. */
+/**
+ * Builds the record that creates or replaces a scheduler. The broker, not the client, validates the
+ * cron pattern and the time zone and computes the run times.
+ */
 export function schedulerMessage<Data>(
   payloads: Payloads<Data>,
   id: string,

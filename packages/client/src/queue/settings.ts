@@ -123,8 +123,8 @@ export function isOrdered(group: StoredConfigs): boolean {
 
 export function checkOrderOrPriorities(queue: string, ordered: boolean, priorities: boolean): void {
   if (!ordered || !priorities) return
-  const problem = 'a job with a high priority would overtake the earlier jobs of its key'
-  throw invalid(`queue ${queue} cannot have both ordered and priorities: ${problem}`)
+  const problem = 'a job with a high priority would overtake earlier jobs with the same key'
+  throw invalid(`queue ${queue} cannot enable both 'ordered' and 'priorities': ${problem}`)
 }
 
 type GroupSettings = Pick<QueueSettings, 'attempts' | 'backoff' | 'limiter' | 'ordered'>

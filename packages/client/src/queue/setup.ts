@@ -67,7 +67,8 @@ export async function setUp(context: QueueContext, options: SetupOptions): Promi
   if (create) await apply(context, stored, given, options)
   if (!isKlamm) return { ordered: false, priorities: false, subscription: [name] }
   const { states, configs } = stored
-  // Workers subscribe to the priority topics before they exist, in case priorities are turned on.
+  // Workers subscribe to the priority topics even if those topics do not exist yet, in case
+  // priorities are turned on later.
   const roles = (['high', 'normal', 'low'] as const).filter(role => states[role] !== 'denied')
   return {
     ordered: options.ordered ?? (configs.group === undefined || isOrdered(configs.group)),
@@ -151,8 +152,8 @@ function checkOwnership({ name, topics, isKlamm }: QueueContext, stored: Stored)
     low: isKlamm && lacks('low', queueGroup, name),
     later: isKlamm && lacks('later', scheduleTarget, name),
   }
-  // On Klamm, the topic's config proves that it belongs to the queue. If the dead letter topic was
-  // deleted, it is created again.
+  // On Klamm, the job topic's own config proves that it belongs to the queue, even if the dead
+  // letter topic is missing. A deleted dead letter topic is then created again.
   if (isKlamm && stored.configs.normal?.get(queueGroup)?.value === name) isForeign.normal = false
   const role = (Object.keys(isForeign) as TopicRole[]).find(each => isForeign[each])
   if (role === undefined) return
@@ -165,8 +166,8 @@ async function checkGroupIsFree({ core, name }: QueueContext, signal?: AbortSign
   const { value, error } = result ?? {}
   if (error !== undefined && !hasCode(error, 'GROUP_ID_NOT_FOUND') && !isDenied(error)) throw error
   const [share] = await describeShareGroups(core, [name], { signal, failures: 'return' })
-  // Members that subscribe to the queue's topic are no conflict: they are workers of a process that
-  // has just created the queue.
+  // Share group members that subscribe to the queue's topic are not a conflict: they are the
+  // workers of another process that has just created the queue.
   const isShared = share?.value?.members.some(({ topics }) => !topics.includes(name)) === true
   if (!isShared && (value === undefined || value.state === 'Dead')) return
   const kind = isShared ? 'share group that consumes other topics' : 'consumer group'
@@ -187,8 +188,8 @@ async function createMissing(
 ): Promise<void> {
   const { core, name, topics, isKlamm } = context
   const isNew = states.normal === 'missing'
-  // For a new queue, also try to create topics to which access is denied, so that the error names
-  // the topic.
+  // For a new queue, also try to create the topics that the user is not authorized to describe, so
+  // that the resulting authorization error names the topic.
   const missing = roles.filter(role => (isNew ? !exists(states[role]) : states[role] === 'missing'))
   if (missing.length === 0) return
   const configs = topicConfigs(topics, isKlamm)
@@ -198,8 +199,8 @@ async function createMissing(
       const numPartitions = { normal: partitions, control: 2 }[role as string] ?? 1
       return { ...topic, numPartitions, replicationFactor }
     }
-    // Use the same replicas as the normal topic, because a broker can order jobs by priority only
-    // among the partitions that it leads.
+    // Give the high- and low-priority topics the same replicas as the normal-priority topic,
+    // because a broker can order jobs by priority only among the partitions that it leads.
     const normal = await core.metadata.topic(name, { signal })
     return { ...topic, replicaAssignment: normal.partitions }
   }
@@ -220,7 +221,7 @@ async function growPartitions(
   if (small.length === 0) return
   const offsets = ordered ? await fetchTopicOffsets(core, name, { signal }) : []
   if (offsets.some(({ low, high }) => low < high)) {
-    const problem = 'it is ordered and not empty, so the keys of its jobs would change partitions'
+    const problem = 'it is ordered and not empty, so job keys would move to other partitions'
     throw invalid(`queue ${name} cannot grow to ${count} partitions now: ${problem}`)
   }
   const topicPartitions = small.map(role => ({ topic: topics[role], count }))
@@ -255,8 +256,8 @@ async function alter(
 }
 
 /**
- * Alters the group configs, and continues if access is denied. Services often share the code that
- * opens a queue, but not the permission to configure the queue.
+ * Alters the group configs, and continues if access is denied. Several services often share the
+ * code that opens a queue, although not all of them have permission to configure the queue.
  */
 async function alterIfAllowed(
   { core, name }: QueueContext,

@@ -1,6 +1,6 @@
-// What the cluster stores about a queue: which of its topics exist, and its configs. A user without
-// the permission to describe a topic or its configs can still add and run jobs, so a denial is
-// reported instead of thrown.
+// Reads what the cluster stores about a queue: which of its topics exist, and its configs. A user
+// without permission to describe a topic or its configs can still add and run jobs, so an
+// authorization failure is returned as a result instead of being thrown.
 
 import { Metadata, zeroUuid } from '@klamm/protocol'
 import { type AdminCallOptions, settleOne } from '../admin/call.ts'
@@ -28,11 +28,17 @@ type QueueAddress = Pick<QueueContext, 'core' | 'name' | 'topics'>
 
 export type TopicRole = keyof QueueTopics
 
-/** The replicas of each partition of a topic that exists. */
+/**
+ * For an existing topic, the replicas of each partition. `denied` means that the user is not
+ * authorized to describe the topic.
+ */
 export type TopicState = readonly (readonly number[])[] | 'missing' | 'denied'
 export type TopicStates = Readonly<Record<TopicRole, TopicState>>
 
-/** Throws ERR_UNSUPPORTED_VERSION if the cluster cannot hold a queue. */
+/**
+ * Whether the cluster is Klamm rather than Apache Kafka. Throws ERR_UNSUPPORTED_VERSION if the
+ * cluster does not support queues.
+ */
 export async function isKlammCluster(queue: QueueAddress, signal?: AbortSignal): Promise<boolean> {
   // Send a Metadata request first. A broker that is starting reports stale feature levels, but
   // rejects Metadata requests until it is ready.
@@ -70,7 +76,9 @@ export function topicStates(
     const response = await core.brokers.request('any', Metadata, body, sent)
     const stateOf = (topic: string): TopicState => {
       const found = response.topics.find(each => each.name === topic)
-      if (found === undefined) throw new KafkaError('ERR_PROTOCOL', `${what}: ${topic} is missing`)
+      if (found === undefined) {
+        throw new KafkaError('ERR_PROTOCOL', `${what}: the response omits ${topic}`)
+      }
       const error = errorOf(found.errorCode, null, what, { topic })
       if (hasCode(error, 'UNKNOWN_TOPIC_OR_PARTITION')) return 'missing'
       if (isDenied(error)) return 'denied'

@@ -26,13 +26,19 @@ export interface RateLimit {
 export interface QueueSettings {
   /** The maximum attempts before a job becomes a dead letter, from 1 to 1000. Default: 5. */
   readonly attempts: number
-  /** The wait before a retry, or false for none. Default: exponential, from 1 s. */
+  /** The delay before a retry, or false for no delay. Default: exponential, starting at 1 s. */
   readonly backoff: BackoffOptions | false
-  /** Default: false. */
+  /** A rate limit across all workers, or false for no limit. Default: false. */
   readonly limiter: RateLimit | false
-  /** Jobs with the same `key` run one at a time, in the order of adding. Default: false. */
+  /**
+   * If true, jobs with the same `key` run one at a time, in the order in which they were added.
+   * Default: false.
+   */
   readonly ordered: boolean
-  /** Allows `priority`. Cannot be turned off, or combined with `ordered`. Default: false. */
+  /**
+   * Enables the job option `priority`. This setting cannot be turned off again, and cannot be
+   * combined with `ordered`. Default: false.
+   */
   readonly priorities: boolean
   /**
    * The number of partitions. It spreads jobs over brokers and does not limit the number of
@@ -45,7 +51,7 @@ export interface QueueSettings {
   readonly deadLetterRetention: number
 }
 
-/** A setting that is given replaces the stored one; an omitted setting stays as it is. */
+/** A setting that is specified replaces the stored value; an omitted setting is left unchanged. */
 export type SettingOptions = { readonly [N in keyof QueueSettings]?: QueueSettings[N] | undefined }
 
 export interface QueueOptions<Data = unknown, Result = unknown> extends SettingOptions {
@@ -78,14 +84,14 @@ export interface JobOptions {
    */
   readonly jobId?: string | undefined
   /**
-   * How long `jobId` is deduplicated. With 0 there is no deduplication, and the job replaces a
-   * delayed job with the same id. Default: 24 hours.
+   * For how long further jobs with the same `jobId` are dropped as duplicates. With 0 there is no
+   * deduplication, and the job replaces a delayed job with the same id. Default: 24 hours.
    */
   readonly dedupFor?: number | undefined
 }
 
 export interface AddOptions {
-  /** Adds the jobs only if this transaction of a producer or pipeline commits. */
+  /** A transaction from a producer or a pipeline. The jobs are added only if it commits. */
   readonly transaction?: Pick<TransactionScope<never, never>, 'send'> | undefined
   /** Stops waiting for the broker's acknowledgement. The jobs may be stored anyway. */
   readonly signal?: AbortSignal | undefined
@@ -101,14 +107,14 @@ export interface WaitOptions {
   /** Rejects with ERR_JOB_TIMEOUT after this long; the job is not affected. Default: 5 minutes. */
   readonly timeoutMs?: number | undefined
   readonly signal?: AbortSignal | undefined
-  /** Receives the values of `job.updateProgress`. */
+  /** Called with each value that the job's handler passes to `job.updateProgress()`. */
   readonly onProgress?: ((progress: unknown) => void) | undefined
 }
 
 export interface AddedJob<Result = unknown> {
   readonly id: string
   readonly name: string
-  /** True if the job was dropped because its `jobId` was added before. */
+  /** True if the job was dropped because a job with the same `jobId` had already been added. */
   readonly duplicate: boolean
   /**
    * Resolves with the handler's result. Rejects with ERR_JOB_FAILED if the job becomes a dead
@@ -137,7 +143,10 @@ export interface Job<Data = unknown> extends JobFields {
 }
 
 export interface JobContext {
-  /** Aborts on a timeout, a cancellation, a lost lock, or when `close` stops waiting. */
+  /**
+   * Aborts when the attempt times out, the job is cancelled, the worker loses its lock on the job,
+   * or `close()` stops waiting for the handler.
+   */
   readonly signal: AbortSignal
 }
 
@@ -153,7 +162,7 @@ export interface WorkerOptions {
   readonly timeout?: number | undefined
 }
 
-/** A job in a listing. */
+/** A job as returned by the methods that list jobs, such as `getWaiting()`. */
 export interface StoredJob<Data = unknown> extends JobFields {
   readonly data: Data | undefined
   /** Why `data` is missing, if it cannot be decoded. */
@@ -176,7 +185,7 @@ export interface DeadLetter<Data = unknown> extends StoredJob<Data> {
 }
 
 export interface ListOptions {
-  /** From 1 to 10,000. Default: 100. */
+  /** The maximum number of entries to return, from 1 to 10,000. Default: 100. */
   readonly limit?: number | undefined
 }
 
@@ -208,8 +217,9 @@ export interface RepeatOptions {
   /** An IANA time zone. Default: UTC. */
   readonly tz?: string | undefined
   /**
-   * Which of the runs that were missed during a cluster outage are added afterwards. Default:
-   * `once`.
+   * What to do about scheduled times that were missed during a cluster outage: `skip` adds no job
+   * for them, `once` adds a single job, and `all` adds one job for each, up to 1,000 in a row.
+   * Default: `once`.
    */
   readonly missed?: 'skip' | 'once' | 'all' | undefined
 }

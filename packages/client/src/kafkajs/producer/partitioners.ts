@@ -1,5 +1,5 @@
-// KafkaJS's partitioners: the built-in ones, which applications may also call, and custom ones,
-// which receive the original message and all partitions, as in KafkaJS.
+// Partitioners of the KafkaJS API. Applications may call the built-in partitioners directly. As in
+// KafkaJS, a custom partitioner receives the original message and all partitions of the topic.
 
 import { Buffer } from 'node:buffer'
 import { legacyMurmur2, murmur2 } from '@klamm/base'
@@ -65,13 +65,13 @@ const legacyPartitioner = callable(legacyMurmur2)
 export const Partitioners = {
   DefaultPartitioner: defaultPartitioner,
   LegacyPartitioner: legacyPartitioner,
-  /** The older name of the default. */
+  /** The former name of `DefaultPartitioner`. */
   JavaCompatiblePartitioner: defaultPartitioner,
 }
 
 /**
- * Returns the native equivalent of a built-in partitioner; undefined for a custom one (see
- * `placed`).
+ * Returns the Klamm producer's equivalent of a built-in KafkaJS partitioner. Returns undefined for
+ * a custom partitioner, which is applied by `placed()` instead.
  */
 export function ownPartitioner(create: ICustomPartitioner | undefined): Partitioner | undefined {
   if (create === undefined || create === defaultPartitioner) return placingBy(murmur2)

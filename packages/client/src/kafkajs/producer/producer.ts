@@ -1,4 +1,4 @@
-// The KafkaJS producer API on top of the native producer.
+// Implements the KafkaJS producer API on top of Klamm's own producer.
 
 import type { CompressionName } from '@klamm/protocol'
 import type { ClientCore } from '../../core.ts'
@@ -98,8 +98,8 @@ export class Producer implements Sender {
   readonly #partition: ReturnType<ICustomPartitioner> | undefined
   readonly #link = new Link(() => this.#open(undefined))
   /**
-   * Transactions use a second native producer, because a transactional KafkaJS producer can also
-   * send outside transactions.
+   * Transactions use a second underlying Klamm producer, because a transactional KafkaJS producer
+   * can also send outside transactions.
    */
   readonly #transactional = new Link(() => this.#open(this.#config.transactionalId))
 
@@ -256,7 +256,7 @@ function requireMessages(topic: string, messages: Message[]): void {
   }
 }
 
-/** One entry per partition, with the lowest offset. */
+/** Returns one entry per partition, with the lowest offset among that partition's records. */
 function byPartition(stored: readonly OurMetadata[]): RecordMetadata[] {
   const first = new Map<string, OurMetadata>()
   for (const each of stored) {

@@ -1,4 +1,4 @@
-// KafkaJS's transaction object on top of a native transaction.
+// Implements KafkaJS's transaction object on top of a transaction of Klamm's own producer.
 
 import { errorCodes } from '@klamm/protocol'
 import { KafkaError } from '../../errors.ts'
@@ -16,8 +16,8 @@ export interface Transaction extends Sender {
 }
 
 /**
- * Wraps a native transaction. The methods of the result do not use `this`, because KafkaJS programs
- * may destructure them.
+ * Wraps a Klamm transaction in the KafkaJS API. The methods of the returned object do not use
+ * `this`, because KafkaJS applications may destructure them.
  */
 export function kafkaJsTransaction(
   ours: OurTransaction,
@@ -25,8 +25,8 @@ export function kafkaJsTransaction(
 ): Transaction {
   let state: 'active' | 'ended' | 'commitFailed' = 'active'
   /**
-   * Pending sends, which `commit` waits for: a send may still be fetching metadata for a custom
-   * partitioner, and so be unknown to the native transaction.
+   * The pending sends, which `commit` must wait for. A send may still be fetching metadata for a
+   * custom partitioner, in which case it has not yet reached the underlying Klamm transaction.
    */
   const sending = new Set<Promise<unknown>>()
   const whileActive = async <T>(use: () => Promise<T>): Promise<T> => {
@@ -46,7 +46,7 @@ export function kafkaJsTransaction(
     sendOffsets: ({ consumerGroupId, topics }) =>
       whileActive(() => {
         const offsets = topics.flatMap(({ topic, partitions }) =>
-          // KafkaJS's own `uncommittedOffsets` returns partitions as strings.
+          // KafkaJS's `uncommittedOffsets()` returns partition numbers as strings, so convert them.
           partitions.map(each => ({
             ...each,
             topic,
@@ -81,7 +81,10 @@ export function kafkaJsTransaction(
   }
 }
 
-/** KafkaJS predates PRODUCER_FENCED, so its programs expect INVALID_PRODUCER_EPOCH. */
+/**
+ * Runs `use` and converts its error to a KafkaJS error. PRODUCER_FENCED is reported as
+ * INVALID_PRODUCER_EPOCH, which applications expect because KafkaJS predates the newer code.
+ */
 export function reported<T>(use: () => Promise<T>): Promise<T> {
   return translatedAfterRetries(async () => {
     try {

@@ -59,7 +59,7 @@ export class Accumulator<S extends RecordSink, T> {
     this.#memory = new Memory(options.maxBufferedBytes)
   }
 
-  /** Memory held by all unsettled batches. */
+  /** The memory held by all batches that are queued or in flight. */
   get bufferedBytes(): number {
     return this.#memory.usedBytes
   }
@@ -94,9 +94,9 @@ export class Accumulator<S extends RecordSink, T> {
   }
 
   /**
-   * Returns the batch to append the partition's next record to; call `written` right after. Returns
-   * undefined if the buffer is full; an empty buffer accepts any record. `deadlineMs` is the
-   * record's delivery deadline.
+   * Returns the batch to which the partition's next record should be appended. The caller must call
+   * `written()` right after appending. Returns undefined if the producer's buffer is full; an empty
+   * buffer accepts a record of any size. `deadlineMs` is the record's delivery deadline.
    */
   batchFor(
     queue: PartitionQueue<S, T>,
@@ -128,8 +128,8 @@ export class Accumulator<S extends RecordSink, T> {
   }
 
   /**
-   * Accounts for a record that was appended to the batch's buffer. `owner` is the send call that
-   * the record belongs to, and `place` is the record's index in that call.
+   * Accounts for a record that was appended to the batch's buffer. `owner` represents the `send()`
+   * call that the record came from, and `place` is the record's index among that call's messages.
    */
   written(queue: PartitionQueue<S, T>, batch: Batch<S, T>, owner: T, place: number): void {
     batch.add(owner, place)
@@ -204,8 +204,8 @@ export class Accumulator<S extends RecordSink, T> {
   }
 
   /**
-   * Handles a request that failed without a response. `wasSent`: some of it may have reached the
-   * broker.
+   * Handles a batch whose request failed without a response. `failure.wasSent` is true if some of
+   * the request may have reached the broker.
    */
   lost(
     queue: PartitionQueue<S, T>,
@@ -242,14 +242,20 @@ export class Accumulator<S extends RecordSink, T> {
     }
   }
 
-  /** Fails all records. In-flight batches stay until their response arrives but are not retried. */
+  /**
+   * Fails all records. In-flight batches stay queued until their response arrives, but are not
+   * retried.
+   */
   abandonAll(failure: Failure): void {
     for (const queue of [...this.#active]) {
       for (const batch of queue.batches()) this.#giveUp(queue, batch, failure)
     }
   }
 
-  /** Drops an unsent batch if every send call that has records in the batch has stopped waiting. */
+  /**
+   * Drops each unsent batch for which none of the `send()` calls that supplied its records is still
+   * waiting.
+   */
   dropUnwanted(isGone: (owner: T) => boolean): void {
     for (const queue of [...this.#active]) {
       for (const batch of queue.unsent()) {
@@ -260,7 +266,10 @@ export class Accumulator<S extends RecordSink, T> {
     }
   }
 
-  /** Returns and clears the batch outcomes that were collected since the last call. */
+  /**
+   * Returns and clears the final delivery results of batches, collected since this method was last
+   * called.
+   */
   takeSettlements(): readonly Settlement<S, T>[] {
     const settlements = this.#settlements
     if (settlements.length > 0) this.#settlements = []
@@ -402,7 +411,7 @@ export class Accumulator<S extends RecordSink, T> {
 }
 
 /**
- * The outcome of a batch whose offset is unknown: only the acknowledgement of a later batch shows
- * that this batch was stored.
+ * The result for a batch that is known to be stored only because a later batch was acknowledged.
+ * The broker never reported this batch's offset.
  */
 const storedAtUnknownOffset = { kind: 'stored', baseOffset: -1, logAppendTimeMs: -1 } as const

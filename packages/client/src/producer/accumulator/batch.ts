@@ -15,7 +15,7 @@ export interface BatchSettings {
 /** The buffer to which a batch's records are appended. */
 export interface RecordSink {
   readonly recordCount: number
-  /** Uncompressed, header included. */
+  /** The uncompressed size, including the batch header. */
   readonly sizeInBytes: number
   /** Allocated memory, including spare capacity. */
   readonly heldBytes: number
@@ -44,7 +44,8 @@ export type BatchState = 'open' | 'closed' | 'inFlight' | 'waiting' | 'settled'
 /**
  * Why a batch may be in the log even though the broker returned a sequence error:
  * - `timeout`, `failure`: another batch of the partition timed out or failed with an unknown
- *   outcome. A request delayed on an old connection can still fill the gap and store both batches.
+ *   outcome. A request delayed on an old connection can still arrive and fill the sequence gap, so
+ *   that both batches are stored.
  * - `split`: the batch is part of a larger batch that may be stored as a whole, and brokers only
  *   recognize whole batches as duplicates.
  */
@@ -60,8 +61,9 @@ export interface BatchOptions {
 }
 
 /**
- * `S` is the type of the record buffer. `T` is the type of a record's owner: the send call that
- * waits for the record's outcome.
+ * A batch of records for one partition. `S` is the type of the record buffer. `T` is the type of
+ * the object that represents a `send()` call, which waits for its records to be acknowledged or to
+ * fail.
  */
 export class Batch<S extends RecordSink, T> {
   readonly sink: S
@@ -70,18 +72,18 @@ export class Batch<S extends RecordSink, T> {
   readonly createdAtMs: number
   readonly deadlineMs: number
   /**
-   * For each record, the send call that it belongs to (`owners`) and its index in that call
-   * (`places`). Parallel arrays avoid an allocation per record.
+   * For each record, the `send()` call that it came from (`owners`) and its index among that call's
+   * messages (`places`). Parallel arrays avoid an allocation per record.
    */
   readonly owners: T[] = []
   readonly places: number[] = []
   state: BatchState = 'open'
   identity: ProducerIdentity | undefined = undefined
-  /** Sequence of the first record; -1 before it has one. */
+  /** The sequence number of the first record; -1 until one is assigned. */
   baseSequence = -1
   /**
-   * Incremented whenever the batch gets a new sequence number, so that the header of already
-   * encoded bytes is rewritten.
+   * Incremented whenever the batch gets a new sequence number. If the batch has already been
+   * encoded, a changed value shows that the encoded header must be rewritten.
    */
   numbering = 0
   attempts = 0
@@ -89,21 +91,27 @@ export class Batch<S extends RecordSink, T> {
   retryAtMs = 0
   /** The epoch of the leader to which this batch was last sent; -1 if unknown. */
   leaderEpoch = -1
-  /** An attempt with the current sequence may already be stored, or may be stored later. */
+  /**
+   * True if the broker may have stored an attempt with the current sequence number, or may still
+   * store it later.
+   */
   mayBeStored = false
   /** Set if this batch may be in the log even when the broker returns a sequence error. */
   ambiguity: Ambiguity | undefined = undefined
-  /** The last attempt was rejected for its producer id, epoch or sequence. */
+  /** True if the last attempt was rejected because of its producer id, epoch or sequence number. */
   isOutOfSequence = false
   /** A later batch with the same producer id and epoch was acknowledged. */
   isFollowed = false
-  /** The acknowledgement of a later batch proves that this one is committed. */
+  /** True if the acknowledgement of a later batch has proved that this batch is committed. */
   isStored = false
   /**
    * An earlier batch was dropped, so this batch's sequence may not be the one the broker expects.
    */
   followsGap = false
-  /** A failure has already been reported to the send calls that have records in this batch. */
+  /**
+   * True if a failure has already been reported to the `send()` calls whose records are in this
+   * batch.
+   */
   isAbandoned = false
   /** Why the last attempt failed. */
   lastFailure: Failure | undefined = undefined
@@ -123,8 +131,8 @@ export class Batch<S extends RecordSink, T> {
   }
 
   /**
-   * Registers the send call (`owner`) of the record just appended, and the record's index in that
-   * call (`place`).
+   * Records which `send()` call (`owner`) the record just appended came from, and the record's
+   * index among that call's messages (`place`).
    */
   add(owner: T, place: number): void {
     this.owners.push(owner)

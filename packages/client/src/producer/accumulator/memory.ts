@@ -1,4 +1,4 @@
-// Accounts for the memory of a producer's batches against the buffer limit.
+// Tracks the memory used by a producer's batches, and checks it against the buffer limit.
 
 import { assert } from '@klamm/base'
 import type { Batch, RecordSink } from './batch.ts'
@@ -9,7 +9,7 @@ import type { Batch, RecordSink } from './batch.ts'
  */
 const shareToExpect = 0.5
 
-/** Invariant: `usedBytes` is the memory held by unsettled batches. */
+/** Invariant: `usedBytes` is the memory held by the batches that are queued or in flight. */
 export class Memory {
   readonly #limitBytes: number
   #usedBytes = 0
@@ -40,7 +40,7 @@ export class Memory {
     batch.countedBytes = heldBytes
   }
 
-  /** Releases the memory of a settled batch. */
+  /** Releases the memory of a batch that was acknowledged, failed or was replaced. */
   release(batch: Batch<RecordSink, unknown>): void {
     this.#usedBytes -= batch.countedBytes
     batch.countedBytes = 0

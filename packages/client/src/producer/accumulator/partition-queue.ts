@@ -20,7 +20,10 @@ export interface SendRules {
   readonly lingersWhenIdle: boolean
   /** Disables lingering, during a flush or close or while the buffer is full. */
   readonly isUrgent: boolean
-  /** Maximum in-flight batches per partition; brokers remember five per producer. */
+  /**
+   * The maximum number of in-flight batches per partition. To detect duplicates, brokers remember
+   * only the last five batches of each producer.
+   */
   readonly maxInFlight: number
   /** The producer id and initial epoch for new sequences; undefined until obtained. */
   readonly identity: ProducerIdentity | undefined
@@ -29,9 +32,9 @@ export interface SendRules {
 const maxProducerEpoch = 0x7fff
 
 /**
- * For how long after its last acknowledgement a leader is assumed to still hold the producer's
- * state, in ms. Brokers expire an idle producer after `producer.id.expiration.ms`, a day by
- * default.
+ * How long a leader is assumed to still hold the producer's state after it last acknowledged a
+ * batch, in ms. Brokers expire the state of an idle producer after `producer.id.expiration.ms`,
+ * which is one day by default.
  */
 const provenForMs = 60_000
 
@@ -160,14 +163,17 @@ export class PartitionQueue<S extends RecordSink, T> {
     this.#check()
   }
 
-  /** Whether the broker may have lost this producer's state before `batch` was created. */
+  /**
+   * Whether the partition had gone so long without an acknowledgement when `batch` was created that
+   * the broker may have expired this producer's state.
+   */
   wasIdleBefore(batch: Batch<S, T>): boolean {
     return batch.createdAtMs - this.#proof.atMs > provenForMs
   }
 
   /**
-   * Whether all earlier batches are settled, so that none of them can be the cause of a sequence
-   * error.
+   * Whether all earlier batches have been acknowledged or have failed, so that none of them can be
+   * the cause of a sequence error.
    */
   isFirst(batch: Batch<S, T>): boolean {
     return batch === this.#started[0]
@@ -201,13 +207,18 @@ export class PartitionQueue<S extends RecordSink, T> {
     if (batch === this.#started[0]) batch.followsGap = true
   }
 
-  /** The topic was re-created, so its log has no state for this producer. */
+  /**
+   * Called when the topic was re-created, which means that its log has no state for this producer.
+   */
   renewed(): void {
     this.#proof = unproven
     if (this.#identity !== undefined && this.#started.length === 0) this.#nextFollowsGap = true
   }
 
-  /** Removes a failed or abandoned batch. If it had a sequence, the next batch follows a gap. */
+  /**
+   * Removes a batch that has failed or been given up. If the batch already had a sequence number,
+   * this leaves a gap in the sequence before the next batch.
+   */
   drop(batch: Batch<S, T>, hasTimedOut = false): void {
     if (batch.state === 'inFlight') this.#removeInFlight(batch)
     batch.state = 'settled'
@@ -294,7 +305,8 @@ export class PartitionQueue<S extends RecordSink, T> {
     const { identity } = rules
     if (identity === undefined) return undefined
     if (identity.isTransactional === true) {
-      // A real sequence gap aborts the transaction, and the next transaction has a new epoch.
+      // The gap flag can be cleared without raising the epoch here. If a dropped batch really left
+      // a sequence gap, the transaction is aborted, and the next transaction has a new epoch.
       if (identity !== this.#identity) this.#restart(identity)
       this.#nextFollowsGap = false
       return batch
@@ -382,7 +394,7 @@ export class PartitionQueue<S extends RecordSink, T> {
   }
 
   #removeInFlight(batch: Batch<S, T>): void {
-    assert(batch.state === 'inFlight', 'the completed batch was not in flight', () => this.#name)
+    assert(batch.state === 'inFlight', 'expected the batch to be in flight', () => this.#name)
     this.#inFlight -= 1
   }
 

@@ -26,7 +26,10 @@ export interface BatchAnswer {
   /** Records that made the batch fail, by index in the batch. */
   readonly recordErrors: readonly { readonly index: number; readonly message: string | undefined }[]
   readonly message: string | undefined
-  /** Records that a Klamm schedule topic dropped, by index in the batch. */
+  /**
+   * The indexes in the batch of the records that the broker discarded. Only Klamm's schedule
+   * topics, which hold the delayed jobs of a queue, discard records.
+   */
   readonly dropped?: readonly number[] | undefined
 }
 
@@ -72,9 +75,9 @@ export function callsForMetadata(error: ErrorName): boolean {
 }
 
 /**
- * Errors that a broker returns before the append, so the attempt was not stored. Any other error
- * may come from a leader that appended the batch and then lost its leadership or replicas, or timed
- * out.
+ * Errors that a broker returns before it appends the batch, which therefore prove that this attempt
+ * stored nothing. Any other error may come from a leader that appended the batch and then lost its
+ * leadership, lost replicas or timed out.
  */
 const beforeAppend: ReadonlySet<ErrorName> = new Set([
   'CORRUPT_MESSAGE',
@@ -110,8 +113,9 @@ export function isBeforeAppend(error: ErrorName): boolean {
 }
 
 /**
- * The leader certainly appended the batch. REQUEST_TIMED_OUT does not prove that: Klamm also
- * returns it when a request exceeds its decompression budget.
+ * Whether the error proves that the leader appended the batch. REQUEST_TIMED_OUT does not prove it,
+ * because Klamm also returns that error, without appending, when a request exceeds its limit on
+ * decompression work.
  */
 export function isAfterAppend(code: FailureCode | undefined): boolean {
   return code === 'NOT_ENOUGH_REPLICAS_AFTER_APPEND'

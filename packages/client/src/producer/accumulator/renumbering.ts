@@ -10,10 +10,12 @@ import { type Failure, isAfterAppend } from './reactions.ts'
 type AnyBatch = Batch<RecordSink, unknown>
 
 /**
- * The batch to retry with its sequence unchanged; undefined when all must be renumbered first.
+ * Returns the batch to retry with its sequence number unchanged, or undefined if all batches must
+ * be given new sequence numbers first.
  *
- * Renumbering waits until the broker has rejected every batch that may be stored. One rejection is
- * not enough: after a restart Apache Kafka only recognizes a producer's last batch.
+ * Renumbering waits until the broker has rejected every batch that it may have stored. A single
+ * rejection is not enough, because after a restart Apache Kafka recognizes only a producer's last
+ * batch as a duplicate.
  */
 export function nextRetry<B extends AnyBatch>(started: readonly B[]): B | undefined {
   const head = started[0]
@@ -23,21 +25,26 @@ export function nextRetry<B extends AnyBatch>(started: readonly B[]): B | undefi
   return head.isOutOfSequence ? unverified : head
 }
 
-/** Records what the acknowledgement of `acknowledged` means for the batches before it. */
+/**
+ * Updates the batches that precede `acknowledged`: marks that a later batch has been acknowledged,
+ * and marks as stored those for which that acknowledgement is proof.
+ */
 export function noteAcknowledged(started: readonly AnyBatch[], acknowledged: AnyBatch): void {
   for (const earlier of started) {
     if (earlier === acknowledged) return
     if (earlier.identity !== acknowledged.identity) continue
     earlier.isFollowed = true
-    // The sequence alone proves nothing: a broker without producer state accepts any sequence.
+    // Acceptance of a later sequence number does not prove that the earlier batch was stored,
+    // because a broker without producer state accepts any sequence number. So also require that the
+    // same leader is known to have appended the earlier batch.
     const isSameLog = earlier.leaderEpoch === acknowledged.leaderEpoch
     earlier.isStored ||= isSameLog && isAfterAppend(earlier.lastFailure?.code)
   }
 }
 
 /**
- * Records that a batch was dropped although it may be stored. `others` are the other batches that
- * were sent under the same epoch.
+ * Records that the producer dropped a batch that the broker may nevertheless have stored. `others`
+ * are the other batches that were sent under the same epoch.
  */
 export function noteUnknownOutcome(others: readonly AnyBatch[], hasTimedOut: boolean): void {
   for (const batch of others) {
@@ -47,11 +54,13 @@ export function noteUnknownOutcome(others: readonly AnyBatch[], hasTimedOut: boo
 }
 
 /**
- * Returns the failure for a batch that a broker rejected (`rejection`) for its producer id, epoch
- * or sequence, or undefined if it can be renumbered without duplicates or reordering.
+ * Handles a batch that a broker rejected because of its producer id, epoch or sequence number.
+ * Returns undefined if the batch can be resent with a new sequence number without causing
+ * duplicates or reordering. Otherwise returns the failure to report.
  *
- * UNKNOWN_PRODUCER_ID counts as a sequence error only if the producer `wasIdle` before the batch.
- * Otherwise the broker lost the state just now, possibly after it stored the batch.
+ * UNKNOWN_PRODUCER_ID is treated as a sequence error only if the producer was idle before this
+ * batch (`wasIdle`). Otherwise the broker has only just lost the producer's state, possibly after
+ * storing the batch.
  */
 export function renumberingFailure(
   batch: AnyBatch,

@@ -1,4 +1,4 @@
-// The final outcome of a batch's records, to be reported to the send calls that wait for them.
+// The final delivery result of a batch's records, to be reported to the waiting `send()` calls.
 
 import type { Batch, RecordSink } from './batch.ts'
 import type { PartitionQueue } from './partition-queue.ts'
@@ -16,7 +16,10 @@ export type Outcome =
       readonly dropped?: readonly number[] | undefined
     }
   | { readonly kind: 'failed'; readonly failure: Failure }
-  /** Only these records failed, listed by index with the reason; the others are resent. */
+  /**
+   * The broker rejected only some of the batch's records; the others are resent. `records` maps the
+   * index of each rejected record to the reason.
+   */
   | {
       readonly kind: 'rejected'
       readonly code: FailureCode

@@ -1,4 +1,5 @@
-// Explains what an expired record was waiting for, for its delivery timeout error.
+// Determines what an expired record was waiting for, so that its delivery timeout error can name
+// the cause.
 
 import type { Batch, RecordSink } from './batch.ts'
 import type { PartitionQueue } from './partition-queue.ts'

@@ -1,4 +1,4 @@
-// Partitioners by name.
+// Creates a built-in partitioner from its name.
 
 import type { Random } from '@klamm/base'
 import { legacyMurmur2, murmur2 } from '@klamm/base'

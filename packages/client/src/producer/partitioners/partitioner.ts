@@ -1,12 +1,15 @@
 // The partitioner interface, which chooses a partition for records without an explicit one. It is
 // called once per record, in order, and not again for retries.
 
-/** The record to partition. Valid only during the call, because the object is reused. */
+/**
+ * The record to partition. It is valid only until `partition()` returns, because the object is
+ * reused.
+ */
 export interface RecordToPlace {
   readonly topic: string
   readonly key: Uint8Array | null
   readonly value: Uint8Array | null
-  /** In order; a name may occur several times. */
+  /** The record's headers, in order. A name may occur several times. */
   readonly headers:
     | readonly { readonly key: string; readonly value: Uint8Array | null }[]
     | undefined

@@ -1,5 +1,5 @@
-// The sticky partitioner for keyless records (KIP-794): sends a run of bytes to one partition and
-// then switches, which fills batches and still distributes evenly.
+// The sticky partitioner for keyless records (KIP-794). It sends a fixed number of bytes to one
+// partition and then switches to another, which fills batches and still distributes records evenly.
 
 import type { Random } from '@klamm/base'
 import type { Partitioner, PartitionsView, RecordToPlace } from './partitioner.ts'
@@ -14,7 +14,7 @@ export class StickyPartitioner implements Partitioner {
   readonly #random: Random
   readonly #runs = new Map<string, Run>()
 
-  /** Switches partitions after `runBytes`. */
+  /** The partitioner switches to another partition after every `runBytes` bytes of records. */
   constructor(runBytes: number, random: Random) {
     this.#runBytes = runBytes
     this.#random = random

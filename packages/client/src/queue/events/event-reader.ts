@@ -36,13 +36,13 @@ export class EventReader {
   #previous = new Generation()
   /** The offset and time at which the events in `#current` start. */
   #currentStart = { offset: 0, timeMs: 0 }
-  /** Every event from this offset or time on is in memory, or still to be read. */
+  /** Every event at or after this offset or time is either cached or has yet to be read. */
   #from = { offset: never, timeMs: never }
   #isRewinding = false
   #wantedMs = never
   /**
-   * The next read up to the end of the log, shared by all calls of `cover`. It starts when the
-   * previous read ends.
+   * The next read to the end of the log, which all pending `cover()` calls share. It starts when
+   * the previous read ends.
    */
   #next: Promise<void> | undefined
   #last: Promise<unknown> = Promise.resolve()
@@ -132,8 +132,8 @@ export class EventReader {
       const events = generation.jobs.get(event.id) ?? {}
       events[event.type] = event
       generation.jobs.set(event.id, events)
-      // Count only the excess length of an id: the limit on the number of jobs already bounds the
-      // memory used by ids of valid length.
+      // Count only the part of an id that exceeds `maxLabelLength`. The limit on the number of
+      // cached jobs already bounds the memory used by ids up to that length.
       generation.bytes += Math.max(0, event.id.length - maxLabelLength)
       generation.bytes += (event.value?.length ?? 0) + (event.error?.length ?? 0)
       onEvent(event)

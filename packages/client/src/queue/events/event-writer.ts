@@ -10,8 +10,8 @@ import type { QueueContext } from '../stored-queue.ts'
 import { type CompletedJob, completedMessage, eventMessage, type NewEvent } from './job-event.ts'
 
 /**
- * The collected job ids are sent as one record when their total length reaches this limit, which
- * keeps the record far below 1 MiB.
+ * The ids of completed jobs are collected, and sent as one record when their total length reaches
+ * this limit. That keeps the record far below 1 MiB.
  */
 const maxIdsLength = 64 * 1024
 
@@ -51,8 +51,8 @@ export class EventWriter {
   }
 
   /**
-   * Waits briefly for pending events to be stored. If that takes longer, the queue's producer
-   * continues to deliver the events in the background.
+   * Waits up to `flushMs` for pending events to be stored. If storing them takes longer, the
+   * queue's producer continues to deliver them in the background.
    */
   async flush(): Promise<void> {
     this.#sendCompleted()

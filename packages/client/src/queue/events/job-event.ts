@@ -24,7 +24,10 @@ export interface NewEvent {
    * of the cancellation.
    */
   readonly addedAt: number | undefined
-  /** The job's result for `completed`, its progress for `progress`, an offset for `redriven`. */
+  /**
+   * For a `completed` event, the job's result. For a `progress` event, the job's progress. For a
+   * `redriven` event, the offset of the dead letter that was redriven.
+   */
   readonly value?: Uint8Array | undefined
   /** For a dead-lettered job, why it failed. For a completed job, why its result is missing. */
   readonly error?: string | undefined
@@ -100,8 +103,8 @@ export interface CurrentEvents {
 }
 
 /**
- * Selects the events of the job that was added at `addedAt`, or of a job that replaced it. Without
- * `addedAt`, selects the events of the most recent job that has run under this id.
+ * Selects the events of the job that was added at `addedAt`, or of a later job with the same id.
+ * Without `addedAt`, selects the events of the most recent job that has run under this id.
  */
 export function currentEvents(events: JobEvents, addedAt: number | undefined): CurrentEvents {
   const { completed, dead, progress, cancelled, redriven } = events

@@ -1,5 +1,6 @@
-// Waits for jobs and reports their status, based on the events and the dead letters of a queue.
-// Both topics are read only while callers are waiting, and for a short time after.
+// Waits for jobs to finish and reports their status, by reading the queue's events topic and dead
+// letter topic. Both topics are read only while callers are waiting, and for a short time
+// afterwards.
 
 import type { Timer } from '@klamm/base/env'
 import { abortedError, KafkaError } from '../../errors.ts'
@@ -46,8 +47,8 @@ interface Readers {
 }
 
 /**
- * One caller's view of a job. It keeps its own copy of the job's events, because the readers drop
- * old events.
+ * The state of one caller that is watching a job. It holds its own copy of the job's events,
+ * because each `EventReader` evicts old events from its cache.
  */
 interface Watch {
   readonly events: JobEvents
@@ -137,8 +138,8 @@ export class JobWatcher<Result> {
   }
 
   /**
-   * Reads far enough back to find all events of the job. Resolves with the job's `klamm.added`, if
-   * known.
+   * Reads far enough back to find all events of the job. Resolves with the time at which the job
+   * was added (its `klamm.added` header), if known.
    */
   async #catchUp(job: WatchedJob, readers: Readers): Promise<{ addedAt: number | undefined }> {
     const generatedAt = timeOfId(job.id)
@@ -150,8 +151,9 @@ export class JobWatcher<Result> {
       if (!isCovered || addedAt === undefined) await readers[name].cover(sinceMs)
     })
     await Promise.all(covering)
-    // Return no time for a generated id, which avoids comparing times from different clocks. The id
-    // alone identifies the job, unless it is reused as a `jobId`.
+    // For an automatically generated id, return no time, which avoids comparing times from
+    // different clocks. Such an id identifies the job by itself, unless a caller reuses it as a
+    // `jobId`.
     return { addedAt: addedAt === generatedAt ? undefined : addedAt }
   }
 
@@ -159,7 +161,10 @@ export class JobWatcher<Result> {
     return Math.max(addedAt ?? 0, this.#context.core.env.clock.wallMs() - eventRetentionMs)
   }
 
-  /** Runs `work` with a watch on the job. Rejects early on the timeout, the signal or `close`. */
+  /**
+   * Runs `work` while collecting the job's events in a `Watch`. Rejects early if the timeout
+   * expires, the signal aborts or `close()` is called.
+   */
   async #watching<T>(
     id: string,
     timeoutMs: number,

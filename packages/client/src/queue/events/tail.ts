@@ -1,5 +1,5 @@
-// Follows one partition from an offset on. It has its own connections, because its long poll would
-// delay other requests.
+// Continuously reads one partition, starting at a given offset. It uses its own connections,
+// because its long poll would delay other requests.
 
 import { Notifier } from '@klamm/base/env'
 import type { StoredRecord } from '@klamm/protocol'
