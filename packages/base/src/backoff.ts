@@ -9,10 +9,11 @@ export interface BackoffOptions {
   readonly initialMs: number
   /** The maximum delay, including jitter. */
   readonly maxMs: number
-  /** The factor applied after each further failure. Default: 2. */
+  /** The factor by which the delay is multiplied after each further failure. Default: 2. */
   readonly multiplier?: number
   /**
-   * The random deviation in either direction, as a fraction of the delay in [0, 1). Default: 0.2.
+   * The maximum random deviation from the delay, in either direction, as a fraction of the delay.
+   * Must be in [0, 1). Default: 0.2.
    */
   readonly jitter?: number
 }

@@ -5,7 +5,7 @@ import { assert } from './assert.ts'
 
 export interface QueueBounds {
   readonly maxCount: number
-  /** Default: Infinity. */
+  /** The maximum total size of the queued items. Default: Infinity. */
   readonly maxBytes?: number
 }
 

@@ -48,8 +48,9 @@ export class ByteBudget {
   }
 
   /**
-   * Acquires the bytes immediately and returns undefined if they are available. Otherwise returns a
-   * waiter; a later `release` or `cancel` then calls `granted` once the bytes are acquired.
+   * If the bytes are available, acquires them immediately and returns undefined. Otherwise returns
+   * a waiter, and calls `granted` once a later `release` or `cancel` has allowed the bytes to be
+   * acquired.
    */
   acquire(bytes: number, granted: () => void): BudgetWaiter | undefined {
     if (this.tryAcquire(bytes)) return undefined

@@ -74,7 +74,10 @@ export function toHex(bytes: Uint8Array): string {
   return text
 }
 
-/** Spaces are ignored. The text must be hexadecimal: it comes from tests and tools, not peers. */
+/**
+ * Decodes hexadecimal text, ignoring whitespace. Invalid text fails an assertion, because the text
+ * comes from tests and tools, never from the network.
+ */
 export function fromHex(text: string): Uint8Array {
   const digits = text.replaceAll(/\s/g, '').toLowerCase()
   assert(

@@ -3,7 +3,8 @@
 const units: readonly (readonly [RegExp, number])[] = [
   [/^(?:ms|msecs?|millis|milliseconds?)$/i, 1],
   [/^(?:s|secs?|seconds?)$/i, 1_000],
-  // Rejects a capital M on its own, because it may mean months.
+  // This pattern is case-sensitive: a capital `M` on its own is rejected, because it could mean
+  // months.
   [/^m$/, 60_000],
   [/^(?:mins?|minutes?)$/i, 60_000],
   [/^(?:h|hrs?|hours?)$/i, 3_600_000],
@@ -12,7 +13,8 @@ const units: readonly (readonly [RegExp, number])[] = [
 ]
 
 /**
- * Rejects `1.500s`, which reads as 1.5 seconds in some countries and as 1,500 seconds in others.
+ * Matches one number and its unit. At most two decimals are allowed, which rejects `1.500s`: that
+ * means 1.5 seconds in some countries and 1,500 seconds in others.
  */
 const term = /(\d{1,12}(?:\.\d{1,2})?)\s*([a-z]+)\s*/giy
 

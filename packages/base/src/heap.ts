@@ -2,8 +2,8 @@
 // insertion order, which keeps timers and the simulator's events deterministic.
 
 /**
- * Orders by rank, then by insertion. Ranks are in a separate array, so comparisons do not have to
- * dereference the values.
+ * Orders elements by `rank` (the numeric key), and then by insertion order. Ranks are stored in a
+ * separate array, so comparisons do not have to dereference the values.
  */
 export class Heap<T> {
   #ranks: number[] = []

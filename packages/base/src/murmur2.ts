@@ -1,5 +1,5 @@
-// The hash by which Kafka's clients place keyed records: 32-bit murmur2 with Kafka's seed. Every
-// client that uses it sends the same key to the same partition.
+// The hash that Kafka's clients use to choose the partition of a keyed record: 32-bit murmur2 with
+// Kafka's seed. All clients that use this hash send a given key to the same partition.
 
 const seed = 0x9747b28c
 const multiplier = 0x5bd1e995

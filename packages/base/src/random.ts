@@ -18,7 +18,10 @@ export interface Random {
   fork(name: string): Random
 }
 
-/** xoshiro128** seeded by splitmix: small, fast, good enough for everything but secrets. */
+/**
+ * Returns an xoshiro128** generator whose state is initialized by hashing the seed. It is small,
+ * fast, and good enough for everything except secrets.
+ */
 export function seededRandom(seed: number | string): Random {
   return new Xoshiro(typeof seed === 'number' ? `${seed}` : seed)
 }

@@ -2,7 +2,8 @@
 // Uses two 32-bit FNV-1a-style lanes. Not cryptographically secure.
 
 /**
- * Order matters. Inputs are not delimited, so mix in a length or tag where they could be ambiguous.
+ * The hash depends on the order of the inputs. Inputs are not delimited, so add a length or a tag
+ * to the hash wherever different sequences of inputs could look the same.
  */
 export class RollingHash {
   #a = 0x811c9dc5

@@ -1,5 +1,6 @@
-// Numeric keys in ascending order with lookup of the nearest one: leader epochs by start offset,
-// segments by sequence, offsets by timestamp. Built for keys that arrive mostly in order.
+// A map with numeric keys in ascending order, which can look up the nearest key. Example uses:
+// leader epochs by start offset, segments by sequence, and offsets by timestamp. It is optimized
+// for keys that are inserted mostly in order.
 
 import { assert } from './assert.ts'
 

@@ -1,5 +1,5 @@
-// Passive timers: a state machine stores its deadlines here, reports the next one to the code that
-// runs it, and polls for expired ones. No callbacks are scheduled.
+// Timers that schedule no callbacks. A state machine stores its deadlines here, reports the
+// earliest deadline to the code that runs the state machine, and polls for expired deadlines.
 
 import { Heap } from './heap.ts'
 
@@ -8,7 +8,10 @@ interface Deadline<K> {
   readonly atMs: number
 }
 
-/** One deadline per key. Expired keys are returned by deadline, then in the order they were set. */
+/**
+ * Stores one deadline per key. Expired keys are returned in order of deadline; keys with equal
+ * deadlines are returned in the order in which they were set.
+ */
 export class Timers<K = string> {
   readonly #byKey = new Map<K, Deadline<K>>()
   /** May contain cancelled or replaced deadlines; such stale entries are not in `#byKey`. */
@@ -38,7 +41,8 @@ export class Timers<K = string> {
     const deadline = { key, atMs }
     this.#byKey.set(key, deadline)
     this.#heap.push(atMs, deadline)
-    // A deadline that is reset often, as for heartbeats, must not fill the heap.
+    // Remove stale entries, so that a deadline that is reset often, such as a heartbeat timeout,
+    // does not fill the heap.
     if (this.#heap.size > 2 * this.#byKey.size + 16) {
       this.#heap.retain(kept => this.#byKey.get(kept.key) === kept)
     }

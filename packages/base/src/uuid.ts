@@ -1,5 +1,6 @@
 // Kafka's UUIDs (topic ids, directory ids, cluster ids): 16 bytes on the wire, 22 characters of
-// unpadded base64url in text. Inside the program a UUID is its text, so it can key a Map.
+// unpadded base64url in text. In memory a UUID is represented by its text form, so that it can be
+// used as a Map key.
 
 import { assert } from './assert.ts'
 import type { Random } from './random.ts'

@@ -1,4 +1,5 @@
-// The two ends of a connection within one event loop: see local-network.ts.
+// One end of an in-memory connection whose two ends run in the same event loop. See
+// local-network.ts.
 
 import { present } from '../assert.ts'
 import { concatBytes, totalBytes } from '../bytes.ts'
@@ -42,8 +43,8 @@ export class LocalStream implements ByteStream {
   }
 
   /**
-   * Creates both ends of a connection. `near` reports `address` as its remote address, and `far`
-   * reports `connector`.
+   * Creates both ends of a connection. `near` is the connecting end, and its remote address is
+   * `address`. `far` is the accepting end, and its remote address is `connector`.
    */
   static pair(
     clock: Clock,

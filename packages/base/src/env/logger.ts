@@ -1,5 +1,5 @@
 // Structured logging: a constant message plus fields. Real brokers log through pino; the simulator
-// logs to its trace.
+// writes log messages to its event trace.
 
 export type LogFields = Readonly<Record<string, unknown>>
 

@@ -35,7 +35,10 @@ export interface ByteStream {
    * Undefined without TLS, or if the peer presented no certificate.
    */
   readonly certificateName?: string | undefined
-  /** The same subject in OpenSSL's form, when that differs: `emailAddress=a@b,CN=alice`. */
+  /**
+   * The subject of the peer's certificate in OpenSSL's form, if that differs from
+   * `certificateName`: `emailAddress=a@b,CN=alice`.
+   */
   readonly certificateAlias?: string | undefined
   /** Bytes accepted by `write` but not yet delivered to the other side. */
   readonly queuedBytes: number

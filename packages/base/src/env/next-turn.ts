@@ -1,4 +1,5 @@
-// Coalesces all calls made in one event loop iteration into a single run in the next iteration.
+// Schedules a callback for the next event loop iteration. The callback runs once, no matter how
+// many times it was scheduled in the current iteration.
 
 import type { Clock } from './clock.ts'
 

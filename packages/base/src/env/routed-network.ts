@@ -1,5 +1,6 @@
-// A Network that delegates by address kind. For example, a broker in a worker thread listens on TCP
-// for external connections and on a MessagePort for those from its own process.
+// A Network that delegates to other networks, depending on the kind of address. For example, a
+// broker in a worker thread listens on TCP for external connections, and on a MessagePort for
+// connections from its own process.
 
 import { addressText } from './address.ts'
 import { NetworkError } from './errors.ts'

@@ -16,13 +16,13 @@ export interface EnvironmentOptions {
   /** A hint for the size of the memory map; not a quota. */
   readonly expectedBytes?: number
   /**
-   * Keys are only added, in strictly ascending order, and never deleted. This lets the engine pack
-   * pages densely.
+   * Set if keys are only added, in strictly ascending order, and never deleted. This lets the
+   * engine pack pages densely.
    */
   readonly appendOnly?: boolean
   /**
-   * Set if the caller can rebuild the data. The engine then reports a file that might have been
-   * truncated as corrupt.
+   * Set if the caller can rebuild the data. Discarding the file is then safe, so the engine reports
+   * the file as corrupt even if it only suspects that the file was truncated.
    */
   readonly isDerived?: boolean
 }
@@ -42,13 +42,15 @@ export interface Environment {
   /** Returns a copy of the value, owned by the caller, or undefined if the key is absent. */
   get(key: Uint8Array): Uint8Array | undefined
   /**
-   * Fills `target` from the value, starting at byte `from`. Returns false if the key is absent or
-   * the value is too short, leaving the contents of `target` unspecified.
+   * Fills `target` with the bytes of the value stored under `key`, starting at byte `from` of the
+   * value. Returns false if the key is absent or the value is too short, leaving the contents of
+   * `target` unspecified.
    */
   copy(key: Uint8Array, from: number, target: Uint8Array): boolean
   /**
-   * Visits keys in [from, to) in ascending order until `visit` returns false. Key and value are
-   * valid only during the call; the environment must not be written from inside it.
+   * Visits the keys in [from, to) in ascending order until the callback returns false. The key and
+   * value are valid only until the callback returns. The callback must not write to the
+   * environment.
    */
   visit(
     from: Uint8Array | undefined,
@@ -61,7 +63,7 @@ export interface Environment {
    * not available now. Must not be called while a commit is in flight.
    */
   reserve(bytes: number): void
-  /** Makes everything committed so far durable, also when the engine does not flush each commit. */
+  /** Makes everything committed so far durable, even if the engine does not flush each commit. */
   sync(): Promise<void>
   /** Waits for commits in flight, then closes. */
   close(): Promise<void>
@@ -86,7 +88,10 @@ export function flushesEachCommit(durability: Durability, options: EnvironmentOp
   return durability === 'fsync' || (durability === 'os' && options.appendOnly !== true)
 }
 
-/** One data directory. Only one engine may have it open at a time. */
+/**
+ * Manages the key-value stores in one data directory. Only one engine may have a given directory
+ * open at a time.
+ */
 export interface StorageEngine {
   readonly durability: Durability
   /** Names of the environments that exist, sorted. */

@@ -30,7 +30,7 @@ export class TaskScope implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#abort.abort(new Error('the scope was disposed'))
+    this.#abort.abort(new Error('the task was aborted because its TaskScope was disposed'))
     while (this.#running.size > 0) await Promise.all(this.#running)
   }
 }

@@ -8,7 +8,7 @@ export const tlsMismatchAlert: Uint8Array = Uint8Array.of(21, 3, 3, 0, 2, 2, 10)
 
 /**
  * Whether a stream starts with a TLS handshake or alert. These bytes cannot start a Kafka frame,
- * because the frame size would be too large.
+ * because Kafka would read them as a frame size that is too large.
  */
 export function beginsWithTls([type, major]: Uint8Array): boolean {
   return (type === 21 || type === 22) && major === 3

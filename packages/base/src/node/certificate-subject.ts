@@ -1,5 +1,6 @@
-// The subject of a certificate as text: as Kafka writes it (Java's `X500Principal.getName()`, RFC
-// 2253) and as OpenSSL does. Node exposes neither the OIDs nor the encoded values that Java prints.
+// Formats a certificate's subject as Kafka does (Java's `X500Principal.getName()`, RFC 2253) and as
+// OpenSSL does. The certificate is parsed here because Node exposes neither the OIDs nor the
+// encoded values that Java prints.
 
 import { Buffer, isUtf8 } from 'node:buffer'
 import type { X509Certificate } from 'node:crypto'
@@ -7,7 +8,7 @@ import type { X509Certificate } from 'node:crypto'
 export interface SubjectNames {
   /** Kafka's form: `1.2.840.113549.1.9.1=#1603614062,CN=alice`. */
   readonly name: string
-  /** OpenSSL's form, `emailAddress=a@b,CN=alice`; undefined when it is the same. */
+  /** OpenSSL's form, `emailAddress=a@b,CN=alice`. Undefined if it is the same as `name`. */
   readonly alias: string | undefined
 }
 
@@ -18,7 +19,10 @@ interface Element {
   readonly encoded: Buffer
 }
 
-/** Every other attribute is written as its OID, with the value in hex. */
+/**
+ * The attributes that are written as a keyword, by OID. Any other attribute is written as its OID,
+ * with the value in hex.
+ */
 const keywords: ReadonlyMap<string, string> = new Map([
   ['2.5.4.3', 'CN'],
   ['2.5.4.6', 'C'],
@@ -38,7 +42,8 @@ const byteStrings = [tags.utf8, tags.printable, tags.teletex, tags.ia5]
 export function subjectNames({ raw, subject }: X509Certificate): SubjectNames | undefined {
   if (!subject) return undefined
   const fields = childrenOf(childrenOf(elementOf(raw))[0])
-  // After the optional version: serial number, signature algorithm, issuer, validity, subject.
+  // After the optional version, the certificate's fields are: serial number, signature algorithm,
+  // issuer, validity, subject.
   const rdns = childrenOf(fields[fields[0]?.tag === tags.version ? 5 : 4])
   const name = rdns
     .map(rdn => childrenOf(rdn).map(attributeText).join('+'))

@@ -5,16 +5,17 @@
 import { setFlagsFromString } from 'node:v8'
 
 /**
- * How much memory may grow between two full collections, in percent. V8's own heuristic allows a
- * broker about 35 MB, and so collects more than twice as often as with this setting.
+ * How much memory usage may grow between two full garbage collections, in percent. V8's own
+ * heuristic allows a broker only about 35 MB, and therefore collects more than twice as often as
+ * with this setting.
  */
 const growthPercent = 200
 
 /**
- * glibc returns free memory above its trim threshold to the OS. Later records then cause a page
- * fault per 4 KiB, which is half the cost of reading a log. The threshold is twice the size of the
- * largest block under 32 MiB that was ever freed (mallopt(3)), so we raise it by allocating and
- * freeing one such block without touching it.
+ * glibc returns free memory above its trim threshold to the OS. Allocating memory for later records
+ * then causes a page fault per 4 KiB, which accounts for half the cost of reading a log. The
+ * threshold is twice the size of the largest block under 32 MiB that was ever freed (mallopt(3)),
+ * so we raise the threshold by allocating and freeing one block of this size without touching it.
  */
 const largestBlockBytes = 31 * 1024 * 1024
 
@@ -25,11 +26,15 @@ const largestBlockBytes = 31 * 1024 * 1024
  */
 const youngMb = { usual: 32, ours: 4 }
 
-/** Other V8 versions may lack these flags, and would print errors to stderr. */
+/**
+ * Whether this V8 version is known to support the flags that this file sets. Other versions may
+ * lack them, and would then print errors to stderr.
+ */
 const hasFlags = process.versions.v8.startsWith('13.')
 
 /**
- * Whether this thread has changed V8's flags. Klamm changes them only in a process that it owns.
+ * Whether this thread has changed V8's flags. Klamm changes them only in its own processes, never
+ * in the process of an application that embeds it.
  */
 let isTuned = false
 
@@ -50,18 +55,20 @@ export function collectByAllMemory(): void {
 
 /**
  * How long garbage collection is deferred at startup. Nearly everything allocated during startup
- * lives as long as the broker. After that, traffic produces hundreds of MB of garbage per second.
+ * lives as long as the broker, so a collection would free little. The period is short because
+ * traffic later produces hundreds of MB of garbage per second.
  */
 const startMs = 2_000
 /**
  * The flags that let V8 collect garbage before the heap is full; these flags are off during
- * startup. The compilers stay enabled, because code that runs while the compilers are off stays
+ * startup. The JIT compilers stay enabled, because code that runs while they are off stays
  * interpreted for thousands of calls, which would affect every request.
  */
 const deferredGcFlags = ['incremental-marking', 'minor-gc-task'] as const
 /**
- * Higher compilation thresholds for startup, when most code runs only once. Functions due for
- * baseline compilation stay queued, and regular expressions need more uses to be compiled.
+ * Higher compilation thresholds for use during startup, when most code runs only once. With these
+ * values, functions that are due for baseline compilation stay in V8's queue, and a regular
+ * expression must run more often before V8 compiles it.
  */
 const startupThresholds = [
   { name: 'baseline-batch-compilation-threshold', usual: 4_096, atStart: 1_000_000 },
@@ -69,8 +76,8 @@ const startupThresholds = [
 ]
 
 /**
- * Like `collectByAllMemory`, but for two seconds collects only when the heap is full, so that
- * collections do not delay a broker's first commits.
+ * Like `collectByAllMemory`, but for the first two seconds V8 collects garbage only when the heap
+ * is full, so that collections do not delay a broker's first commits.
  */
 export function collectAfterStart(): void {
   if (!hasFlags) return

@@ -19,8 +19,8 @@ const node = NodeModule as {
 
 /**
  * Enables the compile cache. Call this before loading any large module. NODE_COMPILE_CACHE
- * overrides the directory, and NODE_DISABLE_COMPILE_CACHE=1 disables the cache. Returns a directory
- * for this version of Node, or undefined if there is no cache.
+ * overrides the directory, and NODE_DISABLE_COMPILE_CACHE=1 disables the cache. Returns the cache
+ * directory for this version of Node, or undefined if there is no cache.
  */
 export function openCompileCache(): string | undefined {
   const directory = process.env.NODE_COMPILE_CACHE || ownDirectory()

@@ -1,7 +1,7 @@
 // Loads the files of a release with a V8 code cache.
 //
 // Node's compile cache stores only the code compiled while a file loads. Most functions are
-// compiled lazily on their first call, which takes a fifth of a broker's time to become ready. This
+// compiled lazily on their first call, which takes a fifth of a broker's time to become ready. Our
 // cache is therefore written a few seconds after startup, and includes those functions.
 
 import {
@@ -52,7 +52,10 @@ type Wrapper = (
 ) => void
 
 const [head, foot] = ['(function(exports,require,module,__filename,__dirname){', '\n})']
-/** Larger than the largest file of a release. */
+/**
+ * The size of the buffer for reading source files. It exceeds the size of the largest file in a
+ * Klamm release.
+ */
 const readBufferBytes = 2 * 1024 * 1024
 
 /**
@@ -76,7 +79,8 @@ export function start(path: string): void {
   }
   const files = new CompiledFiles(cachePathFor(path))
   const keepEarly = (): void => files.keep(false)
-  // Save once, after a delay: by exit, V8 may have discarded the bytecode of unused functions.
+  // Save the cache once, after a delay. If we waited until the process exits, V8 might already have
+  // discarded the bytecode of functions that are no longer in use.
   const timer = setTimeout(() => {
     process.off('exit', keepEarly)
     files.keep(true)
@@ -190,7 +194,8 @@ export class CompiledFiles {
   keep(isWhole: boolean): void {
     if (this.#cachePath === undefined) return
     if (!this.#hasNew && (this.#cache.wholeRuns >= learningRuns || !isWhole)) return
-    // Keep the entries of other programs with the same entry file, but not those of deleted files.
+    // Retain the cache entries of files that this run did not load, because another program with
+    // the same entry file may need them. Drop the entries of files that no longer exist.
     const files = new Map([...this.#cache.files].filter(([path]) => existsSync(path)))
     const compile = (): void => {
       if (cachedDataVersionTag() !== this.#flags) return
@@ -238,7 +243,8 @@ function writeCache(cachePath: string, kept: CodeCache): void {
   const bytes = Buffer.alloc(crcBytes + content.length)
   bytes.writeUInt32LE(crc32(content))
   bytes.set(content, crcBytes)
-  // Write and rename, because other processes and threads may write the cache concurrently.
+  // Write to a temporary file and then rename it, because other processes and threads may write the
+  // cache concurrently.
   const written = `${cachePath}.${process.pid}.${process.hrtime.bigint()}`
   ignoringSystemErrors(() => {
     mkdirSync(dirname(cachePath), { recursive: true })

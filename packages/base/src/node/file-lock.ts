@@ -1,9 +1,10 @@
-// A lock that the kernel holds on a file in a directory. It is seen from every PID and network
-// namespace, and is released when its holder exits, is killed, or is a terminated worker thread,
-// whose descriptors Node closes.
+// A kernel lock on a file in a directory. The lock is visible from every PID and network namespace.
+// It is released when its holder exits or is killed. That includes a terminated worker thread,
+// because Node closes the thread's file descriptors.
 //
-// The lock belongs to the open file, so it also excludes other threads: F_OFD_SETLK on Linux, flock
-// on macOS. The file stays empty and is never deleted: two processes could then lock two files.
+// The lock (F_OFD_SETLK on Linux, flock on macOS) belongs to the open file, not to the process, so
+// it also excludes other threads. The file stays empty. It is never deleted, because two processes
+// could then each lock a different file with the same path.
 
 import { closeSync, constants, existsSync, openSync } from 'node:fs'
 import { createRequire } from 'node:module'

@@ -42,9 +42,10 @@ const perThread = [
 ]
 
 /**
- * A thread inherits the host's flags, except for `--input-type`, which makes Node.js refuse to load
- * an entry file. A process inherits none of the host's command-line flags. It inherits
- * NODE_OPTIONS, minus the flags that concern only the host.
+ * Returns the options for launching a worker thread or child process. A thread inherits the flags
+ * of the host program, except for `--input-type`, which makes Node.js refuse to load an entry file.
+ * A process inherits none of the host's command-line flags. It inherits NODE_OPTIONS, minus the
+ * flags that concern only the host.
  */
 export function launchOptions(kind: 'thread' | 'process', host: Host = process): LaunchOptions {
   const inEnvironment = flagsIn(splitOptions(host.env.NODE_OPTIONS ?? ''))
@@ -54,7 +55,8 @@ export function launchOptions(kind: 'thread' | 'process', host: Host = process):
   }
   const onCommandLine = flagsIn(host.execArgv)
   const all = [...onCommandLine, ...inEnvironment]
-  // Prefer Node's default inheritance: it is exact, and covers flags missing from the list above.
+  // Prefer Node's default inheritance of flags: it is exact, and covers flags that are missing from
+  // `perThread`.
   if (!all.some(({ name }) => name === '--input-type')) return {}
   return {
     execArgv: onCommandLine.filter(isPerThread).flatMap(({ args }) => args),
@@ -68,8 +70,8 @@ function isPerThread({ name }: Flag): boolean {
 }
 
 /**
- * In Node.js, a value given as a separate argument cannot start with a dash, so every argument that
- * starts with one is a flag.
+ * Groups the arguments into flags. In Node.js, a flag's value that is given as a separate argument
+ * cannot start with a dash, so every argument that starts with a dash is a flag.
  */
 function flagsIn(args: readonly string[]): Flag[] {
   const flags: { name: string; args: string[] }[] = []
@@ -81,7 +83,10 @@ function flagsIn(args: readonly string[]): Flag[] {
   return flags
 }
 
-/** Spaces separate arguments, except within double quotes, where a backslash escapes. */
+/**
+ * Splits NODE_OPTIONS into arguments. Spaces separate arguments, except within double quotes.
+ * Within the quotes, a backslash escapes the next character.
+ */
 function splitOptions(text: string): string[] {
   const args = text.match(/(?:"(?:\\.|[^"\\])*"|[^ "])+/gs) ?? []
   return args.map(arg => {
@@ -97,7 +102,8 @@ function environmentWith(flags: readonly Flag[], host: Host): Record<string, str
   const env: Record<string, string> = {}
   for (const [name, value] of Object.entries(host.env)) if (value !== undefined) env[name] = value
   delete env.NODE_OPTIONS
-  // Set by `node --watch`: the child would report every import on the channel to its parent.
+  // `node --watch` sets this variable. A child that inherited it would report every import to its
+  // parent over the IPC channel.
   delete env.WATCH_REPORT_DEPENDENCIES
   if (flags.length > 0) env.NODE_OPTIONS = flags.flatMap(({ args }) => args.map(quoted)).join(' ')
   return env

@@ -1,5 +1,6 @@
-// The logger of real brokers: one line of JSON per entry, using pino. The lines can be passed on to
-// an application's own logger, also from another thread.
+// The logger that brokers use outside the simulator: it writes one line of JSON per entry, using
+// pino. The lines can be forwarded to an application's own logger, even if that logger is in
+// another thread.
 
 import { destination as fileDestination, type Logger as Pino, pino, stdSerializers } from 'pino'
 import type { LogFields, Logger } from '../env/index.ts'
@@ -19,7 +20,10 @@ export interface LogDestination {
   readonly write: (line: string) => void
 }
 
-/** The part of a pino logger that Klamm uses: the fields come first, then the message. */
+/**
+ * The methods of a pino logger that Klamm uses. Each method takes the fields first, and then the
+ * message.
+ */
 export interface ApplicationLogger {
   readonly level?: unknown
   debug(fields: object, message: string): void
@@ -41,7 +45,10 @@ export function standardOutput(): LogDestination {
   return fileDestination(1)
 }
 
-/** Passes the lines of `createLogger` to `logger`, which adds its own time and bindings. */
+/**
+ * Returns a destination that forwards the lines written by `createLogger` to `logger`, which adds
+ * its own timestamp and bindings.
+ */
 export function linesTo(logger: ApplicationLogger): LogDestination {
   return {
     write(line) {

@@ -10,7 +10,7 @@ interface Late {
 
 /**
  * Loads the module on first use. `import` would load it at startup. For `node:http`, `import` would
- * also load the fetch and WebSocket clients, which take longer to load than all the rest.
+ * also load the fetch and WebSocket clients, which take longer to load than everything else.
  */
 export function nodeModule<Name extends keyof Late>(name: Name): Late[Name] {
   return process.getBuiltinModule(`node:${name}`) as Late[Name]

@@ -89,7 +89,7 @@ export class PortNetwork implements Network, AsyncDisposable {
     brokerId: number,
     refusal: NetworkError,
   ): Promise<MessagePort | undefined> {
-    if (this.#isClosed) throw new NetworkError('unreachable', 'this network is closed')
+    if (this.#isClosed) throw new NetworkError('unreachable', 'the inter-broker network is closed')
     const { promise, resolve, reject } = Promise.withResolvers<MessagePort | undefined>()
     const request = this.#nextRequest++
     this.#pending.set(request, { done: resolve, fail: reject, refusal })
@@ -115,7 +115,7 @@ export class PortNetwork implements Network, AsyncDisposable {
   #onHubGone(): void {
     this.#isClosed = true
     this.#listening.clear()
-    const gone = new NetworkError('unreachable', 'the port hub of this network is closed')
+    const gone = new NetworkError('unreachable', 'the hub of the inter-broker network is closed')
     for (const pending of this.#pending.values()) pending.fail(gone)
     this.#pending.clear()
   }

@@ -16,7 +16,10 @@ const windowBytes = 8 << 20
 const highMarkBytes = 1 << 20
 const lowMarkBytes = 1 << 18
 
-/** The largest message, so that one stream does not keep the other thread busy for long. */
+/**
+ * The maximum size of a message. The size is limited so that one stream does not keep the other
+ * thread busy for long.
+ */
 const maxMessageBytes = 1 << 20
 
 interface StreamMessage {

@@ -57,7 +57,10 @@ function tryLock(path: string): Promise<Server | undefined> {
   return promise
 }
 
-/** Replaces a socket file left by a killed process, detected by a refused connection. */
+/**
+ * Replaces a socket file that a killed process left behind. The file is considered stale if a
+ * connection to it is refused.
+ */
 async function tryStale(path: string): Promise<Server | undefined> {
   if (path.startsWith('\0') || (await isAnswered(path))) return undefined
   unlinkSync(path)

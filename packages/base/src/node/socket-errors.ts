@@ -48,7 +48,10 @@ function opensslText(error: unknown): string | undefined {
   return isPlain ? 'the peer does not use TLS' : error.reason
 }
 
-/** X.509 error codes have no common prefix: CERT_HAS_EXPIRED, UNABLE_TO_GET_ISSUER_CERT. */
+/**
+ * Matches the codes of certificate and TLS errors. It needs several patterns because X.509 error
+ * codes have no common prefix: CERT_HAS_EXPIRED, UNABLE_TO_GET_ISSUER_CERT.
+ */
 const certificateCodes =
   /CERT|_LEAF_|^ERR_(?:SSL|TLS)_|^HOSTNAME_MISMATCH$|^INVALID_(?:CA|PURPOSE)$/
 

@@ -43,7 +43,7 @@ export interface SocketNetworkOptions {
   readonly backlog?: number
   /** Enables TLS for outgoing connections, with these `tls.connect` options. */
   readonly tlsConnect?: TlsConnectOptions
-  /** Listeners accept TLS only, with these options of `tls.createServer`. */
+  /** If set, listeners accept only TLS connections, using these `tls.createServer` options. */
   readonly tlsListen?: TlsListenOptions | TlsSource
   /**
    * A custom socket factory for outgoing connections. It calls `onConnect` once the socket is

@@ -19,7 +19,8 @@ const sharedBuffer = Buffer.allocUnsafeSlow(64 * 1024)
 const peekBuffer = sharedBuffer.subarray(0, 1024)
 
 /**
- * A paused socket keeps reading until one chunk arrives, which is held back. This way a peer that
+ * Reads from one socket and delivers the data to a receiver. While delivery is paused, the socket
+ * is still read until one chunk arrives, and that chunk is held back. This way a peer that
  * disconnects is still noticed, as with Node's streams.
  */
 export class SocketReads {
@@ -60,10 +61,11 @@ export class SocketReads {
   }
 
   /**
-   * Moves the connection of an accepted socket, which has not started reading, to a new socket that
-   * uses `options`, and destroys the original. Node's servers cannot create such sockets, and there
-   * is no public API to move a connection (decision 23). Returns undefined, changing nothing, if
-   * this Node version lacks the private API.
+   * Moves the connection of an accepted socket, which must not have started reading, to a new
+   * socket that uses `options`, and destroys the original. This needs a private API, because Node's
+   * servers cannot create sockets with the `onread` option, and no public API moves a connection
+   * (decision 23). Returns undefined, and changes nothing, if this Node version lacks the private
+   * API.
    */
   takeOver(accepted: Socket): Socket | undefined {
     const handle: unknown = Reflect.get(accepted, '_handle')

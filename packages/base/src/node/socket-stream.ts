@@ -52,8 +52,9 @@ export class SocketStream implements ByteStream {
     socket.on('error', (error: Error) => {
       this.#error ??= networkError(error, `connection with ${remoteAddress}`, 'closed')
     })
-    // When the peer ends the connection, Node closes the socket once queued data is written, but
-    // with TLS, Node may wait forever. A disconnected peer would not read that data anyway.
+    // When the peer ends the connection, Node closes the socket once the queued data is written.
+    // With TLS that wait may never end, so destroy the socket instead. A disconnected peer would
+    // not read the queued data anyway.
     if ('encrypted' in socket) socket.on('end', () => socket.destroy())
     socket.on('close', () => {
       clearTimeout(this.#linger)

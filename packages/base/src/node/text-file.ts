@@ -52,8 +52,8 @@ export function readTextFile(path: string, options: TextFileOptions = {}): strin
 }
 
 /**
- * The bytes of a file, pipe or device. Reads at most one byte past the limit. Throws ConfigError
- * that names the path.
+ * Returns the contents of a file, pipe or device. Reads at most one byte more than `maxBytes`. If
+ * the read fails or the contents exceed `maxBytes`, throws a ConfigError that includes the path.
  */
 export function readUserFile(path: string, maxBytes: number = maxUserFileBytes): Buffer {
   const bytes = readStart(path, maxBytes + 1)
@@ -86,7 +86,8 @@ function readStart(path: string, maxBytes: number): Buffer {
 
 /**
  * Decodes UTF-8 or UTF-16, drops the byte order mark and converts CRLF and CR to LF. Throws
- * ConfigError, which never quotes the input: it may contain passwords.
+ * ConfigError for invalid input. The error never quotes the input, because the input may contain
+ * passwords.
  */
 export function decodeText(bytes: Uint8Array, options: DecodeOptions): string {
   const { encoding, bomBytes } = detectEncoding(bytes)
@@ -114,7 +115,10 @@ export function detectEncoding(bytes: Uint8Array): DetectedEncoding {
   return { encoding: 'utf-8', bomBytes: 0 }
 }
 
-/** Whether three quarters of the 16-bit units are ASCII text, with the low byte at `lowAt`. */
+/**
+ * Whether at least three quarters of the 16-bit code units are ASCII characters. `lowAt` is the
+ * position of the low byte in each unit: 0 for little-endian, 1 for big-endian.
+ */
 function isMostlyAscii(sample: Uint8Array, lowAt: 0 | 1): boolean {
   let ascii = 0
   for (let i = 0; i < sample.length; i += 2) {

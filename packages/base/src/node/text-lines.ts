@@ -29,9 +29,10 @@ const carriageReturn = 0x0d
 const headBytes = 256
 
 /**
- * Yields the lines that each chunk completes; they are views of the chunks. A leading UTF-8 byte
- * order mark is dropped, and the last line needs no line end. Throws ConfigError for UTF-16 and
- * UTF-32, and LineTooLongError as soon as a line passes the limit, without reading the rest of it.
+ * For each input chunk, yields the lines that end in that chunk. The lines are views of the chunks.
+ * A leading UTF-8 byte order mark is dropped, and the last line needs no line ending. Throws
+ * ConfigError for UTF-16 and UTF-32. Throws LineTooLongError as soon as a line exceeds the limit,
+ * without reading the rest of the line.
  */
 export async function* linesOf(
   input: AsyncIterable<Buffer>,

@@ -86,9 +86,10 @@ export function createTlsListener(
 }
 
 /**
- * `tls.Server` does not pass `allowPartialTrustChain` on to its secure context, and offers no
- * public access to that context. If Node's internals change, certificate chains will have to end in
- * a root CA, which makes verification stricter, not weaker.
+ * Sets `allowPartialTrustChain` through Node's internals, because `tls.Server` does not pass the
+ * option on to its secure context and offers no public access to that context. If those internals
+ * change, this function has no effect and certificate chains must end in a root CA, which makes
+ * verification stricter, not weaker.
  */
 function applyPartialTrust(server: Server, { allowPartialTrustChain }: TlsOptions): void {
   if (allowPartialTrustChain !== true) return
@@ -101,8 +102,8 @@ function peerOf({ remoteAddress, remotePort }: Socket): string {
 }
 
 /**
- * Finds the address with the most sockets and returns its oldest socket, so that one client cannot
- * crowd out others.
+ * Chooses the socket to close when too many handshakes are in progress: the oldest socket of the
+ * address that has the most sockets. This way one client cannot crowd out others.
  */
 function oldestOfBusiestAddress(sockets: readonly Socket[]): Socket | undefined {
   const byAddress = Map.groupBy(sockets, ({ remoteAddress }) => remoteAddress)
@@ -114,7 +115,10 @@ function withDefaults(options: TlsOptions): TlsOptions {
   return { minVersion: 'TLSv1.2', ...options }
 }
 
-/** The subject of the peer's certificate; undefined without a certificate that was verified. */
+/**
+ * The subject of the peer's certificate. Undefined if the peer sent no certificate, or the
+ * certificate was not verified.
+ */
 export function verifiedSubject(socket: Socket): SubjectNames | undefined {
   if (!('authorized' in socket) || socket.authorized !== true) return undefined
   const certificate = (socket as TLSSocket).getPeerX509Certificate()

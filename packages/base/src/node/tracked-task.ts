@@ -15,8 +15,9 @@ export interface TrackedTask {
   enter(callee?: () => unknown): void
   readonly isCurrent: boolean
   /**
-   * Whether the work passed to `run` is awaiting the running async function. Also false where V8's
-   * async stack trace ends: at a callback, or at a promise with several listeners.
+   * Whether the work passed to `run` is awaiting the async function that is running now. This is
+   * read from V8's async stack trace, so it is also false if the trace ends early: at a callback,
+   * or at a promise with several listeners.
    */
   readonly isAwaiting: boolean
   /** Ends the task: no code belongs to it until the next `run` or `enter`. */
@@ -27,7 +28,10 @@ interface Mark {
   isLive: boolean
 }
 
-/** Identifies the running tasks. Tasks can nest, so there is one mark per enclosing task. */
+/**
+ * Identifies the tasks that the running code belongs to. Tasks can nest, so the store holds one
+ * `Mark` object for each enclosing task.
+ */
 type Marks = AsyncLocalStorage<readonly Mark[]>
 
 /** Before Node.js 24, AsyncLocalStorage turns on hooks that slow every promise of the process. */
@@ -132,7 +136,10 @@ function definitionOf(site: NodeJS.CallSite): string {
   return `${site.getFileName()}:${site.getEnclosingLineNumber()}:${site.getEnclosingColumnNumber()}`
 }
 
-/** Sets properties of `Error` while `work` runs. Reflect does not throw if `Error` is frozen. */
+/**
+ * Sets properties of `Error` while `work` runs. Uses `Reflect` because, unlike an assignment, it
+ * does not throw if `Error` is frozen.
+ */
 function withStackSettings<T>(settings: Partial<ErrorConstructor>, work: () => T): T {
   const saved = Object.keys(settings).map(
     name => [name, Object.getOwnPropertyDescriptor(Error, name)] as const,

@@ -1,7 +1,9 @@
-// AddPartitionsToTxn (24, KIP-98): adds partitions to a transaction before its first batch there.
+// AddPartitionsToTxn (24, KIP-98): adds partitions to a transaction before the producer sends its
+// first batch to them.
 //
-// Producers send up to v3; v2 adds PRODUCER_FENCED (KIP-588). From v4 on, partition leaders send
-// it for several transactions, to verify a partition or to add it for a v2 producer (KIP-890).
+// Producers use versions up to v3; v2 adds PRODUCER_FENCED (KIP-588). From v4 on, the sender is a
+// partition leader, and one request can cover several transactions. The leader either verifies that
+// a partition is in a transaction, or adds it for a producer on transaction protocol v2 (KIP-890).
 
 import {
   AddPartitionsToTxn,

@@ -16,8 +16,9 @@ const invalidResource: ItemResult = {
 }
 
 /**
- * `changeOf` translates one resource, or returns undefined if it has an unknown operation. `alter`
- * returns one result per translated resource, in order.
+ * `changeOf` converts one requested resource to a config change for the controller, or returns
+ * undefined if the resource has an unknown operation. `alter` applies the changes and returns one
+ * result per change, in order.
  */
 export async function alterResources<R extends Resource, Change>(
   resources: readonly R[],

@@ -1,6 +1,6 @@
 // AlterUserScramCredentials (51, KIP-554): sets and deletes SCRAM credentials. Runs on the active
-// controller. Only the verifier is stored, because anyone who obtained the salted password could
-// use it to authenticate.
+// controller. Only the verifier (the keys derived from the salted password) is stored, because
+// anyone who obtained the salted password itself could use it to authenticate.
 
 import {
   AlterUserScramCredentials,
@@ -52,7 +52,7 @@ export const alterUserScramCredentials = handler({
   },
 })
 
-/** The wire code of a mechanism is its 1-based position in the table. */
+/** The wire code of a mechanism is its 1-based position in `scramMechanisms`. */
 function mechanismIn(code: number) {
   return scramMechanisms[code - 1]
 }
@@ -65,7 +65,8 @@ function upserted({
   saltedPassword,
 }: AlterUserScramCredentialsRequest['upsertions'][number]): CredentialAlteration {
   const known = mechanismIn(mechanism)
-  // An unknown mechanism is rejected later. Build a credential anyway, to mark this as an upsert.
+  // An unknown mechanism is rejected later. Build a credential anyway, so that the change is
+  // treated as an upsert and not as a deletion.
   const verifier = verifierOf(known ?? 'SCRAM-SHA-512', saltedPassword, { salt, iterations })
   return { user: name, mechanism: known ?? '', credential: credentialIn(verifier) }
 }

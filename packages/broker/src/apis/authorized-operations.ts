@@ -37,13 +37,17 @@ export function authorizedOperations(
 ): number {
   let bits = 0
   for (const operation of operations[type]) {
-    // The bit position is the operation's wire code; the list starts at ALL, whose code is 2.
+    // The bit position is the operation's wire code. Add 2 because `aclOperations` starts at ALL,
+    // whose code is 2.
     if (access.may(operation, type, name)) bits |= 1 << (aclOperations.indexOf(operation) + 2)
   }
   return bits
 }
 
-/** Zero if the client may not describe the cluster. */
+/**
+ * The operations that the client may perform on the cluster, as a bit field. Zero if the client may
+ * not describe the cluster.
+ */
 export function authorizedOnCluster(access: Access): number {
   const isShown = access.may('describe', 'cluster', clusterResource)
   return isShown ? authorizedOperations(access, 'cluster', clusterResource) : 0

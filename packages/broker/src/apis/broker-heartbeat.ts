@@ -1,7 +1,7 @@
 // BrokerHeartbeat (63, KIP-631): a broker renews its session with the active controller and
 // requests unfencing, fencing or shutdown. Inter-broker only. Offline log directories (v1) are
-// ignored: a Klamm broker has one directory and stops if it fails. The directory is cordoned (v2,
-// KIP-1066) while its disk is full.
+// ignored, because a Klamm broker has only one directory and stops if that directory fails. The
+// directory is cordoned (v2, KIP-1066) while its disk is full.
 
 import {
   BrokerHeartbeat,

@@ -1,6 +1,6 @@
-// BrokerRegistration (62, KIP-631): a starting broker requests its epoch from the active
-// controller. Inter-broker only. v2 log directories, v3 the epoch of the last clean shutdown
-// (KIP-966).
+// BrokerRegistration (62, KIP-631): a starting broker requests its broker epoch from the active
+// controller. Inter-broker only. v2 adds the log directories; v3 adds the broker epoch at the last
+// clean shutdown (KIP-966).
 
 import {
   BrokerRegistration,

@@ -1,4 +1,5 @@
-// The topic lists of OffsetCommit and TxnOffsetCommit, which have the same shape.
+// Processes the topic lists of OffsetCommit and TxnOffsetCommit requests, which have the same
+// shape.
 
 import { errorCodes, type OffsetCommitRequest, type OffsetCommitResponse } from '@klamm/protocol'
 import type {

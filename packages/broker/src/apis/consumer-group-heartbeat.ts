@@ -1,6 +1,6 @@
 // ConsumerGroupHeartbeat (68, KIP-848): a member of a consumer group joins, renews its session,
-// confirms and receives assignments, and leaves. v1 subscribes by regular expression, and the
-// member generates its own id (KIP-1082).
+// confirms and receives assignments, and leaves. From v1 on, a member can subscribe by regular
+// expression, and generates its own member id (KIP-1082).
 
 import { uuidFrom } from '@klamm/base'
 import {

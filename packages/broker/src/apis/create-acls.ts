@@ -1,5 +1,5 @@
-// CreateAcls (30, KIP-140). Runs on the active controller. v1 pattern types (KIP-290), v2 flexible,
-// v3 user resources.
+// CreateAcls (30, KIP-140). Runs on the active controller. v1 adds pattern types (KIP-290), v2 is
+// the first flexible version, and v3 adds user resources.
 
 import {
   CreateAcls,

@@ -1,4 +1,5 @@
-// CreatePartitions (37): adds partitions to topics. Runs on the active controller. v2 flexible.
+// CreatePartitions (37): adds partitions to topics. Runs on the active controller. v2 is the first
+// flexible version.
 
 import {
   CreatePartitions,

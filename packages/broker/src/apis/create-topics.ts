@@ -1,5 +1,6 @@
-// CreateTopics (19). Runs on the active controller. v4 accepts -1 for defaults, v5 returns counts
-// and all configs (KIP-525), v7 topic ids.
+// CreateTopics (19). Runs on the active controller. v4 accepts -1 for the default partition count
+// and replication factor, v5 returns both of these values and all configs (KIP-525), and v7 returns
+// topic ids.
 
 import { zeroUuid } from '@klamm/base'
 import {

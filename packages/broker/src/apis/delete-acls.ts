@@ -1,5 +1,5 @@
 // DeleteAcls (31, KIP-140): deletes the ACLs that match filters. Runs on the active controller. v1
-// pattern types (KIP-290), v2 flexible, v3 user resources.
+// adds pattern types (KIP-290), v2 is the first flexible version, and v3 adds user resources.
 
 import {
   DeleteAcls,

@@ -1,5 +1,6 @@
-// DeleteGroups (42): deletes empty groups with their committed offsets, or with their share state.
-// v1 throttle time, v2 flexible.
+// DeleteGroups (42): deletes empty groups, together with their committed offsets or, for share
+// groups, their delivery state. v1 changes the throttling behavior, and v2 is the first flexible
+// version.
 
 import {
   DeleteGroups,

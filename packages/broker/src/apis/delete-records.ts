@@ -51,8 +51,8 @@ export const deleteRecords: Handler<Needs, typeof DeleteRecords> = handler({
       }),
     }))
     await pending.settled(clock, request.timeoutMs, signal)
-    // If this broker has lost leadership, the offset may be in range on the new leader (decision
-    // 17).
+    // Return OFFSET_OUT_OF_RANGE only if this broker is certainly still the leader. If it has lost
+    // leadership, the offset may be in range on the new leader (decision 17).
     const isInDoubt = missing.length > 0 && !(await confirmNotFenced(signal))
     for (const { draft, partition, leader } of missing) {
       if (isInDoubt || partition.leader !== leader) {

@@ -1,5 +1,5 @@
-// DeleteTopics (20). Runs on the active controller. v3 TOPIC_DELETION_DISABLED, v5 error messages,
-// v6 topic ids.
+// DeleteTopics (20). Runs on the active controller. v3 adds the error TOPIC_DELETION_DISABLED, v5
+// adds error messages, and v6 adds topic ids.
 
 import { zeroUuid } from '@klamm/base'
 import {

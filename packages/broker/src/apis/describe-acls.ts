@@ -1,5 +1,5 @@
-// DescribeAcls (29, KIP-140): lists the ACLs that match a filter. v1 pattern types (KIP-290), v2
-// flexible, v3 user resources.
+// DescribeAcls (29, KIP-140): lists the ACLs that match a filter. v1 adds pattern types (KIP-290),
+// v2 is the first flexible version, and v3 adds user resources.
 
 import {
   DescribeAcls,
@@ -30,7 +30,7 @@ export const describeAcls = handler({
   refuse: (_request, errorCode) => answer(errorCode),
 })
 
-/** Groups ACLs that are already sorted by resource pattern. */
+/** Groups ACLs by resource pattern. The input must already be sorted by resource pattern. */
 function byResource(acls: readonly Acl[]): Resource[] {
   const resources: (Resource & { readonly acls: Resource['acls'][number][] })[] = []
   for (const acl of acls) {

@@ -1,5 +1,5 @@
-// DescribeCluster (60): the brokers and the controller id. v1 endpoint types (KIP-919; Klamm has
-// only broker endpoints), v2 fenced brokers on request (KIP-1073).
+// DescribeCluster (60): returns the brokers and the controller id. v1 adds endpoint types
+// (KIP-919), of which Klamm has only broker endpoints. v2 can include fenced brokers (KIP-1073).
 
 import {
   DescribeCluster,

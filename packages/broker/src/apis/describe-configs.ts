@@ -1,6 +1,6 @@
-// DescribeConfigs (32): the configs of topics, groups and this broker, with their sources. v1
-// sources and synonyms (KIP-226), v3 types and documentation (KIP-569), v4 flexible. Loggers and
-// client metrics are not supported.
+// DescribeConfigs (32): returns the configs of topics, groups and this broker, with their sources.
+// v1 adds sources and synonyms (KIP-226), v3 adds types and documentation (KIP-569), and v4 is the
+// first flexible version. Loggers and client metrics are not supported.
 
 import {
   DescribeConfigs,

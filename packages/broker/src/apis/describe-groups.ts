@@ -1,5 +1,6 @@
-// DescribeGroups (15). An unknown group is reported as Dead, from v6 with GROUP_ID_NOT_FOUND
-// (KIP-1043). v1 throttle time, v3 authorized operations (KIP-430), v4 static members, v5 flexible.
+// DescribeGroups (15). An unknown group is reported in the state Dead; from v6 on, it also gets the
+// error GROUP_ID_NOT_FOUND (KIP-1043). v1 adds the throttle time, v3 adds authorized operations
+// (KIP-430), v4 adds static members, and v5 is the first flexible version.
 
 import {
   DescribeGroups,

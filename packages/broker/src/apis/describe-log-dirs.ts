@@ -1,8 +1,9 @@
 // DescribeLogDirs (35, KIP-113): replica sizes and free disk space on this broker. Admin clients
 // send it to every broker.
 //
-// v4 adds the volume size (KIP-827), v5 whether the directory is cordoned (KIP-1066), which it is
-// while the disk is full. A broker has one data directory, so AlterReplicaLogDirs is not supported.
+// v4 adds the volume size (KIP-827); v5 reports whether the directory is cordoned (KIP-1066). Klamm
+// cordons the directory while the disk is full. A broker has only one data directory, so
+// AlterReplicaLogDirs is not supported.
 
 import {
   DescribeLogDirs,

@@ -1,5 +1,6 @@
-// DescribeProducers (61, KIP-664): a partition's producer state, for tools that find hanging
-// transactions. Any replica responds, because those tools inspect each broker's state.
+// DescribeProducers (61, KIP-664): returns a partition's producer state, for tools that find
+// hanging transactions. Any replica responds, not just the leader, because those tools inspect the
+// state on each broker.
 
 import {
   DescribeProducers,

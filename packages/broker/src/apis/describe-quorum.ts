@@ -1,9 +1,9 @@
 // DescribeQuorum (55, KIP-595): the voters and observers of the metadata log and their progress.
 // Runs on the active controller.
 //
-// v1 adds timestamps (KIP-836), v2 directory ids, error messages and voter endpoints (KIP-853). The
-// last caught-up time is not tracked: it is reported as now for a caught-up replica, else as
-// unknown.
+// v1 adds timestamps (KIP-836); v2 adds directory ids, error messages and voter endpoints
+// (KIP-853). Klamm does not track when a replica was last caught up: it reports the current time
+// for a replica that is caught up, and "unknown" for any other replica.
 
 import {
   DescribeQuorum,

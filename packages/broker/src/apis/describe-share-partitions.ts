@@ -21,7 +21,8 @@ export const describeSharePartitions: Handler<ShareNeeds, typeof DescribeSharePa
       const { hasCaughtUp, metadata, partitions: lookup, shares } = needs
       const { groupId } = request
       if (!queuesEnabled(metadata.image) || !shareGroupsEnabled(metadata.image)) {
-        // A starting broker may not know the features yet.
+        // A starting broker may not have replayed the feature levels from the metadata log yet, so
+        // it returns a retriable error.
         const error = hasCaughtUp() ? 'UNSUPPORTED_VERSION' : 'NOT_LEADER_OR_FOLLOWER'
         const message = 'queues require the features klamm.version 3 and share.version 1'
         throw new KafkaError(error, message)

@@ -1,11 +1,11 @@
 // Fetch (1): returns stored batches from an offset. Sent by consumers, and by followers over the
 // inter-broker network.
 //
-// v5 log start offsets (KIP-107); v7 incremental sessions (KIP-227); v9 leader epochs (KIP-320);
-// v11 follower fetching (KIP-392; enabled by the consumer's rack id, with no broker config); v12
-// diverging epochs (KIP-595); v13 topic ids (KIP-516); v15 the follower's broker epoch (KIP-903);
-// v16 leader endpoints (KIP-951). Directory ids (v17, KIP-853) and the follower's high watermark
-// (v18, KIP-1166) are ignored.
+// v5 adds log start offsets (KIP-107), v7 incremental sessions (KIP-227) and v9 leader epochs
+// (KIP-320). v11 adds follower fetching (KIP-392), which a consumer enables by setting its rack id;
+// no broker config is needed. v12 adds diverging epochs (KIP-595), v13 topic ids (KIP-516), v15 the
+// follower's broker epoch (KIP-903) and v16 leader endpoints (KIP-951). Directory ids (v17,
+// KIP-853) and the follower's high watermark (v18, KIP-1166) are ignored.
 
 import { zeroUuid } from '@klamm/base'
 import { errorCodes, Fetch, type FetchRequest, type FetchResponse } from '@klamm/protocol'
@@ -57,7 +57,8 @@ export const fetch: Handler<Needs, typeof Fetch> = handler({
   async handle(needs: Needs, context, request) {
     const { clock, metadata, fetchSessions, parkedFetches } = needs
     const follower = followerOf(request, context)
-    // When a follower sends an empty fetch, that follower's waiting fetch returns immediately.
+    // An empty fetch from a follower is a signal to respond immediately to any earlier fetch from
+    // that follower that is still waiting for data.
     if (follower !== undefined && isEmpty(request)) parkedFetches.release(follower.replicaId)
     const usesTopicIds = context.apiVersion >= 13
     const session = fetchSessions.begin(
@@ -165,7 +166,8 @@ function followerOf(request: FetchRequest, context: RequestContext): FollowerId 
 }
 
 /**
- * The zones of the consumer and of unfenced brokers. A consumer is never sent to a fenced broker.
+ * Returns the zones (racks) of the consumer and of the unfenced brokers, for follower fetching.
+ * Fenced brokers are omitted so that a consumer is never redirected to one.
  */
 function consumerZoneOf({ rackId: name }: FetchRequest, image: Image) {
   if (name === '') return undefined
@@ -198,7 +200,10 @@ function maxBytesOf(
 
 type Image = BrokerServices['metadata']['image']
 
-/** Before v13 topics are identified by name; the session stores whichever form was sent. */
+/**
+ * Lists the requested partitions. Topics are identified by name before v13 and by id from v13 on;
+ * the fetch session stores whichever form was sent.
+ */
 function asked(request: FetchRequest, usesTopicIds: boolean, image: Image): FetchPartition[] {
   const asked: FetchPartition[] = []
   for (const { topic, topicId, partitions } of request.topics) {

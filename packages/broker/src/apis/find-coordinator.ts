@@ -1,7 +1,8 @@
-// FindCoordinator (10): the coordinator of a group or transactional id is the leader of the
-// partition of an internal topic that the id maps to. The first request creates that topic. v1 key
-// types and throttle time, v3 flexible, v4 batched keys (KIP-699), v5 a transaction error
-// (KIP-890), v6 the share coordinator (KIP-932), whose keys are `group:topicId:partition`.
+// FindCoordinator (10): each group id or transactional id maps to a partition of an internal topic,
+// and the leader of that partition is the coordinator. The first request creates the topic. v1 adds
+// key types and the throttle time, v3 is the first flexible version, v4 adds batched keys
+// (KIP-699), and v5 adds the error TRANSACTION_ABORTABLE (KIP-890). v6 adds the share coordinator
+// (KIP-932), whose keys are `group:topicId:partition`.
 
 import { shardPartition } from '@klamm/base'
 import {

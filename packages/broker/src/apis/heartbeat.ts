@@ -1,5 +1,6 @@
 // Heartbeat (12): a group member renews its session and learns whether it must rejoin
-// (REBALANCE_IN_PROGRESS). v1 throttle time, v3 static members (KIP-345), v4 flexible.
+// (REBALANCE_IN_PROGRESS). v1 adds the throttle time, v3 adds static members (KIP-345), and v4 is
+// the first flexible version.
 
 import {
   errorCodes,

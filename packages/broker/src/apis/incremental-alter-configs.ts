@@ -27,7 +27,10 @@ export const incrementalAlterConfigs = handler({
   refuse: ({ resources }, errorCode) => refuseResources(resources, errorCode),
 })
 
-/** Undefined if an operation code is unknown. */
+/**
+ * Converts a requested resource to a config change. Returns undefined if one of its operation codes
+ * is unknown.
+ */
 function changeOf(
   { resourceName, configs }: Resource,
   type: ConfigResourceType,

@@ -1,4 +1,5 @@
-// Every API this broker serves, in key order. ApiVersions is derived from it.
+// Lists every API that this broker supports, in order of API key. The ApiVersions response is
+// derived from this list.
 
 import type { Handler } from '../request/handler.ts'
 import { addOffsetsToTxn } from './add-offsets-to-txn.ts'

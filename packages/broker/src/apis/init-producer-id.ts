@@ -1,5 +1,5 @@
-// InitProducerId (22, KIP-98): gives a producer its id and epoch. With a transactional id, it goes
-// to that id's coordinator, and fences earlier producers.
+// InitProducerId (22, KIP-98): gives a producer its id and epoch. A request with a transactional id
+// is sent to that id's coordinator, and fences earlier producers with the same transactional id.
 //
 // v3 can bump the epoch of a running producer (KIP-360); v4 adds PRODUCER_FENCED (KIP-588).
 

@@ -1,8 +1,9 @@
 // JoinGroup (11): a consumer joins its group and receives its generation; the group leader also
-// receives the member list. The response waits for the join phase, which can take minutes. v1
-// rebalance timeout (KIP-62), v2 throttle time, v4 a dynamic member must rejoin with its assigned
-// id (KIP-394), v5 static members (KIP-345), v6 flexible, v7 protocol type in the response
-// (KIP-559), v8 reason (KIP-800), v9 the leader may skip assignment (KIP-814).
+// receives the member list. The response is delayed until the join phase ends, which can take
+// minutes. v1 adds the rebalance timeout (KIP-62) and v2 the throttle time. From v4 on, a dynamic
+// member must rejoin with its assigned id (KIP-394). v5 adds static members (KIP-345), v6 is the
+// first flexible version, v7 returns the protocol type (KIP-559), v8 adds the reason for joining
+// (KIP-800), and v9 can tell the leader to skip the assignment (KIP-814).
 
 import {
   errorCodes,
@@ -39,7 +40,8 @@ export const joinGroup = handler({
         clientId: context.clientId ?? '',
         // Kafka's DescribeGroups reports the host with a leading slash.
         clientHost: `/${hostOf(context.remoteAddress)}`,
-        // Only the in-process listener grants this principal; no request or login can claim it.
+        // Only connections to the in-process listener have the `owner` principal. A client cannot
+        // obtain that principal through a request or by authenticating.
         isInProcess: context.principal === owner,
         requiresKnownMemberId: apiVersion >= 4,
         supportsSkippingAssignment: apiVersion >= 9,

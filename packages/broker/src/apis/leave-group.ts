@@ -1,6 +1,6 @@
 // LeaveGroup (13): members leave without waiting for their sessions to expire, or an admin client
-// removes static members. v1 throttle time, v3 batches and instance ids (KIP-345), v4 flexible, v5
-// reason (KIP-800).
+// removes static members. v1 adds the throttle time, v3 adds batches of members and instance ids
+// (KIP-345), v4 is the first flexible version, and v5 adds the reason for leaving (KIP-800).
 
 import {
   errorCodes,

@@ -1,5 +1,6 @@
-// ListGroups (16): the groups that this broker coordinates; clients query every broker. v1 throttle
-// time, v3 flexible, v4 states and state filter (KIP-518), v5 types and type filter (KIP-848).
+// ListGroups (16): lists the groups that this broker coordinates; clients query every broker. v1
+// adds the throttle time, v3 is the first flexible version, v4 adds group states and a filter by
+// state (KIP-518), and v5 adds group types and a filter by type (KIP-848).
 
 import {
   errorCodes,

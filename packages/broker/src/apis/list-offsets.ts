@@ -1,8 +1,8 @@
 // ListOffsets (2): the earliest or latest offset of a partition, or an offset by timestamp.
 //
-// v2 isolation level (KIP-98); v4 leader epochs (KIP-320); v7 max timestamp (KIP-734); v8 to v11
-// tiered storage (KIP-405, 1005, 1023). Klamm has no tiered storage, so the local log is the whole
-// log.
+// v2 adds the isolation level (KIP-98), v4 leader epochs (KIP-320) and v7 lookup by maximum
+// timestamp (KIP-734). v8 to v11 add features for tiered storage (KIP-405, KIP-1005, KIP-1023).
+// Klamm has no tiered storage, so the local log is the whole log.
 
 import { present } from '@klamm/base'
 import {
@@ -77,7 +77,8 @@ export const listOffsets: Handler<Needs, typeof ListOffsets> = handler({
     return responseFor(request, question => {
       const found = present(answers.get(question), 'no ListOffsets result for a partition')
       if (found.error !== 'OFFSET_NOT_AVAILABLE') return found
-      // NOT_LEADER_OR_FOLLOWER makes the client refresh its metadata instead of retrying here.
+      // This broker may no longer be the leader. NOT_LEADER_OR_FOLLOWER makes the client refresh
+      // its metadata instead of retrying on this broker.
       if (isInDoubt) return failed('NOT_LEADER_OR_FOLLOWER')
       return apiVersion < 5 ? failed('LEADER_NOT_AVAILABLE') : found
     })

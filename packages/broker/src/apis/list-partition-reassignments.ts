@@ -15,7 +15,7 @@ import type { BrokerServices } from './services.ts'
 type Needs = Pick<BrokerServices, 'controller'>
 type Topic = ListPartitionReassignmentsResponse['topics'][number]
 
-/** A requested topic; without indexes, all of its partitions. */
+/** A requested topic. If no partition indexes are given, all of its partitions are requested. */
 interface RequestedTopic {
   readonly name: string
   readonly partitionIndexes?: readonly number[]
@@ -47,7 +47,10 @@ export const listPartitionReassignments = handler({
   }),
 })
 
-/** Empty if the topic does not exist or has no reassignment in progress. */
+/**
+ * Returns the topic's reassignments in progress. The result is empty if there are none or the topic
+ * does not exist.
+ */
 function movesOf(topic: TopicImage | undefined, { partitionIndexes }: RequestedTopic): Topic[] {
   if (topic === undefined) return []
   const asked = partitionIndexes && new Set(partitionIndexes)

@@ -1,7 +1,8 @@
-// Metadata (3): broker endpoints and partition leaders from this broker's image; clients can query
-// any broker. v1 null for all topics, controller and racks; v4 auto-creation flag; v5 offline
-// replicas; v7 leader epochs; v8 authorized operations (KIP-430); v10 topic ids (KIP-516); v12
-// lookup by id; v13 top-level error (KIP-1102).
+// Metadata (3): returns broker endpoints and partition leaders from this broker's metadata image;
+// clients can query any broker. v1 adds the controller id and racks, and uses a null topic list to
+// request all topics. v4 adds the auto-creation flag, v5 offline replicas, v7 leader epochs, v8
+// authorized operations (KIP-430), v10 topic ids (KIP-516), v12 lookup by topic id, and v13 a
+// top-level error (KIP-1102).
 
 import { zeroUuid } from '@klamm/base'
 import {
@@ -79,10 +80,15 @@ export const metadata = handler({
   }),
 })
 
-/** The request and its client's context. */
+/**
+ * A Metadata request, together with the permissions and the listener of the client that sent it.
+ */
 interface RequestScope {
   readonly access: Access
-  /** The client's listener, which selects the broker endpoints. */
+  /**
+   * The listener that the client connected to. The response lists the brokers' endpoints for this
+   * listener.
+   */
   readonly listenerName: string | undefined
   readonly request: MetadataRequest
 }

@@ -1,6 +1,7 @@
-// OffsetCommit (8): commits a consumer's offsets. v2-4 retention time, v3 throttle time, v6 leader
-// epoch (KIP-320), v7 static members (KIP-345), v8 flexible, v9 member epochs and
-// GROUP_ID_NOT_FOUND for an unknown group (KIP-848), v10 topic ids.
+// OffsetCommit (8): commits a consumer's offsets. Only v2 to v4 have a retention time. v3 adds the
+// throttle time, v6 the leader epoch (KIP-320) and v7 static members (KIP-345). v8 is the first
+// flexible version. v9 adds member epochs and returns GROUP_ID_NOT_FOUND for an unknown group
+// (KIP-848). v10 adds topic ids.
 
 import {
   KafkaError,

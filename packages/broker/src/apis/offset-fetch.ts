@@ -1,7 +1,8 @@
-// OffsetFetch (9): returns committed offsets. A partition without one, or in an unknown group, gets
-// offset -1 and no error. v2 all partitions (null) and a top-level error, v3 throttle time, v5
-// leader epoch (KIP-320), v6 flexible, v7 stable offsets only (KIP-447), v8 batched groups
-// (KIP-709), v9 member epochs (KIP-848; ignored for classic groups), v10 topic ids.
+// OffsetFetch (9): returns committed offsets. If a partition has no committed offset or the group
+// is unknown, the result is offset -1 and no error. v2 adds a top-level error, and a null topic
+// list to request all partitions. v3 adds the throttle time and v5 the leader epoch (KIP-320). v6
+// is the first flexible version. v7 can require stable offsets (KIP-447). v8 adds batched groups
+// (KIP-709), v9 member epochs (KIP-848; ignored for classic groups) and v10 topic ids.
 
 import {
   type ErrorName,
@@ -41,7 +42,8 @@ export const offsetFetch = handler({
   versions: [1, 10],
   async handle(needs: Needs, context, request: OffsetFetchRequest): Promise<OffsetFetchResponse> {
     const asked = once(groupsOf(request, context.apiVersion), ({ groupId }) => groupId)
-    // This read does not wait for replication, so a former coordinator could return stale offsets.
+    // This read does not wait for replication, so a coordinator that has been replaced without
+    // noticing could return stale offsets. Confirm first that this broker is not fenced.
     const isUnfenced = await needs.confirmNotFenced(context.signal)
     const groups = isUnfenced
       ? asked.map(group => fetchGroup(needs, context, group, request.requireStable))

@@ -1,6 +1,6 @@
-// OffsetForLeaderEpoch (23): the end offset of a leader epoch in the leader's log. Sent by
-// consumers to detect truncation (KIP-320), and by followers that cannot get it from a fetch
-// response.
+// OffsetForLeaderEpoch (23): returns the end offset of a leader epoch in the leader's log. Sent by
+// consumers to detect truncation (KIP-320), and by followers that cannot get that offset from a
+// fetch response.
 
 import {
   errorCodes,

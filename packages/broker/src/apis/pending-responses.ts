@@ -1,4 +1,5 @@
-// Tracks the partitions of one request that await durability or commit, with one shared timer.
+// Tracks the partitions of one request whose results are still pending because their writes are not
+// yet durable or committed. All partitions share one timeout.
 
 import type { Clock } from '@klamm/base/env'
 import type { ErrorName } from '@klamm/protocol/errors'

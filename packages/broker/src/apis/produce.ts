@@ -1,8 +1,9 @@
 // Produce (0): appends record batches.
 //
-// v3 record batches v2 only; v7 zstd (KIP-110); v8 errors per record (KIP-467); v10 leader hints
-// (KIP-951); v11 TRANSACTION_ABORTABLE, and v12 adds the partition to the transaction (KIP-890);
-// v13 topic ids (KIP-516). Advertised from v0; see ApiVersions.
+// v3 accepts only record batches in format v2. v7 adds zstd (KIP-110), v8 errors per record
+// (KIP-467), v10 leader hints (KIP-951) and v11 TRANSACTION_ABORTABLE. With v12, the broker adds
+// the partition to the transaction (KIP-890). v13 adds topic ids (KIP-516). The broker supports v3
+// and later, but advertises versions from v0; see request/advertised-versions.ts.
 
 import {
   type ErrorName,
@@ -58,7 +59,8 @@ export const produce: Handler<Needs, typeof Produce> = handler({
         const draft = newDraft(index)
         const chunk = records?.[0]
         if (context.listener === 'client' && isInternalTopic(located.topic?.name ?? '')) {
-          // An unparsable record would stop each broker that becomes leader of the partition.
+          // Clients must not write to internal topics: a record that the coordinator cannot parse
+          // would stop every broker that becomes leader of the partition.
           fail(draft, 'INVALID_TOPIC_EXCEPTION', 'clients cannot produce to an internal topic')
         } else if (!isFirst(apiVersion >= 13 ? topicId : name, index)) {
           fail(draft, 'INVALID_REQUEST', 'duplicate partition in request')
@@ -150,7 +152,7 @@ function withoutResponse(responses: ProduceResponse['responses']): typeof noResp
   for (const { partitionResponses } of responses) {
     for (const { errorCode } of partitionResponses) {
       if (errorCode === errorCodes.NONE) continue
-      throw new CloseConnection(`produce with acks=0: ${errorNameOf(errorCode)}`)
+      throw new CloseConnection(`a Produce request with acks=0 failed: ${errorNameOf(errorCode)}`)
     }
   }
   return noResponse

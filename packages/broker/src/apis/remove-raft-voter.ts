@@ -12,7 +12,10 @@ import { votersChanged } from './voters-changed.ts'
 
 type Needs = Pick<BrokerServices, 'clock' | 'clusterId' | 'changeVoters'>
 
-/** Timeout in ms, since the request has no timeout field. */
+/**
+ * The timeout for removing the voter, in ms. It is a constant because the request has no timeout
+ * field.
+ */
 const timeoutMs = 30_000
 
 export const removeRaftVoter = handler({

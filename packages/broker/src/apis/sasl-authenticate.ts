@@ -9,7 +9,9 @@ export const saslAuthenticate: Handler<unknown, typeof SaslAuthenticate> = handl
   async handle(_needs: unknown, { sasl, signal }, { authBytes }) {
     if (sasl === undefined) return refused(errorCodes.ILLEGAL_SASL_STATE)
     const response = await sasl.authenticate(authBytes, signal)
-    // Clients treat an authentication error as fatal, but they retry after a closed connection.
+    // If the broker had not loaded the cluster's users yet, the credentials may be valid after all.
+    // Close the connection so that the client retries; clients treat an authentication error as
+    // fatal.
     if (response.errorCode !== errorCodes.NONE && !sasl.hadCurrentUsers) {
       throw new CloseConnection('authentication failed before the broker had loaded the metadata')
     }

@@ -1,6 +1,6 @@
 // The broker services available to request handlers. A handler declares the services that it needs
-// (`Pick<BrokerServices, …>`). That documents its dependencies, and its tests must provide only
-// those.
+// (`Pick<BrokerServices, …>`). This documents the handler's dependencies, and its tests need to
+// provide only those services.
 
 import type { Random } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
@@ -38,7 +38,10 @@ export interface BrokerServices {
   readonly controller: ControllerService
   /** The metadata quorum's status as seen by the local node. */
   readonly quorumStatus: () => Status
-  /** Resolves when the change is committed; rejects with KafkaError. Quorum leader only. */
+  /**
+   * Changes the voters of the metadata quorum. Works only on the quorum leader. Resolves when the
+   * change is committed; rejects with KafkaError.
+   */
   readonly changeVoters: (change: ConfigChange, signal: AbortSignal) => Promise<void>
   readonly groups: GroupCoordinator
   readonly shareGroups: ShareGroups
@@ -49,7 +52,7 @@ export interface BrokerServices {
   readonly schedules: Pick<Schedules, 'replicaOf'>
   /**
    * Confirms that this broker has not lost leadership without noticing. If the result is false, a
-   * handler must not report that data does not exist.
+   * handler must not report that data does not exist, because a new leader may have that data.
    */
   readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>
   readonly recordWork: RecordWork
@@ -69,9 +72,12 @@ export interface BrokerServices {
    */
   readonly decoyKey: string
   readonly topicsOnDemand: TopicsOnDemand
-  /** The data directory's volume and this broker's usage of it. */
+  /**
+   * The free space on the volume that holds the data directory, and the space that this broker
+   * uses.
+   */
   readonly disk: () => BrokerReport['disk']
-  /** The values this broker was started with, by Kafka's broker config names. */
+  /** The configs that this broker was started with, keyed by Kafka's broker config names. */
   readonly staticConfigs: ReadonlyMap<string, string>
   /** fetch.max.bytes: the limit for one Fetch response, whatever the client requests. */
   readonly maxFetchBytes: number

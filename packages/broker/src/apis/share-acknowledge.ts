@@ -1,7 +1,7 @@
 // ShareAcknowledge (79): a member of a share group accepts, releases or rejects records that it has
 // acquired, or closes its share session (KIP-932). The response is sent once the result is stored.
 //
-// v2 lock renewal (KIP-1222).
+// v2 adds the renewal of acquisition locks (KIP-1222).
 
 import { errorCodes, ShareAcknowledge } from '@klamm/protocol'
 import { type Handler, handler } from '../request/handler.ts'

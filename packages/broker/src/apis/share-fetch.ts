@@ -1,7 +1,7 @@
 // ShareFetch (78): a member of a share group acknowledges records and acquires new ones (KIP-932).
-// It responds as soon as a record is available: `minBytes` and `batchSize` have no effect.
+// The broker responds as soon as a record is available; `minBytes` and `batchSize` have no effect.
 //
-// v2 exact record limits (KIP-1206) and lock renewal (KIP-1222).
+// v2 adds exact record limits (KIP-1206) and the renewal of acquisition locks (KIP-1222).
 
 import { errorCodes, ShareFetch, type ShareFetchRequest, shareAcquireModes } from '@klamm/protocol'
 import { freeRequestBytesPerConnection } from '../limits.ts'

@@ -42,7 +42,9 @@ export function byTopic<T>(entries: Iterable<readonly [topicId: string, response
   return [...topics.values()]
 }
 
-/** The endpoints of the leaders that the errors refer to (KIP-951). */
+/**
+ * The endpoints of the current leaders that are named in the response's partition errors (KIP-951).
+ */
 export function endpointsOf(
   { metadata }: ShareNeeds,
   { listenerName }: RequestContext,

@@ -1,5 +1,5 @@
-// ShareState (10010, Klamm's own, between brokers): partition leaders load and write the state of
-// share partitions, and group coordinators initialize, describe, reset and delete it.
+// ShareState (10010, Klamm only): partition leaders load and write the state of share partitions,
+// and group coordinators initialize, describe, reset and delete that state. Inter-broker only.
 
 import {
   errorCodes,
@@ -25,7 +25,7 @@ export const shareState = handler({
   ): Promise<ShareStateResponse> {
     const action = stateActions[request.action]
     if (action === undefined)
-      throw new KafkaError('INVALID_REQUEST', `unknown action ${request.action}`)
+      throw new KafkaError('INVALID_REQUEST', `unknown ShareState action ${request.action}`)
     const { epoch, partitions } = await shareCoordinator.run({ ...request, action }, signal)
     return { errorCode: errorCodes.NONE, epoch, partitions }
   },

@@ -1,6 +1,7 @@
 // SyncGroup (14): a member requests its assignment, and the group leader supplies all assignments.
-// The response waits until they are committed. v1 throttle time, v3 static members (KIP-345), v4
-// flexible, v5 protocol type and name (KIP-559).
+// The response is delayed until the assignments are committed. v1 adds the throttle time, v3 adds
+// static members (KIP-345), v4 is the first flexible version, and v5 adds the protocol type and
+// name (KIP-559).
 
 import {
   errorCodes,

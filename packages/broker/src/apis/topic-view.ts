@@ -28,7 +28,9 @@ export function endpointFor(
   return endpoints.find(({ listener }) => listener === listenerName)
 }
 
-/** Undefined when clients of this listener cannot reach the broker. */
+/**
+ * The broker as reported to clients. Undefined if clients of this listener cannot reach the broker.
+ */
 export function brokerView(
   broker: BrokerImage,
   listenerName: string | undefined,

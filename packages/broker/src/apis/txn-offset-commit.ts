@@ -1,7 +1,8 @@
-// TxnOffsetCommit (28): a transactional producer adds a group's offsets to its transaction. They
-// take effect with its commit marker. v2 leader epoch (KIP-320), v3 flexible and names the group
-// member (KIP-447), v4 TRANSACTION_ABORTABLE, v5 adds the offsets partition to the transaction
-// (KIP-890), v6 topic ids, STALE_MEMBER_EPOCH and GROUP_ID_NOT_FOUND.
+// TxnOffsetCommit (28): a transactional producer adds a group's offsets to its transaction. The
+// offsets take effect when the transaction's commit marker is written. v2 adds the leader epoch
+// (KIP-320). v3 is the first flexible version, and identifies the group member (KIP-447). v4 adds
+// TRANSACTION_ABORTABLE. With v5, the broker adds the group's partition of __consumer_offsets to
+// the transaction (KIP-890). v6 adds topic ids, STALE_MEMBER_EPOCH and GROUP_ID_NOT_FOUND.
 
 import {
   type ErrorName,
@@ -45,13 +46,15 @@ export const txnOffsetCommit = handler({
     const producer = { producerId, producerEpoch }
     const transactionVersion = apiVersion >= 5 ? 2 : 1
     const claim = { transactionalId, ...producer, transactionVersion } as const
-    // Topics with unknown ids skipped the ACL check, and may become known during verification.
+    // Topics with unknown ids skipped the ACL check. If such a topic becomes known while the
+    // transaction is being verified, the request fails with a retriable error, so that the retry is
+    // checked.
     const isKnown = ({ topicId }: { readonly topicId: string }) =>
       metadata.image.topics.byId(topicId) !== undefined
     const unchecked = request.topics.filter(topic => !isKnown(topic))
     const verified = await transactionVerifier.verify(partition, claim)
-    // Do not await between here and the append: offsets that land after the transaction marker
-    // would stay pending.
+    // Do not await between here and the append: offsets that are appended after the transaction
+    // marker would stay pending.
     const isOutdated = !verified.holds() || unchecked.some(isKnown)
     const error = verified.error === 'NONE' && isOutdated ? retriable : verified.error
     if (error !== 'NONE') {

@@ -1,5 +1,5 @@
-// UpdateFeatures (57, KIP-584): raises feature levels once all brokers support them. v1 upgrade
-// type, v2 a single top-level error. Runs on the active controller.
+// UpdateFeatures (57, KIP-584): raises feature levels once all brokers support them. Runs on the
+// active controller. v1 adds the upgrade type, and v2 returns only a top-level error.
 
 import {
   errorCodes,

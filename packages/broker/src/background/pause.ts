@@ -1,4 +1,5 @@
-// Pauses for background tasks, with a duration from a config that may change during the pause.
+// Lets a background task sleep for a configured duration. The config may change while the task is
+// sleeping.
 
 import type { Clock } from '@klamm/base/env'
 
@@ -6,8 +7,8 @@ import type { Clock } from '@klamm/base/env'
 const noticeMs = 5_000
 
 /**
- * Minimum pause between rounds, in ms, regardless of the config: each round scans all partitions on
- * the thread that serves clients.
+ * The minimum pause between two runs of a background task, in ms. It applies regardless of the
+ * config, because each run scans all partitions on the thread that serves clients.
  */
 const leastOfRoundMs = 50
 

@@ -16,7 +16,10 @@ export class WorkerThread implements AsyncDisposable {
     this.#module = module
   }
 
-  /** Calls the export `name` with a copy of `task`; the buffers in `transferList` are moved. */
+  /**
+   * Calls the module's exported function `name` with a copy of `task`. The buffers in
+   * `transferList` are transferred to the thread instead of being copied.
+   */
   async run<T>(name: string, task: unknown, transferList: ArrayBuffer[] = []): Promise<T> {
     if (this.#isDisposed) throw new Error('the worker thread has been stopped')
     this.#pool ??= openPool(this.#module)

@@ -43,7 +43,10 @@ export interface CleanTask {
   readonly wallMs: number
   /** How long tombstones and obsolete markers are retained after their first compaction. */
   readonly deleteRetentionMs: number
-  /** Set while another replica may still have a key's value but not yet its tombstone. */
+  /**
+   * If true, no tombstone is removed. Set while another replica may still have a key's value but
+   * not yet its tombstone.
+   */
   readonly keepsTombstones?: boolean
   /** If undefined, no batch counts as aborted and all markers are kept. */
   readonly transactions?: CleanedTransactions
@@ -192,7 +195,10 @@ function isOutdated(
   return latest !== undefined && latest > baseOffset + offsetDelta
 }
 
-/** Returns undefined for an unreadable batch, which contributes no keys and is left unchanged. */
+/**
+ * Runs `work` on a batch, and returns undefined if the batch turns out to be unreadable. Compaction
+ * takes no keys from such a batch and leaves it unchanged.
+ */
 function ifReadable<T>(work: () => T): T | undefined {
   try {
     return work()

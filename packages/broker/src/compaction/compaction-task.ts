@@ -17,7 +17,9 @@ export interface CompactionSettings {
   readonly isEnabled: boolean
   /** log.cleaner.backoff.ms: the interval between checks for logs to compact. */
   readonly backoffMs: number
-  /** log.cleaner.dedupe.buffer.size: the memory for the keys of one pass. */
+  /**
+   * log.cleaner.dedupe.buffer.size: the memory available for the key table of one compaction pass.
+   */
   readonly keyBytes: number
   /** log.cleaner.io.max.bytes.per.second */
   readonly maxBytesPerSecond: number
@@ -38,12 +40,18 @@ export interface CompactionOptions {
 
 /** Bytes that are read, cleaned and written in one step. */
 const pieceBytes = 1024 * 1024
-/** Partitions planned in one step. Each plan may read an index page from disk. */
+/**
+ * The number of partitions for which compaction is planned before yielding to the event loop. Each
+ * plan may read an index page from disk.
+ */
 const stepPartitions = 64
 
 interface Planned extends CompactionPlan {
   readonly partition: Partition
-  /** The log's truncation count when the plan was made. */
+  /**
+   * The number of times that the log had been truncated when the plan was made. Used to detect a
+   * later truncation.
+   */
   readonly truncationCount: number
 }
 
@@ -233,7 +241,10 @@ export class CompactionTask implements AsyncDisposable {
   }
 }
 
-/** Returns undefined if the log is corrupt. */
+/**
+ * Reads about `pieceBytes` of batches, starting at offset `from` and stopping before `endOffset`.
+ * Returns undefined if the log is corrupt.
+ */
 function pieceOf(partition: Partition, from: number, endOffset: number): Piece | undefined {
   const { log } = partition
   // Retention may have advanced the log start offset.
@@ -248,8 +259,9 @@ function pieceOf(partition: Partition, from: number, endOffset: number): Piece |
 }
 
 /**
- * For each batch, whether its header must be kept. Always true for the last batch, because the
- * store requires a replaced range to keep its end offset.
+ * For each batch, whether its header must be kept even if no record remains. Always true for the
+ * last batch, because the segment store can replace a range of batches only with batches that end
+ * at the same offset.
  */
 function neededOf({ infos }: Piece, needed: readonly ReadonlySet<number>[]): boolean[] {
   return infos.map(
@@ -258,7 +270,10 @@ function neededOf({ infos }: Piece, needed: readonly ReadonlySet<number>[]): boo
   )
 }
 
-/** Returns false if the log changed in the meantime. */
+/**
+ * Replaces the batches in the log with their cleaned versions. Returns false if the log changed in
+ * the meantime.
+ */
 async function replaceBy(
   { log }: Partition,
   { infos, batches }: Piece,
@@ -266,15 +281,17 @@ async function replaceBy(
 ): Promise<boolean> {
   const first = cleaned.findIndex(outcome => outcome !== 'same')
   if (first < 0) return true
-  // Also rewrite the batch that follows a removed batch: a replaced range must keep its end offset.
+  // If the last changed batch was removed, also rewrite the batch that follows it, because the new
+  // batches must end at the same offset as the batches that they replace.
   let end = cleaned.findLastIndex(outcome => outcome !== 'same') + 1
   if (cleaned[end - 1] === 'gone') end += 1
   const kept = cleaned.slice(first, end).flatMap((outcome, i): StoredBatch[] => {
     const [header, bytes] = [infos[first + i], batches[first + i]]
-    assert(header !== undefined && bytes !== undefined, 'more cleaner results than batches')
+    assert(header !== undefined && bytes !== undefined, 'the cleaner returned too many results')
     if (outcome === 'gone') return []
     if (outcome === 'same') return [{ header, bytes }]
-    // If no remaining record has a timestamp, the batch's age stays unchanged.
+    // If no remaining record has a timestamp, store the original batch's time as the append time,
+    // so that compaction does not change the batch's age.
     const timeMs = batchTimeOf(header) ?? 0
     return [{ header: withAppendTime(readBatchHeader(outcome), timeMs), bytes: outcome }]
   })

@@ -4,7 +4,9 @@
 import { hash } from 'node:crypto'
 import { assert } from '@klamm/base'
 
-/** Four words for the hash, two for the offset. */
+/**
+ * The size of a hash table slot in 32-bit words: four for the key's hash and two for the offset.
+ */
 const slotWords = 6
 const slotBytes = slotWords * 4
 const offsetWord = 4
@@ -12,7 +14,10 @@ const offsetWord = 4
 /** Above this load factor, probing for a free slot gets slow. */
 const maxLoad = 0.75
 
-/** Invariant: a slot is free if both offset words are 0, since offsets are stored plus one. */
+/**
+ * Invariant: a slot is free if both of its offset words are 0. A slot stores the offset plus one,
+ * so that offset 0 does not look like a free slot.
+ */
 export class KeyOffsets {
   readonly #words: Uint32Array
   readonly #slotCount: number

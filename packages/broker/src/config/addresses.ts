@@ -10,7 +10,10 @@ export function addressOf(text: string): string | undefined {
   return isAddress ? ipaddr.process(text).toString() : undefined
 }
 
-/** Parses a list like `127.0.0.1:100,::1:200`, skipping invalid entries. */
+/**
+ * Parses a list of `address:connectionLimit` entries, such as `127.0.0.1:100,::1:200`. Skips
+ * invalid entries.
+ */
 export function connectionsByAddress(text: string): ReadonlyMap<string, number> {
   const counts = new Map<string, number>()
   for (const pair of listOf(text)) {
@@ -26,7 +29,7 @@ export function connectionsByAddress(text: string): ReadonlyMap<string, number> 
 export interface AllowedSource {
   /** An IP address, a CIDR block, or `*`. */
   readonly from: string
-  /** The broker's port; undefined for any. */
+  /** The broker port that the client may connect to. Undefined means any port. */
   readonly port: number | undefined
 }
 
@@ -61,7 +64,8 @@ const overrides = 'max.connections.per.ip.overrides'
 /** Returns an error message if these broker configs conflict, else undefined. */
 export function conflictOf(value: (name: string) => string | undefined): string | undefined {
   if (Number(value(perAddress) ?? 1) > 0) return undefined
-  // Otherwise no client could connect, not even to revert the change.
+  // The limit per IP address is 0, so an override must allow at least one address. Otherwise no
+  // client could connect, not even to revert the change.
   const counts = [...connectionsByAddress(value(overrides) ?? '').values()]
   return counts.some(count => count > 0)
     ? undefined

@@ -20,7 +20,7 @@ const prefixed =
 const perListener =
   /^(?:(?:sasl|ssl|connections)\..+|principal\.builder\.class|num\.network\.threads|max\.connections|max\.connection\.creation\.rate)$/
 
-/** Undefined if there is no such config. */
+/** Parses the name of a broker config. Returns undefined if there is no such config. */
 export function brokerKey(name: string): BrokerKey | undefined {
   const [, listener, mechanism, base = name] = prefixed.exec(name) ?? []
   const definition = brokerDefinitions.get(base)
@@ -31,8 +31,8 @@ export function brokerKey(name: string): BrokerKey | undefined {
 }
 
 /**
- * The definition of a config with a listener prefix. Kafka accepts any such config at run time, so
- * the result always has an update mode.
+ * Returns the definition of a config that has a listener prefix. Kafka lets any such config be
+ * changed at run time, so the returned definition always sets `update`.
  */
 function forListener(
   definition: ConfigDefinition,
@@ -47,7 +47,7 @@ function forListener(
       `Use listener.name.${listener}.${base}`
     return { ...definition, update: 'storedOnly', rejected: { instead } }
   }
-  // All listeners share one idle limit.
+  // All listeners share one idle timeout, so a value for a single listener is ignored.
   if (base === 'connections.max.idle.ms') {
     return { ...definition, update: 'storedOnly', ignored: true }
   }

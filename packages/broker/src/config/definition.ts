@@ -36,8 +36,8 @@ export interface Rejection {
 }
 
 /**
- * A config takes effect unless it is marked `ignored` or `rejected`; scripts/configs.test.ts checks
- * the marks.
+ * A config takes effect unless it is marked `ignored` or `rejected`. scripts/configs.test.ts checks
+ * that these two flags are set correctly.
  */
 export interface ConfigDefinition {
   readonly type: ConfigType
@@ -54,7 +54,7 @@ export interface ConfigDefinition {
   readonly ignoreCase?: boolean
   /** A list or string that must not be empty. */
   readonly nonEmpty?: boolean
-  /** A list of `partition:broker`, or `*`. */
+  /** If true, the value must be `*` or a list of `partition:broker` pairs. */
   readonly throttledReplicas?: boolean
   /** For a list: returns an error message for an invalid element, else undefined. */
   readonly problemWithElement?: (element: string) => string | undefined
@@ -70,7 +70,10 @@ export interface ConfigDefinition {
   readonly rejected?: Rejection
   /** The config cannot be set, but DescribeConfigs reports the value that Klamm actually uses. */
   readonly derived?: true
-  /** For broker configs. */
+  /**
+   * For broker configs: how the config can be changed at run time. If absent, it can be set only at
+   * startup.
+   */
   readonly update?: UpdateMode
   /**
    * With `clusterOnly`: a per-broker value is accepted and stored, as in Kafka, but has no effect.
@@ -85,7 +88,10 @@ export interface ConfigTable {
   readonly [name: string]: ConfigDefinition
 }
 
-/** Merges tables into a Map, which is safe for lookups by client-supplied names. */
+/**
+ * Merges tables into a Map. Unlike a plain object, a Map has no inherited keys such as
+ * `constructor`, so it is safe to look up names that a client supplied.
+ */
 export function definitionsOf(...tables: readonly ConfigTable[]): Map<string, ConfigDefinition> {
   const definitions = new Map<string, ConfigDefinition>()
   for (const table of tables) {
@@ -147,7 +153,7 @@ export function problemWith(definition: ConfigDefinition, value: string): string
   }
 }
 
-/** The elements of a list: separated by commas, trimmed, none when the value is blank. */
+/** Splits a comma-separated list and trims each element. A blank value gives an empty list. */
 export function listOf(value: string): string[] {
   const text = value.trim()
   return text === '' ? [] : text.split(',').map(element => element.trim())

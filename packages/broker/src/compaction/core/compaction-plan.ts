@@ -7,7 +7,10 @@ import { batchTimeOf } from '../../log/core/append-time.ts'
 /** A timestamp further in the future than this, in ms, is ignored when computing a batch's age. */
 const maxClockSkewMs = 3_600_000
 
-/** Batches scanned per step, which blocks the event loop for a few ms. */
+/**
+ * The number of batches scanned between two yields to the event loop. Scanning this many takes a
+ * few ms.
+ */
 const stepBatches = 20_000
 
 export interface CompactionLimits {
@@ -40,7 +43,10 @@ export interface CompactableLog {
 export interface CompactableBatch {
   /** The offset of the batch's last record. */
   readonly lastOffset: number
-  /** The value stored in the batch index; see append-time.ts. */
+  /**
+   * The batch's maximum timestamp or, if its records have no timestamps, its negated append time.
+   * See append-time.ts.
+   */
   readonly maxTimestamp: number
   readonly attributes: number
   readonly recordCount: number
@@ -52,15 +58,16 @@ export interface CompactionPlan {
   readonly dirtyOffset: number
   /** Exclusive: records at or after this offset are left unchanged. */
   readonly endOffset: number
-  /** Number of records from `dirtyOffset` on. */
+  /** The number of records from `dirtyOffset` up to `endOffset`. */
   readonly recordCount: number
   /** The fraction of bytes that were never compacted, among all bytes before `endOffset`. */
   readonly dirtyRatio: number
 }
 
 /**
- * Returns undefined if no compaction is due. A plan covers at most `maxRecords` records, but always
- * at least one batch. Yields between steps; the caller may resume only if the log has not changed
+ * Plans the compaction of a log, or returns undefined if no compaction is due. A plan covers at
+ * most `maxRecords` records, but always at least one batch. The generator yields periodically so
+ * that it does not block the event loop. The caller may resume it only if the log has not changed
  * in the meantime, except for appends.
  */
 export function* compactionPlan(
@@ -93,7 +100,8 @@ export function* compactionPlan(
     if (isProtected || lastOffset >= log.lastStableOffset) break
     // Exclude the last batch from compaction: followers and consumers learn the log's end from it.
     if (bytesFromHere <= sizeInBytes) break
-    // The record count sizes the key table. A batch with an impossible count has no readable keys.
+    // The record count determines the size of the key table. A batch that claims more records than
+    // it could hold has no readable keys, so count it as 0.
     const keyCount = batch.recordCount <= maxRecordCountOf(batch) ? batch.recordCount : 0
     if (recordCount > 0 && recordCount + keyCount > maxRecords) break
     isOverdue ||= ageMs > limits.maxCompactionLagMs
@@ -107,7 +115,10 @@ export function* compactionPlan(
   return { dirtyOffset, endOffset, recordCount, dirtyRatio }
 }
 
-/** Yields the stable batches from offset `from` on, and yields undefined between steps. */
+/**
+ * Yields the batches from offset `from` up to the last stable offset. After every `stepBatches`
+ * batches it yields undefined, which tells the caller to let the event loop run.
+ */
 function* inSteps(log: CompactableLog, from: number): Generator<CompactableBatch | undefined> {
   for (let offset = from; ; yield undefined) {
     let count = 0

@@ -120,8 +120,8 @@ export const logConfigs = {
     update: 'clusterWide',
     doc: 'Maximum size of the data directory; -1 allows the whole disk.',
   },
-  // At a rate below `min`, a throttled commit could stall for days, even after the rate is raised
-  // again.
+  // This config has a minimum because, at a lower rate, a throttled write could stall for days,
+  // even after the rate is raised again.
   'log.dir.max.write.bytes.per.second': {
     type: 'long',
     default: '-1',

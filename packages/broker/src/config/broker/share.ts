@@ -1,6 +1,7 @@
-// Broker configs of share groups, their coordinator and dead letters. Names, types and defaults are
-// Kafka's, except for a smaller segment size, which shortens a coordinator's load. The lower bounds
-// are looser than Kafka's, so that tests can use short times.
+// Broker configs of share groups, the share coordinator and dead letter topics. Names, types and
+// defaults are Kafka's, except that the share state topic has a smaller segment size, so that a
+// coordinator loads its state faster. The minimum values are lower than Kafka's, so that tests can
+// use short timeouts and intervals.
 
 import type { ConfigTable } from '../definition.ts'
 
