@@ -22,7 +22,8 @@ export type ConfigSource =
 /** Where broker configs come from; the first layer that has a value wins. */
 export interface BrokerLayers {
   /**
-   * Set at run time for one broker. Empty when resolving a config on which all brokers must agree.
+   * The configs that were set at run time for one broker. This map is empty when resolving a config
+   * that must have the same value on all brokers.
    */
   readonly broker: ReadonlyMap<string, string>
   /** Set at run time for all brokers. */
@@ -39,7 +40,7 @@ export interface ConfigSynonym {
 
 export interface ConfigEntry {
   readonly name: string
-  /** Undefined for a null value. Passwords are always hidden. */
+  /** Undefined if the config's value is null, and always undefined for a password. */
   readonly value: string | undefined
   readonly source: ConfigSource
   readonly type: ConfigType
@@ -62,9 +63,9 @@ const unitsMs: ReadonlyMap<string, number> = new Map([
 ])
 
 /**
- * Defaults for a topic with `klamm.schedule.target`, which replace the broker's defaults. A record
- * stays uncompacted while its producer may still retry it, so that the retry gets the same
- * response.
+ * Defaults for a schedule topic (one with `klamm.schedule.target`), which replace the broker's
+ * defaults. The compaction lag protects a record from compaction while its producer may still retry
+ * the request, so that the retry gets the same response as the first attempt.
  */
 const scheduleDefaults: ReadonlyMap<string, string> = new Map([
   ['cleanup.policy', 'compact'],
@@ -78,7 +79,7 @@ function scheduleDefault(name: string, values: ReadonlyMap<string, string>): str
   return values.get('klamm.schedule.target')?.trim() ? scheduleDefaults.get(name) : undefined
 }
 
-/** The effective value of a broker config; undefined for null. */
+/** The effective value of a broker config, or undefined if that value is null. */
 export function brokerValue(name: string, layers: BrokerLayers): string | undefined {
   return (
     layers.broker.get(name) ??
@@ -89,7 +90,8 @@ export function brokerValue(name: string, layers: BrokerLayers): string | undefi
 }
 
 /**
- * The effective value of a topic config, or undefined for null. `values`: the topic's overrides.
+ * The effective value of a topic config, or undefined if that value is null. `values` contains the
+ * topic's overrides.
  */
 export function topicValue(
   name: string,
@@ -139,8 +141,8 @@ export function brokerEntries(layers: BrokerLayers): ConfigEntry[] {
 }
 
 /**
- * Every config of a group, sorted by name; `values` has the group's overrides. The broker config
- * that provides the default, if any, has the same name with the prefix `group.`.
+ * Every config of a group, sorted by name. `values` contains the group's overrides. If a broker
+ * config provides the default of a group config, it has the same name with the prefix `group.`.
  */
 export function groupEntries(
   values: ReadonlyMap<string, string>,
@@ -173,14 +175,17 @@ export function brokerDefaultEntries(brokerDefault: ReadonlyMap<string, string>)
 }
 
 /**
- * Whether to describe a config as read-only. Tools assume that a config that is not read-only
- * accepts every valid value.
+ * Whether DescribeConfigs reports a config as read-only. Admin tools assume that any other config
+ * accepts every valid value, so a config that rejects some valid values counts as read-only.
  */
 function isReadOnly({ update, rejected }: ConfigDefinition): boolean {
   return update === undefined || update === 'unchangedOnly' || rejected !== undefined
 }
 
-/** Topics do not inherit a per-broker value that is stored but has no effect. */
+/**
+ * The layers from which a topic inherits the broker config `name`. If a per-broker value of that
+ * config is only stored and has no effect, the per-broker layer is left empty.
+ */
 function layersForTopics(name: string, layers: BrokerLayers): BrokerLayers {
   return brokerDefinitions.get(name)?.storedPerBroker ? { ...layers, broker: new Map() } : layers
 }
@@ -237,7 +242,7 @@ function documentationOf(definition: ConfigDefinition, source: ConfigSource): st
     : doc
 }
 
-/** -1 stands for no limit in every unit. */
+/** Converts a value of the config `name` to ms. -1 means no limit in any unit and is not scaled. */
 function inMs(name: string, value: string): string {
   const unitMs = unitsMs.get(name)
   return unitMs === undefined || value.startsWith('-') ? value : `${Number(value) * unitMs}`

@@ -1,6 +1,7 @@
-// Listeners read their TLS and SASL configs at start. Kafka can change those configs at run time.
-// If Klamm stored a new value, DescribeConfigs would report a protection that the listener does not
-// have (decision 27).
+// Detects config changes that would affect a running listener. Kafka can change TLS and SASL
+// configs at run time, but Klamm's listeners read them only at startup. If Klamm stored a new
+// value, DescribeConfigs would report security settings that the listener does not use (decision
+// 27).
 
 import type { BrokerKey } from './broker-key.ts'
 import { isSecret } from './definition.ts'
@@ -27,7 +28,7 @@ export function changesListener(
   })
 }
 
-/** Whether a listener with this protocol uses the config, given without a prefix. */
+/** Whether a listener with this protocol uses the config `name`, which has no listener prefix. */
 export function reads(protocol: SecurityProtocol, name: string): boolean {
   if (name.startsWith('ssl.')) return protocol.endsWith('SSL')
   const isSasl = name.startsWith('sasl.') || name === 'connections.max.reauth.ms'

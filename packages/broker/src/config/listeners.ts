@@ -7,7 +7,7 @@ import { staticBrokerDefinitions } from './definitions.ts'
 
 export const securityProtocols = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'] as const
 
-/** In the order of Kafka's codes. */
+/** A security protocol. `securityProtocols` lists them in the order of their ids in Kafka. */
 export type SecurityProtocol = (typeof securityProtocols)[number]
 
 export interface ListenerPlan {
@@ -52,7 +52,7 @@ export function planListeners(
   return plans
 }
 
-/** A config's value for one listener: its override, else the broker-wide value. */
+/** A config's value for one listener: the listener's override, or else the broker-wide value. */
 export function listenerValue(
   config: ReadonlyMap<string, string>,
   listener: string,

@@ -7,7 +7,7 @@ const duration = /^P(?!$)(?:(\d+)D)?(?:T(?!$)(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\
 const unitsMs = [86_400_000, 3_600_000, 60_000, 1_000]
 const prefix = 'by_duration:'
 
-/** Undefined if `text` is invalid. */
+/** Parses a value of share.auto.offset.reset. Returns undefined if `text` is invalid. */
 export function parseOffsetReset(text: string): OffsetReset | undefined {
   if (text === 'latest' || text === 'earliest') return text
   const match = text.startsWith(prefix) ? duration.exec(text.slice(prefix.length)) : null
@@ -18,5 +18,5 @@ export function parseOffsetReset(text: string): OffsetReset | undefined {
 
 export function problemWithOffsetReset(text: string): string | undefined {
   if (parseOffsetReset(text) !== undefined) return undefined
-  return 'must be latest, earliest or by_duration: with an ISO 8601 duration such as PT1H'
+  return 'must be latest, earliest or by_duration: followed by an ISO 8601 duration such as PT1H'
 }

@@ -1,6 +1,6 @@
 // Why some of Kafka's configs are rejected, and what to use instead (decision 27). If Klamm
-// silently ignored such a config, the user would rely on a protection or a location that does not
-// exist.
+// silently ignored such a config, the user would rely on a security setting or a storage location
+// that is not actually in use.
 
 import type { Rejection } from './definition.ts'
 

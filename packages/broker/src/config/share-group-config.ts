@@ -12,7 +12,7 @@ export interface BackoffConfig {
   readonly maxDelayMs: number
   /** The fraction of a back-off that is random, from 0 to 1. */
   readonly jitter: number
-  /** The schedule topic for long back-offs. */
+  /** The schedule topic in which records wait during long back-offs. */
   readonly topic: string | undefined
 }
 
@@ -143,8 +143,8 @@ export const shareRanges: ReadonlyMap<string, readonly [string, string, string]>
 ])
 
 /**
- * Clamp the group's override, because the broker's range may have changed since the override was
- * set.
+ * The effective value of a group config that has a range. The group's override is clamped to the
+ * range, because the broker's minimum or maximum may have changed since the override was set.
  */
 function rangedValue(
   name: string,

@@ -21,7 +21,8 @@ export function generalName(name: string): string {
 }
 
 /**
- * Returns an error message for an invalid value; undefined if it is valid or the name is unknown.
+ * Returns an error message if the value is invalid. Returns undefined if the value is valid or the
+ * config name is unknown.
  */
 export function staticConfigProblem(name: string, value: string): string | undefined {
   const definition = staticBrokerDefinitions.get(generalName(name))
@@ -72,9 +73,9 @@ export function brokerSynonymOf(topicConfigName: string): string | undefined {
 }
 
 /**
- * Whether provisioning sets the config at run time instead of at start. Configs whose run-time
- * value is stored but has no effect are set at start, because during a rolling upgrade an older
- * controller would reject them.
+ * Whether provisioning sets the config dynamically, on the running cluster, instead of at broker
+ * startup. A config whose dynamic value is only stored and has no effect is set at startup, because
+ * during a rolling upgrade a controller of an older release would reject the dynamic value.
  */
 export function isLiveConfig(name: string): boolean {
   const update = staticBrokerDefinitions.get(name)?.update

@@ -102,7 +102,7 @@ export function numbersOf(layers: BrokerLayers): (name: string) => number {
   return name => numberOf(brokerValue(name, layers) ?? '')
 }
 
-/** Parses a config value that is a name, or empty for none. */
+/** Parses a config value that is a name. Returns undefined if the value is empty. */
 export function nameOf(value: string | undefined): string | undefined {
   const name = value?.trim()
   return name === '' ? undefined : name

@@ -1,5 +1,5 @@
 // Allocates producer ids from blocks that the controller permanently assigns to this broker
-// (IDEM-5).
+// (invariant IDEM-5).
 
 import { type Clock, TimeoutError } from '@klamm/base/env'
 import { AllocateProducerIds, errorCodes, errorNameOf, KafkaError } from '@klamm/protocol'

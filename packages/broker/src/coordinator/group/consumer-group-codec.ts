@@ -37,7 +37,10 @@ export function encodeConsumerGroupRecord(record: ConsumerGroupRecord): ShardLog
   }
 }
 
-/** `type` is the version prefix of the key. Returns undefined for another kind of record. */
+/**
+ * Decodes a record of a consumer group (KIP-848). `type` is the version prefix of the record's key.
+ * Returns undefined for any other kind of record.
+ */
 export function decodeConsumerGroupRecord(
   type: number,
   key: Uint8Array,
@@ -134,7 +137,7 @@ function loadedMember(stored: StoredMember): MemberMetadata {
     assignor: stored.serverAssignor ?? undefined,
     classic: classic && {
       sessionTimeoutMs: classic.sessionTimeoutMs,
-      // Copy the metadata, so that the group does not keep the whole batch in memory.
+      // Copy the metadata: a view into the record batch would keep the whole batch in memory.
       protocols: classic.supportedProtocols.map(({ name, metadata }) => {
         return { name, metadata: new Uint8Array(metadata) }
       }),

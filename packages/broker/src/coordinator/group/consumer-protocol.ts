@@ -1,5 +1,5 @@
-// Reads and writes the subscriptions and assignments of classic members for the pure core, which
-// needs them when such members are in a consumer group.
+// Decodes and encodes the subscriptions and assignments of members that use the classic protocol.
+// The group logic in core/ needs this when such members belong to a consumer group (KIP-848).
 
 import {
   DecodeError,

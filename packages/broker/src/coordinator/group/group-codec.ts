@@ -151,7 +151,8 @@ function encodeGroup(record: GroupMetadataRecord): Uint8Array {
       runId: member.runId ?? '',
     })),
   }
-  // Use the oldest version that can hold the value: only v4 has tagged fields.
+  // Use the oldest version that can hold the value: `protocols` and `runId` are tagged fields,
+  // which only v4 has.
   const isSimple = message.members.every(({ protocols, runId }) => {
     return protocols.length === 0 && runId === ''
   })
@@ -183,7 +184,10 @@ function decodeGroup(groupId: string, bytes: Uint8Array): GroupMetadataRecord {
   }
 }
 
-/** Copies the bytes, so that the group does not keep the whole batch in memory. */
+/**
+ * The member's protocols. Copies their metadata, because a view into the record batch would keep
+ * the whole batch in memory.
+ */
 function protocolsOf(
   { protocols, subscription }: GroupMetadataValueMessage['members'][number],
   chosen: string,

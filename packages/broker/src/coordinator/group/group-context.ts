@@ -1,4 +1,5 @@
-// Provides the cluster metadata to the group coordinator shards on this broker.
+// Provides the cluster metadata to this broker's group coordinator shards (one shard for each
+// __consumer_offsets partition that the broker leads).
 
 import type { MetadataImage, TopicImage } from '../../metadata/index.ts'
 import { consumerProtocol } from './consumer-protocol.ts'
@@ -43,7 +44,8 @@ export class ImageContext implements GroupContext {
 }
 
 function affectsSubscriptions(before: MetadataImage, after: MetadataImage): boolean {
-  // Users and configs such as super.users also decide which topics a client may describe.
+  // Besides ACLs, users and configs (such as super.users) determine which topics a client may
+  // describe, and therefore which topics its pattern matches.
   const aspects = ['acls', 'users', 'configs'] as const
   if (aspects.some(aspect => before[aspect] !== after[aspect])) return true
   return before.topics

@@ -36,15 +36,15 @@ export interface JoinGroupCall extends Omit<JoinRequest, 'runId'> {
 }
 
 export interface ConsumerHeartbeatCall extends Omit<ConsumerHeartbeatRequest, 'runId'> {
-  /** As in `JoinGroupCall`. */
+  /** Whether the client runs in the same process as an embedded cluster; see `JoinGroupCall`. */
   readonly isInProcess: boolean
 }
 
 /**
- * Every method runs its operation synchronously, so requests keep their order, and resolves when
- * the response may be sent, that is, after any records it appended are committed.
+ * Every method runs its operation synchronously, so requests are processed in order. The returned
+ * promise resolves when the response may be sent: after any appended records are committed.
  *
- * All reject with KafkaError if the whole request fails: NOT_COORDINATOR (another broker
+ * All methods reject with KafkaError if the whole request fails: NOT_COORDINATOR (another broker
  * coordinates the group), COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE,
  * INVALID_GROUP_ID. They reject with `signal.reason` if the signal aborts first, which does not
  * undo the operation.
@@ -77,7 +77,10 @@ export interface GroupCoordinator {
     groupIds: readonly string[],
     signal: AbortSignal,
   ): Promise<readonly DescribedConsumerGroup[]>
-  /** The groups that this broker coordinates. Rejects while any shard is loading. */
+  /**
+   * The groups that this broker coordinates. Rejects while the broker is still loading any
+   * partition of `__consumer_offsets`.
+   */
   listGroups(request: ListGroupsRequest, signal: AbortSignal): Promise<readonly ListedGroup[]>
   /** One result per requested group, in request order. */
   deleteGroups(groupIds: readonly string[], signal: AbortSignal): Promise<readonly DeletedGroup[]>

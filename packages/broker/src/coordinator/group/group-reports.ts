@@ -1,4 +1,4 @@
-// Reports the groups of one coordinator shard for monitoring.
+// Builds monitoring reports for the groups of one __consumer_offsets partition.
 
 import type { GroupReport } from '../../metrics/report.ts'
 import type { Groups } from './core/groups.ts'

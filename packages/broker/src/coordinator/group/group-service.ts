@@ -1,5 +1,5 @@
-// The group coordinator: turns each call into an operation on the shard of __consumer_offsets that
-// owns the group.
+// The group coordinator: turns each request into an operation on the shard that owns the group. A
+// shard is the state machine of one __consumer_offsets partition.
 
 import { type ErrorName, KafkaError } from '@klamm/protocol'
 import { maxGroupsBytes, maxRetainedGroupsBytes } from '../../limits.ts'
@@ -46,7 +46,7 @@ import { PatternResolver } from './pattern-resolver.ts'
 export interface GroupServiceOptions extends CoordinatorContext {
   /** The initial configuration; see `configure`. */
   readonly config: GroupConfig
-  /** Identifies one run of the process; see `BrokerOptions`. */
+  /** An id that changes each time an embedded cluster starts; see `BrokerOptions`. */
   readonly runId?: string | undefined
 }
 
@@ -94,8 +94,9 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
         return { kind: 'patternResolved', groupId, pattern, ...resolution, availableBytes }
       },
       commitTimeoutMs: () => this.#config.commitTimeoutMs,
-      // This broker's metadata includes every topic that an earlier coordinator accepted offsets
-      // for, because the topic's creation precedes this broker's election in the metadata log.
+      // Delete the offsets of topics that are not in this broker's metadata. Such a topic was
+      // deleted and cannot merely be too new: if an earlier coordinator accepted offsets for a
+      // topic, the topic's creation precedes this broker's election in the metadata log.
       onLoaded: (machine, schedule) => {
         for (const operation of missedDeletions(machine.offsets, topicIdOf)) {
           schedule(topicKey(operation), operation)

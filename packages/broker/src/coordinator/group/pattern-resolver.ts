@@ -1,5 +1,5 @@
-// Matches subscription patterns against all topic names, outside any request: one pattern at a
-// time, and a limited amount of work per event loop iteration.
+// Matches subscription patterns against all topic names in the background. The resolver handles one
+// pattern at a time, and does a limited amount of work per event loop iteration.
 
 import type { MetadataImage } from '../../metadata/index.ts'
 import type { PatternRequest } from './core/consumer/types.ts'
@@ -41,7 +41,10 @@ export class PatternResolver {
     this.#options = options
   }
 
-  /** Resolves with undefined if the request is outdated. Rejects with `signal.reason`. */
+  /**
+   * Matches the pattern against all topics. Resolves with undefined if the request is outdated, and
+   * rejects with `signal.reason` if the signal aborts.
+   */
   resolve(request: PatternRequest, signal: AbortSignal): Promise<Resolution | undefined> {
     const key = JSON.stringify([request.groupId, request.pattern])
     this.#latest.set(key, request)
@@ -61,7 +64,8 @@ export class PatternResolver {
     const version = metadataVersion()
     const topics = new Set<string>()
     const compiled = compilePattern(pattern)
-    // A pattern that another Klamm release accepted may exceed the limits of this release.
+    // Compilation can fail here: a pattern that another Klamm release accepted may exceed the
+    // limits of this release. Such a pattern matches no topics.
     if (typeof compiled === 'string') return { topics, version }
     let steps = 0
     for (const { name } of image().topics.values()) {

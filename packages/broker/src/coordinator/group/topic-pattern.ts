@@ -1,5 +1,6 @@
 // Compiles the regular expression of a subscription. RE2 never backtracks, but its cost grows with
-// the size of the pattern after counted repetitions are expanded, so that size is limited first.
+// the size of the pattern after counted repetitions are expanded. The expanded size is therefore
+// checked against a limit before the pattern is compiled.
 
 import { RE2JS, RE2JSException } from 're2js'
 import { excerpt } from '../../config/definition.ts'
@@ -12,7 +13,7 @@ export interface TopicPattern {
   matches(name: string): boolean
 }
 
-/** Returns the pattern, or an error message. */
+/** Returns the compiled pattern, or an error message if the pattern is invalid. */
 export function compilePattern(pattern: string): TopicPattern | string {
   const invalid = (why: string) => `SubscribedTopicRegex '${excerpt(pattern)}' is invalid: ${why}.`
   // Reject non-ASCII patterns, because case folding a wide range of code points takes milliseconds.
@@ -21,7 +22,7 @@ export function compilePattern(pattern: string): TopicPattern | string {
   }
   const size = expandedSize(pattern)
   if (size > maxPatternSize) {
-    return invalid(`it must have at most ${maxPatternSize} characters with repetitions expanded`)
+    return invalid(`it must have at most ${maxPatternSize} characters after expanding repetitions`)
   }
   try {
     const compiled = RE2JS.compile(pattern)
@@ -34,7 +35,8 @@ export function compilePattern(pattern: string): TopicPattern | string {
 
 const token = new RegExp(
   [
-    /\\Q\\E|\(\?[imsU-]*\)/, // nothing: a repetition after it applies to the operand before it
+    // An empty quote or a flag group. A repetition after it applies to the operand before it.
+    /\\Q\\E|\(\?[imsU-]*\)/,
     /\\Q.*?(?:\\E|$)/, // quoted text
     /\\[pP]\{\^?\w*\}|\\./, // an escape
     /\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]])*\]?/, // a character class

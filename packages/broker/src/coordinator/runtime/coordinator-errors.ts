@@ -1,5 +1,5 @@
-// Maps errors of the coordinator's log to errors for its clients, which handle coordinator errors
-// but not partition errors.
+// Maps errors from the coordinator's log to errors for the coordinator's clients. Those clients
+// handle coordinator errors such as NOT_COORDINATOR, but not partition errors.
 
 import { type ErrorName, KafkaError } from '@klamm/protocol'
 

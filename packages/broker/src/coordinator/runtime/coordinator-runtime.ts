@@ -1,5 +1,6 @@
-// Runs a state machine on each partition of an internal topic that this broker leads: starts and
-// resigns the shards, and routes each operation to the shard that owns its key.
+// Runs a state machine, called a shard, for each partition of an internal topic that this broker
+// leads. Starts and stops the shards as leadership changes, and routes each operation to the shard
+// that owns the operation's key (such as a group id).
 
 import { shardPartition } from '@klamm/base'
 import type { Env } from '@klamm/base/env'
@@ -51,14 +52,17 @@ export class CoordinatorRuntime<
   readonly #options: CoordinatorRuntimeOptions<M, Operation, Entry, Request>
   readonly #shards = new Map<number, ShardDriver<Operation, Entry, Change, Request>>()
   readonly #machines = new Map<number, M>()
-  /** Shards that have resigned and are still closing. */
+  /** The shards that were stopped (for example after losing leadership) and are still closing. */
   readonly #closing = new Set<Promise<void>>()
 
   constructor(options: CoordinatorRuntimeOptions<M, Operation, Entry, Request>) {
     this.#options = options
   }
 
-  /** Call for every leadership change on this broker; other topics are ignored. */
+  /**
+   * Call this for every leadership change on this broker. Partitions of topics other than the
+   * coordinator's internal topic are ignored.
+   */
   leadershipChanged(partition: Partition, leads: boolean): void {
     const { topic, env } = this.#options
     if (partition.topicName !== topic) return
@@ -70,7 +74,10 @@ export class CoordinatorRuntime<
     this.elected(partitionIndex, new PartitionShardLog(partition, leader, () => env.clock.wallMs()))
   }
 
-  /** Starts the shard of a partition that this broker now leads: loads it, then serves it. */
+  /**
+   * Starts the shard of a partition that this broker now leads. The shard loads its state from the
+   * log and then serves requests.
+   */
   elected(partition: number, log: ShardLog): void {
     this.resigned(partition)
     const { topic, env, pacer, codec, send, onLoaded, onBug } = this.#options
@@ -121,7 +128,7 @@ export class CoordinatorRuntime<
     throw new KafkaError('COORDINATOR_NOT_AVAILABLE', `${this.#options.topic} does not exist yet`)
   }
 
-  /** Undefined if this broker is not the coordinator of `key`. */
+  /** The state of the shard that owns `key`; undefined if this broker does not have that shard. */
   stateOf(key: string): ShardState | undefined {
     return this.#shardOf(key)?.state
   }
@@ -164,9 +171,9 @@ export class CoordinatorRuntime<
   }
 
   /**
-   * Appends a transaction marker to a partition of the topic, and resolves when the marker is
-   * committed and the machine has applied it (TXN-7). Rejects with the KafkaError that
-   * WriteTxnMarkers returns for the partition.
+   * Appends a transaction marker to a partition of the internal topic, and resolves when the marker
+   * is committed and the state machine has applied it (invariant TXN-7). On failure, rejects with
+   * the KafkaError that the WriteTxnMarkers response should report for the partition.
    */
   async appendMarker(partition: number, marker: Marker, signal: AbortSignal): Promise<void> {
     try {

@@ -1,6 +1,7 @@
-// Paces the loading of coordinator shards. After a broker fails, another broker may load many
-// shards of several internal topics concurrently. Only one shard loads a chunk per event loop
-// iteration; otherwise this broker's heartbeats could be delayed until it is fenced too.
+// Paces the loading of coordinator shards. After another broker fails, this broker may have to load
+// many shards of several internal topics concurrently. In each event loop iteration, only one shard
+// loads one chunk of its log. Otherwise this broker's heartbeats to the controller could be delayed
+// so long that this broker is fenced too.
 
 import type { Clock } from '@klamm/base/env'
 

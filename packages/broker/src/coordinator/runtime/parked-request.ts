@@ -15,7 +15,8 @@ export class ParkedRequest<Reply> implements ReplyTo<Reply> {
     this.id = id
     const { promise, resolve, reject } = Promise.withResolvers<Reply>()
     this.promise = promise
-    // The cast is safe, because `answer` ties the type of a reply to its `ReplyTo`.
+    // The cast is safe: replies are created by `answer()`, whose signature requires the reply's
+    // type to match the `ReplyTo`.
     this.#resolve = reply => resolve(reply as Reply)
     this.#reject = reject
     this.#signal = signal

@@ -1,4 +1,5 @@
-// The log of a coordinator shard, on a partition that this broker leads, for one leader epoch.
+// Implements `ShardLog`, the log of a coordinator shard, on top of a partition that this broker
+// leads. An instance is valid for one leader epoch.
 
 import { BatchBuilder, KafkaError, maxOpenedBatchBytes, splitBatches } from '@klamm/protocol'
 import type { PartitionLeader } from '../../partition/core/partition-leader.ts'
@@ -48,7 +49,10 @@ export class PartitionShardLog implements ShardLog {
     return endOffsetOf(appendMarker(this.#partition, marker, this.#wallMs()))
   }
 
-  /** Compresses batches larger than max.message.bytes. A group's member data compresses well. */
+  /**
+   * Builds the record batch, and compresses it if it exceeds max.message.bytes. A group's member
+   * data compresses well, so the compressed batch can still fit within that limit.
+   */
   #batchOf(
     records: readonly ShardLogRecord[],
     producer: Producer | undefined,
@@ -93,7 +97,8 @@ export class PartitionShardLog implements ShardLog {
 }
 
 function endOffsetOf(outcome: AppendOutcome): number {
-  // The disk is temporarily full. Passing the storage error on would make the shard resign.
+  // The disk is temporarily full. Return a retriable error instead of the storage error, which
+  // would be treated as a loss of leadership and stop the shard.
   if (outcome.error === 'KAFKA_STORAGE_ERROR') {
     throw new KafkaError('COORDINATOR_NOT_AVAILABLE', outcome.message)
   }

@@ -23,7 +23,7 @@ import type { ShardLog, ShardLogRecord } from './shard-log.ts'
 /** Converts between the records of a shard and the bytes in its log. */
 export interface ShardCodec<Entry> {
   encode(entry: Entry): ShardLogRecord
-  /** The records of a stored data batch, in order, skipping those that the shard does not know. */
+  /** Decodes the records of a stored data batch, in order. Records of unknown types are skipped. */
   decodeBatch(batch: Uint8Array): Iterable<Entry>
 }
 
@@ -39,8 +39,9 @@ export interface ShardDriverOptions<Operation, Entry, Change, Request = never> {
   /** Resolves in a later event loop iteration, when this shard may continue loading. */
   readonly nextTurn: () => Promise<void>
   /**
-   * Performs an outgoing request of the state machine, and resolves with the operation that reports
-   * its result, if any. It must handle all failures itself. `signal` aborts when the shard closes.
+   * Sends an outgoing request of the state machine. Resolves with an operation that reports the
+   * result to the state machine, or with undefined if there is nothing to report. This function
+   * must handle all failures itself. `signal` aborts when the shard closes.
    */
   readonly send?:
     | ((request: Request, signal: AbortSignal) => Promise<Operation | undefined>)
@@ -52,12 +53,12 @@ export interface ShardDriverOptions<Operation, Entry, Change, Request = never> {
 }
 
 /**
- * Approximate bytes loaded per event loop iteration. A chunk blocks other requests for a few ms,
- * and a log may have hundreds of MiB.
+ * The approximate number of bytes to load per event loop iteration. A log may have hundreds of MiB,
+ * so it is loaded in chunks; one chunk of this size blocks other requests for only a few ms.
  */
 const loadChunkBytes = 64 * 1024
 
-/** Delay before retrying a timer whose records could not be appended. */
+/** Delay before retrying a timer's operation if its records could not be appended. */
 const appendRetryMs = 1_000
 
 /** Maximum timers to run before yielding to the event loop. */
@@ -66,8 +67,8 @@ const maxTimersPerTurn = 200
 export type ShardState = 'loading' | 'active' | 'resigned'
 
 /**
- * One shard during one leader epoch of its partition. Every parked request gets a response even if
- * leadership is lost, and a shard that has resigned appends nothing.
+ * Runs one shard during one leader epoch of its partition. Every parked request gets a response
+ * even if leadership is lost. After `resign`, the shard appends nothing.
  */
 export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request = never>
   implements AsyncDisposable
@@ -115,8 +116,8 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
   }
 
   /**
-   * Appends a marker synchronously, and resolves when it is committed and applied. Rejects like
-   * `run`, or with the error of the append.
+   * Appends a transaction marker synchronously, and resolves when the marker is committed and
+   * applied. Rejects like `run`, or with the error of the append.
    */
   async appendMarker(marker: Marker, signal: AbortSignal): Promise<void> {
     await this.#park<void>(signal, replyTo => {
@@ -188,8 +189,9 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
     let offset = log.logStartOffset
     do {
       offset = await this.#loadFrom(offset, signal)
-      // The previous leader may have acknowledged records beyond our high watermark. Serving before
-      // those records are committed here could move a group's offsets backwards (GRP-3).
+      // The previous leader may have acknowledged records beyond this broker's high watermark.
+      // Serving requests before those records are committed on this broker could move a group's
+      // offsets backwards (invariant GRP-3).
       await untilAborted(log.whenCommitted(offset), signal)
       if (this.#state !== 'loading') return
     } while (offset < log.logEndOffset)
@@ -281,8 +283,8 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
   }
 
   /**
-   * Sends an outgoing request. The operation that reports the result is scheduled like a timer, so
-   * that the operation is retried if its records cannot be appended.
+   * Sends an outgoing request, then runs the operation that reports the result. That operation is
+   * treated like an expired timer, so that it is retried if its records cannot be appended.
    */
   #send(request: Request): void {
     const send = present(this.#options.send, 'cannot send a coordinator request: no `send` option')
@@ -343,7 +345,9 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
   #failed(error: unknown): void {
     const { logger, onBug } = this.#options
     if (error instanceof KafkaError) {
-      logger.info('coordinator shard lost its partition', { error: error.errorName })
+      logger.info('coordinator shard stopped: this broker no longer leads its partition', {
+        error: error.errorName,
+      })
       this.resign()
       return
     }

@@ -19,8 +19,8 @@ export interface ShardLogChunk {
 }
 
 /**
- * One internal partition during one leader epoch. Each epoch gets a new ShardLog, so that a shard
- * that has lost leadership cannot write to the log in a later epoch.
+ * The log of one partition of an internal topic during one leader epoch. Each epoch gets a new
+ * ShardLog, so that a shard that has lost leadership cannot write to the log in a later epoch.
  */
 export interface ShardLog {
   readonly leaderEpoch: number
@@ -36,7 +36,7 @@ export interface ShardLog {
    * INVALID_PRODUCER_EPOCH is possible too.
    */
   append(records: readonly ShardLogRecord[], producer?: Producer): number
-  /** Like `append`, for a marker. Also throws TRANSACTION_COORDINATOR_FENCED. */
+  /** Like `append`, for a transaction marker. May also throw TRANSACTION_COORDINATOR_FENCED. */
   appendMarker(marker: Marker): number
   /**
    * Resolves when the high watermark has reached `offset`; rejects with KafkaError when the

@@ -27,8 +27,8 @@ interface Batch {
 const maxBatchBytes = 512 * 1024
 
 /**
- * The size assumed for a load. A load also rewrites the stored state, but the size of that state is
- * not known in advance.
+ * The number of bytes that loading one partition's state counts toward `maxBatchBytes`. A load also
+ * rewrites the stored state, but the size of that state is not known in advance.
  */
 const assumedLoadBytes = 32 * 1024
 
@@ -85,8 +85,8 @@ export class CoordinatorPersister implements SharePersister {
     const bytes =
       groupId.length + (action === 'load' ? assumedLoadBytes : 128 + asked.ranges.length)
     const open = this.#batches[action].get(groupId)
-    // The coordinator handles each partition of a request independently, so a request must not
-    // contain the same partition twice.
+    // The coordinator checks each partition of a request against the state before that request, so
+    // a request must not contain the same partition twice.
     const fits =
       open !== undefined &&
       open.bytes + bytes <= maxBatchBytes &&

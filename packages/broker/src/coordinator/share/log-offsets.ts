@@ -1,4 +1,5 @@
-// Looks up offsets on the leaders of partitions, for the start offsets and the lag of share groups.
+// Queries partition leaders for log offsets, which are needed to compute the start offsets and the
+// lag of share groups.
 
 import { type Clock, Deadline, NetworkError, TimeoutError } from '@klamm/base/env'
 import { errorCodes, ListOffsets, Metadata } from '@klamm/protocol'
@@ -22,7 +23,7 @@ interface Query extends PartitionId {
   offset?: number
 }
 
-/** How long to wait for leaders, which may not have opened a new partition yet. */
+/** How long a lookup is retried. The leader of a new partition may not have opened it yet. */
 const timeoutMs = 1_000
 const retryMs = 10
 
@@ -83,8 +84,8 @@ export class LogOffsets {
   ): Promise<(number | undefined)[]> {
     const open = states.filter(({ startOffset }) => startOffset < 0)
     const options = { isReadCommitted: false, signal }
-    // Look up the end offset before the timestamp, so that a record that is appended between the
-    // two lookups is not skipped.
+    // The end offset is the fallback if no record is at or after the timestamp. Look it up first,
+    // so that a record that is appended between the two lookups is not skipped.
     const ends = await this.at(open, () => latest, options)
     const firsts = await this.at(open, ({ startWallMs }) => startWallMs, options)
     const found = new Map(open.map((state, i) => [state, firsts[i] === -1 ? ends[i] : firsts[i]]))

@@ -1,4 +1,5 @@
-// Derives the share coordinator's settings and its topic from the configs a broker starts with.
+// Derives the share coordinator's settings and the spec of its internal topic from the static
+// broker configs.
 
 import { staticLayers } from '../../config/effective.ts'
 import { numbersOf } from '../../config/topic-config.ts'

@@ -1,5 +1,6 @@
-// Share groups as clients see them. The group coordinator stores the members and the share
-// coordinator stores the start offsets; this class calls the two in the right order (decision 46).
+// Implements the client-facing operations on share groups. The group coordinator stores the members
+// and the share coordinator stores the start offsets; `ShareGroups` calls the two coordinators in
+// the right order (decision 46).
 
 import type { Clock } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
@@ -41,8 +42,8 @@ export interface ShareGroupsOptions {
 
 export interface ShareHeartbeatCall extends Omit<ShareHeartbeatRequest, 'runId'> {
   /**
-   * Whether the client runs in the process that owns the cluster, so that the client and the
-   * cluster exit together.
+   * Whether the client runs in the same process as an embedded cluster, and therefore exits when
+   * the cluster does.
    */
   readonly isInProcess: boolean
 }
@@ -72,7 +73,10 @@ export class ShareGroups {
     return shareGroupConfig(image().configs.of('group', groupId), layers())
   }
 
-  /** A topic is assigned to a member only after the group's start offsets for it are stored. */
+  /**
+   * Handles ShareGroupHeartbeat. A topic is assigned to a member only after the group's start
+   * offsets for that topic are stored.
+   */
   async heartbeat(
     { isInProcess, ...call }: ShareHeartbeatCall,
     signal: AbortSignal,
@@ -117,9 +121,10 @@ export class ShareGroups {
     )
   }
 
-  /** The stored state of all partitions of the group, without their ranges. */
+  /** The stored state of all partitions of the group, without the per-offset `ranges`. */
   async storedStates(groupId: string, signal: AbortSignal): Promise<readonly PartitionState[]> {
-    // As in Kafka, only the group's coordinator may respond, so check the group there first.
+    // As in Kafka, only the group's coordinator may respond. So query the local group coordinator
+    // first, which rejects with NOT_COORDINATOR if another broker coordinates the group.
     const failure = await this.#whenEmpty({ groupId, action: 'check' }, signal)
     if (failure?.error === 'GROUP_ID_NOT_FOUND') return []
     return (await this.#describeState(groupId, signal)).partitions
@@ -138,8 +143,8 @@ export class ShareGroups {
       return { topicId, partitionCount, isCreatedLater: false }
     })
     const states = offsets.map(each => ({ ...initialState, ...each }))
-    // Initialize the topics first. Otherwise the partitions that are not in `offsets` would be
-    // treated as if they had been added after the group subscribed.
+    // Initialize the topics first. Otherwise the partitions that are not in `offsets` would start
+    // at offset 0, as if they had been added after the group subscribed.
     await this.#initialize(groupId, topics, signal, states)
     return this.#change(groupId, 'reset', () => states, signal)
   }
@@ -170,9 +175,9 @@ export class ShareGroups {
   }
 
   /**
-   * Changes the state of an empty group. A member that joins after the emptiness check initializes
-   * the state, which advances the epoch. The change therefore either fails, or is applied before
-   * that member starts.
+   * Resets or deletes the share state of an empty group. If a member joins after the check that the
+   * group is empty, its first heartbeat sends `initialize`, which advances the state epoch. The
+   * change is therefore either fenced, or applied before that member starts consuming.
    */
   async #change(
     groupId: string,
@@ -203,7 +208,8 @@ export class ShareGroups {
   /**
    * Stores start offsets for the topics that have none. Offsets in `given` are stored instead of
    * the defaults. If a default were stored first and reset afterwards, the partition leader of a
-   * queue topic could meanwhile delete the records below the default offset.
+   * queue topic (one with `klamm.queue.group`) could meanwhile delete the records below the default
+   * offset.
    */
   async #initialize(
     groupId: string,
@@ -225,7 +231,10 @@ export class ShareGroups {
     await client.request({ ...request, partitions }, signal)
   }
 
-  /** Applies share.auto.offset.reset, to the topics that existed when the group subscribed. */
+  /**
+   * The initial states of the topics' partitions. Topics that existed when the group subscribed
+   * start where share.auto.offset.reset specifies; topics created later start at offset 0.
+   */
   async #startsOf(
     groupId: string,
     topics: readonly NewTopic[],
@@ -243,8 +252,8 @@ export class ShareGroups {
         : []
     return [
       ...partitionsOf(topics.filter(({ isCreatedLater }) => isCreatedLater)),
-      // If the offset is -1, the leader resolves `startWallMs` to an offset when it loads the
-      // state.
+      // If the start offset is -1, the partition leader resolves `startWallMs` to an offset when it
+      // loads the state.
       ...existing.map((state, i) => ({ ...state, startOffset: ends[i] ?? -1, startWallMs })),
     ]
   }
@@ -266,7 +275,7 @@ export class ShareGroups {
   }
 }
 
-/** Every partition of the topics, starting at offset 0. */
+/** The initial state, with start offset 0, for every partition of the topics. */
 function partitionsOf(topics: readonly NewTopic[]): PartitionState[] {
   return topics.flatMap(({ topicId, partitionCount: length }) =>
     topicId === undefined

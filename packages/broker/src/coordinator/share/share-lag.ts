@@ -22,8 +22,9 @@ export interface LagSources {
 }
 
 /**
- * Returns the lag by topic and partition, for the topics that pass `isWanted` and for which the
- * group has start offsets.
+ * Returns the lag by topic and partition. Covers the topics for which the group has start offsets,
+ * plus the group's queue topics if it starts at `earliest`. Topics for which `isWanted` returns
+ * false are omitted.
  */
 export async function shareLags(
   { shareGroups, logOffsets, image }: LagSources,
@@ -33,7 +34,8 @@ export async function shareLags(
 ): Promise<Map<TopicImage, PartitionLag[]>> {
   const stored = grouped(await shareGroups.storedStates(groupId, signal), ({ topicId }) => topicId)
   const { offsetReset, priorityTopics } = shareGroups.configOf(groupId)
-  // The lag of a queue topic counts from its first record, even before any consumer has joined.
+  // The lag of a queue topic (one with `klamm.queue.group`) is measured from its first record, even
+  // before any consumer has joined.
   const queueTopics = (offsetReset === 'earliest' ? [groupId, ...priorityTopics] : [])
     .filter(name => nameOf(image.configs.of('topic', name).get('klamm.queue.group')) === groupId)
     .map(name => image.topics.byName(name))

@@ -1,5 +1,6 @@
 // The inputs of the group state machine that are not in its log: cluster metadata, per-group
-// configs, and the codec of the classic consumer protocol, which pure code cannot import.
+// configs, and the codec of the classic consumer protocol. The codec is passed in because the pure
+// (I/O-free) code in core/ is not allowed to import it.
 
 export interface Topic {
   readonly id: string
@@ -25,7 +26,10 @@ export interface ClassicAssignment {
   readonly hasUserData: boolean
 }
 
-/** The payloads of JoinGroup and SyncGroup. Decoding returns undefined for malformed bytes. */
+/**
+ * Decodes and encodes the subscriptions and assignments in JoinGroup and SyncGroup. Decoding
+ * returns undefined for malformed bytes.
+ */
 export interface ConsumerProtocol {
   decodeSubscription(bytes: Uint8Array): ClassicSubscription | undefined
   decodeAssignment(bytes: Uint8Array): ClassicAssignment | undefined

@@ -28,7 +28,7 @@ export type GroupChange =
 
 export type GroupOutcome = Outcome<GroupOperation, GroupRecord, GroupChange, PatternRequest>
 
-/** An outcome without any effect. */
+/** The result of an operation that has no effect: no records, responses or other changes. */
 export const emptyOutcome: GroupOutcome = {
   records: [],
   changes: [],
@@ -173,7 +173,11 @@ export class Effects {
   }
 }
 
-/** The length prefix distinguishes group `a b` from group `a` with a member `b ...`. */
+/**
+ * The key of a member's session timer. Ids may contain spaces, so the key includes the length of
+ * the group id: otherwise group `a b` with member `c` would collide with group `a` with member `b
+ * c`.
+ */
 function sessionKey(groupId: string, memberId: string): string {
   return `session ${groupId.length} ${groupId} ${memberId}`
 }

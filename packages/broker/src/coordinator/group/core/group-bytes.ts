@@ -1,7 +1,7 @@
-// Estimates of the memory that grows with the number of groups and offsets, and with their names.
+// Estimates of the memory used by groups and committed offsets, including their names.
 
 /**
- * Approximate memory used by a group without members. `protocolType` is that of a classic group.
+ * Approximate memory used by a group without members. Pass `protocolType` only for a classic group.
  */
 export function retainedGroupBytes(groupId: string, protocolType = ''): number {
   return 2_500 + 2 * (groupId.length + protocolType.length)

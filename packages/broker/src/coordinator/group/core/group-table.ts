@@ -1,6 +1,6 @@
-// The groups of all types in one __consumer_offsets partition. This is the only place that
-// determines a group's type: an operation gets the handle of its group from here, or converts the
-// group to the type it needs.
+// The groups of all types in one __consumer_offsets partition. Only `GroupTable` determines a
+// group's type: it returns the `GroupHandle` for that type, or converts the group to the type that
+// an operation needs.
 
 import { assert, unreachable } from '@klamm/base'
 import { loadGroup } from './classic/departures.ts'
@@ -34,8 +34,9 @@ interface Replayed<Entry> {
 }
 
 /**
- * Invariants: a group id has one type; every group in the log is in memory; a classic group that is
- * only in memory has members or pending members, or has had a generation.
+ * Invariants: each group id has exactly one group type; every group in the log is also in memory; a
+ * classic group that is in memory but not in the log has members or pending members, or has
+ * completed a join phase before.
  */
 export class GroupTable {
   readonly #classic = new Map<string, ClassicGroup>()
@@ -83,12 +84,14 @@ export class GroupTable {
     return group === undefined ? this.#classicHandle(groupId) : new ConsumerGroupHandle(group)
   }
 
-  /** JoinGroup turns an empty consumer group into a classic group. */
+  /** Handles JoinGroup. An empty consumer group (KIP-848) is first converted to a classic group. */
   join(operation: JoinOperation, effects: Effects): void {
     const { groupId, memberId, protocolType } = operation.request
     const group = this.#consumer.get(groupId)
     const storedType = group ? consumerProtocolType : this.#classic.get(groupId)?.protocolType
-    // A group keeps its protocol type after its members have left.
+    // At the memory limit for groups, reject a join that creates a group or sets a longer protocol
+    // type. That memory is not freed when the members leave, because a group keeps its protocol
+    // type.
     if (operation.isFull && protocolType.length > (storedType?.length ?? -1)) {
       effects.answer(operation.replyTo, failedJoin(noMemory.error, memberId))
       return
@@ -101,7 +104,10 @@ export class GroupTable {
     new ClassicGroupHandle(groupId, ...downgradeEmpty(draft)).decide(operation, effects)
   }
 
-  /** A member that joins creates the consumer group, or converts a classic group into one. */
+  /**
+   * Handles ConsumerGroupHeartbeat. A joining member creates the consumer group if it does not
+   * exist, or converts a classic group into a consumer group.
+   */
   consumerHeartbeat(
     operation: ConsumerHeartbeatOperation,
     effects: Effects,
@@ -113,8 +119,9 @@ export class GroupTable {
     if (known !== undefined) return consumerHeartbeat(draft, operation)
     const classic = this.#classicHandle(groupId)
     if (memberEpoch !== joinEpoch) {
-      // The group may have been converted to a classic group when this member was removed. Clients
-      // rejoin after UNKNOWN_MEMBER_ID, but stop after GROUP_ID_NOT_FOUND.
+      // The group may have been converted to a classic group when this member was removed. If so,
+      // return UNKNOWN_MEMBER_ID: clients rejoin after that error, but stop after
+      // GROUP_ID_NOT_FOUND.
       const mayRejoin = classic.group.protocolType === consumerProtocolType
       return failedHeartbeat(mayRejoin ? unknownMember(memberId) : this.notFound(groupId))
     }
@@ -126,7 +133,10 @@ export class GroupTable {
     return reply
   }
 
-  /** The error for a request that needs a consumer group. */
+  /**
+   * The error for a request that needs a consumer group, if the group is missing or has another
+   * type.
+   */
   notFound(groupId: string) {
     const what = this.handleOf(groupId).isStored ? 'is not a consumer group' : 'not found'
     return {
@@ -172,7 +182,7 @@ export class GroupTable {
     }
   }
 
-  /** Restores the groups and their timers at the end of the log. */
+  /** Restores the groups and starts their timers, once the whole log has been replayed. */
   loaded(effects: Effects): void {
     for (const record of this.#logged.values()) {
       effects.change({ kind: 'groupChanged', group: loadGroup(record, effects) })
@@ -201,7 +211,10 @@ export class GroupTable {
       retainedBytes += retainedGroupBytes(groupId, group.protocolType)
       assert(this.#logged.has(groupId) || !isUnused(group), 'an unused group was not removed')
     }
-    assert(this.#retainedBytes === retainedBytes, "the group table's retained byte count is wrong")
+    assert(
+      this.#retainedBytes === retainedBytes,
+      "the group table's retainedBytes does not match its groups",
+    )
     const groupIds = this.groupIds()
     assert(new Set(groupIds).size === groupIds.length, 'a group id has more than one group type')
     for (const groupId of this.#logged.keys()) {

@@ -1,6 +1,6 @@
-// The group state machine of one __consumer_offsets partition: finds the group that an operation
-// addresses, delegates the decision to that group or to the offset logic, and returns the outcome.
-// Persisted state changes only in `replay`.
+// The group state machine of one __consumer_offsets partition. It finds the group that an operation
+// addresses, lets that group or the offset logic handle the operation, and returns the resulting
+// records and responses as an `Outcome`. Persisted state changes only in `replay`.
 
 import { unreachable } from '@klamm/base'
 import type { Instant, Marker, Producer } from '../../runtime/core/outcome.ts'
@@ -59,7 +59,7 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange,
     return this.table.retainedBytes + this.offsets.retainedBytes
   }
 
-  /** Includes the groups that exist only as offsets. */
+  /** The ids of all groups, including the groups that have only committed offsets. */
   groupIds(): ReadonlySet<string> {
     return new Set([...this.table.groupIds(), ...this.offsets.groupIds()])
   }
@@ -178,7 +178,8 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange,
       failure === undefined
         ? this.table.consumerHeartbeat(operation, effects)
         : failedHeartbeat(failure)
-    // A reply with an error, an assignment or a leave epoch may depend on uncommitted records.
+    // A response that has an error, carries an assignment or confirms a leave (negative epoch) may
+    // depend on uncommitted records, so it must wait until those records are committed.
     const isNews = reply.error !== 'NONE' || reply.assignment !== undefined || reply.memberEpoch < 0
     if (isNews) effects.waitForAppended()
     effects.answer(operation.replyTo, reply)
@@ -246,7 +247,10 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange,
     effects.answer(replyTo, { groupId, error: 'NONE' })
   }
 
-  /** Runs once per interval, and again after a short pause if the tombstones filled a batch. */
+  /**
+   * Deletes expired offsets and groups. Runs once per retention check interval, and again after a
+   * short pause if the tombstones filled a whole batch, because more may remain.
+   */
   #expireOffsets(effects: Effects): void {
     let left = decisions.maxTombstonesPerBatch
     for (const groupId of this.groupIds()) {
@@ -278,7 +282,7 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange,
     return effects.outcome()
   }
 
-  /** Returns undefined if there is neither a group nor an offset with this id. */
+  /** Returns the group's handle, or undefined if the group does not exist and has no offsets. */
   #find(groupId: string): GroupHandle | undefined {
     const group = this.table.handleOf(groupId)
     return group.isStored || this.offsets.has(groupId) ? group : undefined

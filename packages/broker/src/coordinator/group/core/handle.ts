@@ -7,16 +7,16 @@ import type { MemberOperation } from './operation.ts'
 import type { ListedGroup, OffsetCommitRequest, OffsetFetchRequest } from './types.ts'
 
 export interface GroupHandle {
-  /** False if the group exists only as committed offsets, or not at all. */
+  /** False if the group id has only committed offsets, or is unknown. */
   readonly isStored: boolean
   readonly memberCount: number
   /** Whether the group has no members and is not rebalancing, so that it may be deleted. */
   readonly isEmpty: boolean
-  /** When offset retention started; undefined while the group is in use (GRP-5). */
+  /** When offset retention started; undefined while the group is in use (invariant GRP-5). */
   readonly idleSinceWallMs: number | undefined
-  /** Runs a request of a member, or a timer of the group. */
+  /** Handles a member's request, or the expiration of one of the group's timers. */
   decide(operation: MemberOperation, effects: Effects): void
-  /** Returns NONE if the sender may commit these offsets (GRP-4). */
+  /** Returns NONE if the sender may commit these offsets (invariant GRP-4). */
   validateCommit(request: OffsetCommitRequest, effects: Effects): ErrorName
   validateFetch(request: OffsetFetchRequest): ErrorName
   /**

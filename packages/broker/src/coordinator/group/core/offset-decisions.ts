@@ -36,7 +36,8 @@ export function commit(offsets: Offsets, operation: CommitOperation, effects: Ef
   if (producer !== undefined) {
     for (const { partitions } of request.topics) leftBytes -= partitions.length * openOffsetBytes
     if (leftBytes < 0) {
-      // The error is retriable: memory is freed when other transactions end.
+      // Not enough memory for these offsets. The error is retriable, because memory is freed when
+      // other transactions end.
       effects.refuse(replyTo, 'COORDINATOR_NOT_AVAILABLE')
       return
     }
@@ -68,9 +69,9 @@ export function commit(offsets: Offsets, operation: CommitOperation, effects: Ef
 
 /**
  * Handles OffsetFetch. A response never contains an offset whose record is still above the high
- * watermark. With `requireStable`, the response waits for the replication of commits to the
- * requested partitions, and withholds the offsets that an open transaction may still change
- * (KIP-447).
+ * watermark. With `requireStable`, the response waits until pending offset commits for the
+ * requested partitions are replicated, and omits the offsets that an open transaction may still
+ * change (KIP-447).
  */
 export function fetch(
   offsets: Offsets,
@@ -170,7 +171,8 @@ export function deleteTopicOffsets(
   let count = 0
   for (const groupId of offsets.groupIds()) {
     for (const partition of offsets.partitions(groupId, topic)) {
-      // A tombstone deletes all of the partition's offsets, even an offset of a recreated topic.
+      // Skip the partition if any of its offsets belongs to a recreated topic with the same name,
+      // because a tombstone would delete that offset too.
       const values = offsets.candidates(groupId, topic, partition)
       if (values.length === 0 || !values.every(value => isOfTopic(value, topicId))) continue
       if (count === maxTombstonesPerBatch) {
@@ -198,8 +200,9 @@ export function missedDeletions(
       const currentId = topicIdOf(topic)
       for (const value of values) {
         if (currentId !== undefined && isOfTopic(value, currentId)) continue
-        // If the topic is recreated before this operation runs, the zero id protects its new
-        // offsets.
+        // If the offset has no topic id, use the zero id, which matches no real topic. If the topic
+        // is recreated before this operation runs, the offsets of the new topic are then not
+        // deleted.
         const topicId = value.topicId ?? zeroUuid
         const operation = { kind: 'topicDeleted', topic, topicId } as const
         missed.set(topicKey(operation), operation)
@@ -209,7 +212,10 @@ export function missedDeletions(
   return missed.values()
 }
 
-/** Retention starts when the group became empty or at the commit, whichever is later. */
+/**
+ * Whether the offset has expired. Retention starts when the group became empty or when the offset
+ * was committed, whichever is later.
+ */
 function isExpired(value: CommittedOffset, idleWallMs: number, { at, config }: Effects): boolean {
   if (value.expireWallMs !== undefined) return at.wallMs >= value.expireWallMs
   const sinceWallMs = Math.max(value.commitWallMs, idleWallMs)

@@ -10,7 +10,7 @@ import type { CommittedOffset, OffsetCommitRecord, OffsetTombstoneRecord } from 
 interface Cell {
   /** The value according to all appended records. */
   appended: CommittedOffset | undefined
-  /** The value according to the committed records. */
+  /** The value according to the committed records (those below the high watermark). */
   committed: CommittedOffset | undefined
   /** The number of records for this offset that are appended but not yet committed. */
   pendingCount: number
@@ -38,20 +38,22 @@ type Topics = Map<string, Map<number, Cell>>
 export type View = 'appended' | 'committed'
 
 /**
- * Modified only by replaying and committing records and markers, so loading and serving run the
- * same code. Of two offsets for a partition, the one whose record is later in the log wins,
- * whatever the order of their markers: that is the one that compaction keeps.
+ * The offsets change only when records and transaction markers are replayed or committed, so the
+ * same code runs while loading the log and while serving requests. Of two offsets for a partition,
+ * the one whose record is later in the log wins, regardless of the order of their transaction
+ * markers, because compaction keeps the later record.
  *
- * Invariants: without pending records, both views of a `Cell` are equal; a `Cell` that is empty in
- * both views and belongs to no transaction is removed.
+ * Invariants: without pending records, `appended` and `committed` of a `Cell` are equal; a `Cell`
+ * that has neither value and belongs to no transaction is removed.
  */
 export class Offsets {
   readonly #groups = new Map<string, Topics>()
-  /**
-   * Producer id → the entries (group and partition) for which its open transaction has an offset.
-   */
+  /** Producer id → the `Cell`s for which that producer's open transaction has an offset. */
   readonly #transactions = new Map<number, Set<Cell>>()
-  /** For each marker that is appended but not committed, the records that took effect with it. */
+  /**
+   * For each transaction marker that is appended but not yet committed: the offset records that the
+   * marker put into effect.
+   */
   readonly #markers: OffsetCommitRecord[][] = []
   #sequence = 0
   #heldBytes = 0
@@ -67,7 +69,10 @@ export class Offsets {
     return this.#retainedBytes
   }
 
-  /** Applies a record to the appended view. A tombstone also deletes offsets of transactions. */
+  /**
+   * Applies an appended record to the `appended` offsets. A tombstone also deletes the offsets that
+   * open transactions have for the partition.
+   */
   replay(record: OffsetCommitRecord | OffsetTombstoneRecord): void {
     const cell = this.#cell(record)
     this.#sequence += 1
@@ -87,7 +92,10 @@ export class Offsets {
     this.#heldBytes += openOffsetBytes + metadataBytes(record.value)
   }
 
-  /** Ends the producer's transaction in the appended view. */
+  /**
+   * Applies an appended transaction marker. On commit, the transaction's offsets become the
+   * `appended` offsets; on abort, they are discarded.
+   */
   replayMarker(producerId: number, isCommit: boolean): void {
     const effective: OffsetCommitRecord[] = []
     for (const cell of [...(this.#transactions.get(producerId) ?? [])]) {
@@ -101,12 +109,12 @@ export class Offsets {
     this.#markers.push(effective)
   }
 
-  /** Applies the oldest replayed marker to the committed view. */
+  /** Applies the oldest uncommitted transaction marker to the `committed` offsets. */
   committedMarker(): void {
     for (const record of this.#markers.shift() ?? []) this.committed(record)
   }
 
-  /** Applies a previously replayed record to the committed view. */
+  /** Applies a record to the `committed` offsets, once it is below the high watermark. */
   committed(record: OffsetCommitRecord | OffsetTombstoneRecord): void {
     const cell = this.#cell(record)
     cell.committed = record.kind === 'offsetCommit' ? record.value : undefined
@@ -157,17 +165,23 @@ export class Offsets {
     return first !== undefined
   }
 
-  /** The topics with an offset in either view or in a transaction, in no particular order. */
+  /**
+   * The group's topics that have any offset (appended, committed or in an open transaction), in no
+   * particular order.
+   */
   topics(groupId: string): Iterable<string> {
     return this.#groups.get(groupId)?.keys() ?? []
   }
 
-  /** The partitions of a topic with an offset in either view or in a transaction. */
+  /**
+   * The partitions of a topic for which the group has any offset (appended, committed or in an open
+   * transaction).
+   */
   partitions(groupId: string, topic: string): Iterable<number> {
     return this.#groups.get(groupId)?.get(topic)?.keys() ?? []
   }
 
-  /** The groups with an offset in either view or in a transaction. */
+  /** The groups that have any offset (appended, committed or in an open transaction). */
   groupIds(): Iterable<string> {
     return this.#groups.keys()
   }
@@ -222,7 +236,7 @@ export class Offsets {
     cell.pendingCount += 1
   }
 
-  /** Removes and returns the offset that the producer's open transaction has for this entry. */
+  /** Removes and returns the offset that the producer's open transaction has in `cell`. */
   #close(cell: Cell, producerId: number): OpenOffset | undefined {
     const open = cell.open?.get(producerId)
     if (open === undefined) return undefined

@@ -40,8 +40,8 @@ interface MemoryBounded {
   /** The remaining memory budget for all groups on this broker, in bytes. */
   readonly availableBytes: number
   /**
-   * Whether the broker has reached its limit for groups and committed offsets, and rejects new
-   * ones.
+   * Whether the broker has reached its memory limit for groups and committed offsets, and therefore
+   * rejects new groups and new offsets.
    */
   readonly isFull?: boolean
 }
@@ -144,7 +144,7 @@ export interface PatternResolvedOperation extends MemoryBounded {
 export interface TopicDeletedOperation {
   readonly kind: 'topicDeleted'
   readonly topic: string
-  /** Offsets of a recreated topic with the same name but another id are kept. */
+  /** The deleted topic's id. Offsets of a recreated topic (same name, different id) are kept. */
   readonly topicId: string | undefined
   readonly replyTo?: undefined
 }

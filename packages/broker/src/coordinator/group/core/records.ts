@@ -5,7 +5,10 @@ import type { ConsumerGroupRecord } from './consumer/records.ts'
 import type { ShareGroupRecord } from './share/types.ts'
 import type { MemberProtocol } from './types.ts'
 
-/** A classic group's state after an assignment, or on becoming empty; see also departures.ts. */
+/**
+ * A classic group's state. It is written after each assignment and when the group becomes empty,
+ * and also when members leave (see classic/departures.ts).
+ */
 export interface GroupMetadataRecord {
   readonly kind: 'groupMetadata'
   readonly groupId: string
@@ -15,7 +18,7 @@ export interface GroupMetadataRecord {
   /** Undefined when the group is empty. */
   readonly protocolName: string | undefined
   readonly leaderId: string | undefined
-  /** When the group entered its state; undefined in records of old brokers. */
+  /** When the group entered its current state; undefined in records written by old brokers. */
   readonly stateWallMs: number | undefined
   readonly members: readonly GroupMetadataMember[]
 }
@@ -26,14 +29,17 @@ export interface GroupMetadataMember {
   readonly clientId: string
   readonly clientHost: string
   /**
-   * Set for members in the embedded cluster's own process: an id that changes on each cluster
-   * start.
+   * Set only for a member that runs in the same process as an embedded cluster. The id changes each
+   * time the cluster starts.
    */
   readonly runId?: string | undefined
   readonly rebalanceTimeoutMs: number
   /** Zero means that the member has left or was removed since the assignment. */
   readonly sessionTimeoutMs: number
-  /** All supported protocols, by preference. The next coordinator needs them to admit members. */
+  /**
+   * All protocols that the member supports, in order of preference. After a failover, the new
+   * coordinator needs them to check that a joining member is compatible.
+   */
   readonly protocols: readonly MemberProtocol[]
   readonly assignment: Uint8Array
 }

@@ -10,7 +10,7 @@ import {
   defaultConsumerGroupConfig,
 } from './consumer/types.ts'
 
-/** Settings of the group coordinator, by the names of Kafka's broker configs. */
+/** Settings of the group coordinator. The comments name the corresponding Kafka broker configs. */
 export interface GroupConfig {
   /** `group.min.session.timeout.ms` */
   readonly minSessionTimeoutMs: number
@@ -67,13 +67,19 @@ export interface JoinRequest {
   readonly clientId: string
   readonly clientHost: string
   /**
-   * Set if the client runs in the embedded cluster's process: an id that changes on each cluster
-   * start.
+   * Set only if the client runs in the same process as an embedded cluster. The id changes each
+   * time the cluster starts.
    */
   readonly runId?: string | undefined
-  /** A dynamic member must rejoin with the id it is assigned (KIP-394; version 4 and later). */
+  /**
+   * Whether a new dynamic member must first obtain a member id and then join again with that id
+   * (KIP-394; version 4 and later).
+   */
   readonly requiresKnownMemberId: boolean
-  /** A rejoining static leader understands SkipAssignment (KIP-814; version 9 and later). */
+  /**
+   * Whether the client supports SkipAssignment, which is set when a static member rejoins as the
+   * group leader (KIP-814; version 9 and later).
+   */
   readonly supportsSkippingAssignment: boolean
 }
 
@@ -93,7 +99,7 @@ export interface JoinReply {
   /** Empty if the response has an error. */
   readonly leader: string
   readonly skipAssignment: boolean
-  /** All members in the leader's response; empty in the others. */
+  /** In the response to the leader: all members. In responses to other members: empty. */
   readonly members: readonly JoinedMember[]
 }
 
@@ -102,7 +108,7 @@ export interface SyncRequest {
   readonly generationId: number
   readonly memberId: string
   readonly groupInstanceId: string | undefined
-  /** Checked when given (KIP-559; version 5 and later). */
+  /** If set, this must match the group's protocol type (KIP-559; version 5 and later). */
   readonly protocolType: string | undefined
   readonly protocolName: string | undefined
   /** Sent only by the group leader. */
@@ -146,8 +152,8 @@ export interface LeaveReply {
 export interface OffsetCommitRequest {
   readonly groupId: string
   /**
-   * The generation or member epoch. -1 for a commit from a non-member, which outside a transaction
-   * is accepted only while the group is empty.
+   * The generation id or member epoch, or -1 for a commit from a non-member. A non-transactional
+   * commit from a non-member is accepted only while the group is empty.
    */
   readonly generationId: number
   readonly memberId: string
@@ -220,8 +226,8 @@ export interface FetchedOffset {
   readonly leaderEpoch: number
   readonly metadata: string
   /**
-   * Set with `requireStable` if an open transaction has an offset for the partition. No offset is
-   * returned in that case.
+   * True if the request has `requireStable` and an open transaction has an offset for the
+   * partition. No offset is returned in that case.
    */
   readonly isUnstable?: true
 }

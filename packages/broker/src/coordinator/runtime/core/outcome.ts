@@ -1,5 +1,5 @@
-// The outcome of an operation on a coordinator shard: records to append, responses, in-memory
-// changes and timer changes. It is plain data, which the shard applies.
+// `Outcome` describes the effects of an operation on a coordinator shard: records to append,
+// responses, in-memory changes and timer changes. It is plain data, which the shard applies.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 
@@ -12,8 +12,8 @@ export interface Instant {
 }
 
 /**
- * An opaque handle for a request that awaits its response. The driver creates it; the shard only
- * stores it and returns it with the response. Every request gets exactly one response.
+ * An opaque handle for a request that awaits its response. `ShardDriver` creates the handle; the
+ * shard only stores it and returns it with the response. Every request gets exactly one response.
  */
 export interface ReplyTo<Reply> {
   /** Unique within the life of the shard. */
@@ -59,22 +59,25 @@ export interface Marker extends Producer {
   readonly coordinatorEpoch: number
   readonly isCommit: boolean
   /**
-   * Taken from the WriteTxnMarkers request and used only for the log's epoch check (KIP-1228). The
-   * value is not stored.
+   * Taken from the WriteTxnMarkers request, and used only when the log validates the marker's
+   * producer epoch (KIP-1228). The value is not stored.
    */
   readonly transactionVersion?: number
 }
 
 /**
- * The result of one operation, not yet applied. If `records` cannot be appended, none of it is
- * applied and the request fails with the append error.
+ * The effects of one operation, before they are applied. If `records` cannot be appended, none of
+ * the effects are applied and the request fails with the error of the append.
  */
 export interface Outcome<Operation, Entry, Change, Request = never> {
   /** Appended together, in this order. Usually zero or one record. */
   readonly records: readonly Entry[]
   /** In-memory changes, applied once the records are appended. */
   readonly changes: readonly Change[]
-  /** Sent when the records are committed, or immediately if there are none. */
+  /**
+   * The responses. They are sent when `records` are committed, or immediately if `records` is empty
+   * and `waitsForAppended` is false.
+   */
   readonly answers: readonly Answer[]
   readonly timers: readonly TimerChange<Operation>[]
   /**
@@ -89,6 +92,8 @@ export interface Outcome<Operation, Entry, Change, Request = never> {
    * `answers`, they are not subject to the commit timeout.
    */
   readonly requests?: readonly Request[]
-  /** Operations to run right after this outcome is applied, such as requests that were waiting. */
+  /**
+   * Operations to run right after this `Outcome` is applied, such as requests that were waiting.
+   */
   readonly followUps?: readonly Operation[]
 }

@@ -1,6 +1,6 @@
-// Runs a coordinator's state machine. For each operation it computes the outcome, applies the
-// records once they are appended, and holds the responses until the records are committed.
-// ShardDriver does the I/O and the waiting; this class enforces the order of these steps.
+// Runs a coordinator's state machine. For each operation, `Shard` computes an `Outcome`, applies
+// the records once they are appended, and holds the responses until the records are committed.
+// `ShardDriver` does the I/O and the waiting; `Shard` enforces the order of these steps.
 
 import { assert } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -19,7 +19,7 @@ import { type DueTimer, Timers } from './timers.ts'
 
 /** A coordinator's state machine. `decide` never changes its state. */
 export interface Machine<Operation, Entry, Change, Request = never> {
-  /** Computes the outcome of an operation, without side effects. */
+  /** Computes an operation's records, responses and other changes, without applying them. */
   decide(operation: Operation, at: Instant): Outcome<Operation, Entry, Change, Request>
   /**
    * Applies an appended record, both while loading and while serving. `producer` is set for the
@@ -27,8 +27,8 @@ export interface Machine<Operation, Entry, Change, Request = never> {
    */
   replay(record: Entry, producer?: Producer): void
   /**
-   * Called when a record that was passed to `replay` is committed. The returned outcome must have
-   * no records.
+   * Called when a record that was passed to `replay` is committed. The returned `Outcome` must not
+   * contain records to append.
    */
   committed(
     record: Entry,
@@ -43,8 +43,8 @@ export interface Machine<Operation, Entry, Change, Request = never> {
   /** Like `committed`, for a marker. */
   committedMarker?(marker: Marker, at: Instant): Outcome<Operation, Entry, Change, Request>
   /**
-   * Called after a metadata change, but only once the shard is loaded. The returned outcome must
-   * have no records.
+   * Called after a metadata change, but only once the shard is loaded. The returned `Outcome` must
+   * not contain records to append.
    */
   metadataChanged?(
     changes: MetadataChanges,
@@ -57,9 +57,12 @@ export interface Machine<Operation, Entry, Change, Request = never> {
 }
 
 export interface ShardOptions {
-  /** How long a response may wait for its records to commit before REQUEST_TIMED_OUT. */
+  /**
+   * How long a response may wait for its records to be committed. After this time the request fails
+   * with REQUEST_TIMED_OUT.
+   */
   readonly commitTimeoutMs: number
-  /** Delay before retrying a timer whose records could not be appended. */
+  /** Delay before retrying a timer's operation if its records could not be appended. */
   readonly appendRetryMs: number
 }
 
@@ -81,9 +84,10 @@ export interface AnyOperation {
 }
 
 /**
- * One shard, from loading on, for as long as this broker leads its partition.
+ * The state of one shard. It exists from the start of loading until this broker stops leading the
+ * shard's partition.
  *
- * To run an operation, the driver synchronously calls `decide`, appends the outcome's records,
+ * To run an operation, `ShardDriver` synchronously calls `decide`, appends the returned records,
  * calls `appended` (or `refused` if the append failed), then `takeAnswers` and
  * `takeRequests`. When the high watermark advances, it calls `committed`, then
  * `takeAnswers` and `takeRequests` again.
@@ -129,9 +133,12 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
     this.#applyNow(this.#machine.committed(record, at, producer))
   }
 
-  /** Replays the next marker of the log while loading. */
+  /** Replays the next transaction marker of the log while loading. */
   loadMarker(marker: Marker, at: Instant): void {
-    assert(!this.#isLoaded, 'cannot load a marker: the shard has already finished loading')
+    assert(
+      !this.#isLoaded,
+      'cannot load a transaction marker: the shard has already finished loading',
+    )
     this.#machine.replayMarker?.(marker)
     this.#applyNow(this.#machine.committedMarker?.(marker, at))
   }
@@ -142,7 +149,7 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
    * records could undo an offset commit that the previous leader acknowledged.
    */
   loaded(endOffset: number, at: Instant): void {
-    assert(!this.#isLoaded, 'a shard must be loaded only once')
+    assert(!this.#isLoaded, 'a coordinator shard finished loading twice')
     this.#isLoaded = true
     this.#appendedOffset = endOffset
     this.#committedOffset = endOffset
@@ -150,12 +157,12 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
   }
 
   metadataChanged(changes: MetadataChanges, at: Instant): void {
-    assert(this.#isLoaded, 'a shard must be loaded before it sees metadata changes')
+    assert(this.#isLoaded, 'cannot apply metadata changes: the shard is still loading')
     this.#applyNow(this.#machine.metadataChanged?.(changes, at))
   }
 
   decide(operation: Operation, at: Instant): Outcome<Operation, Entry, Change, Request> {
-    assert(this.#isLoaded, 'a shard must be loaded before it serves')
+    assert(this.#isLoaded, 'cannot run an operation: the shard is still loading')
     return this.#machine.decide(operation, at)
   }
 
@@ -170,7 +177,7 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
     const isAppend = records.length > 0
     assert(
       isAppend === endOffset > this.#appendedOffset,
-      'the log end offset must advance if and only if the outcome has records',
+      'the log end offset must advance if and only if the operation appended records',
     )
     this.#appendedOffset = endOffset
     for (const record of records) this.#machine.replay(record, producer)
@@ -184,7 +191,10 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
     this.#carryOut(outcome)
   }
 
-  /** Applies an appended marker. `replyTo` gets its response after `committedMarker` has run. */
+  /**
+   * Applies a transaction marker that was appended. The response to `replyTo` is sent once the
+   * marker is committed and the state machine's `committedMarker` has run.
+   */
   markerAppended(marker: Marker, replyTo: ReplyTo<void>, endOffset: number, at: Instant): void {
     assert(endOffset > this.#appendedOffset, 'appending a marker must advance the log end offset')
     this.#appendedOffset = endOffset
@@ -195,8 +205,8 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
   }
 
   /**
-   * Handles a failed append, which changes no state: a request fails with `error`, and a timer is
-   * retried later.
+   * Handles a failed append, which changes no state. If a request caused the operation, the request
+   * fails with `error`; if a timer did, the operation is retried later.
    */
   refused(
     operation: Operation,
@@ -270,10 +280,13 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
     return requests
   }
 
-  /** Applies an outcome that needs no append. */
+  /** Immediately applies an `Outcome` that has no records to append. */
   #applyNow(outcome: Outcome<Operation, Entry, Change, Request> | undefined): void {
     if (outcome === undefined) return
-    assert(outcome.records.length === 0, 'a method other than decide() returned records')
+    assert(
+      outcome.records.length === 0,
+      'only decide() may return records to append, but another state machine method returned some',
+    )
     this.#carryOut(outcome)
     this.#release(outcome)
   }
@@ -286,7 +299,7 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
     for (const request of requests) this.#requests.push(request)
   }
 
-  /** Applies the in-memory changes and the timer changes of an outcome. */
+  /** Applies the in-memory changes and the timer changes of an `Outcome`. */
   #carryOut({ changes, timers }: Outcome<Operation, Entry, Change, Request>): void {
     for (const change of changes) this.#machine.apply(change)
     for (const { key, deadlineMs, operation } of timers) {

@@ -1,5 +1,5 @@
-// Timers as data: operations with deadlines. They do not fire automatically; the driver queries the
-// next deadline, sleeps, and takes the timers that are due.
+// Timers as plain data: each timer is an operation with a deadline. The timers do not fire
+// automatically; `ShardDriver` queries the next deadline, sleeps, and then runs the due timers.
 
 import { Heap } from '@klamm/base'
 
@@ -19,10 +19,11 @@ interface Entry<Operation> {
 }
 
 /**
- * Keyed timers. Extending a deadline, as every heartbeat does, only writes a number: the entry is
- * reinserted when it reaches the front of the heap.
+ * Timers by key. Extending a deadline, as every heartbeat does, does not touch the heap: the entry
+ * is updated in place, and is reinserted only when it reaches the front of the heap.
  *
- * Invariant: every entry of `#byKey` is in the heap once, at or before its deadline.
+ * Invariant: every entry of `#byKey` is in the heap once, with a sort key at or before its
+ * deadline.
  */
 export class Timers<Operation> {
   readonly #byKey = new Map<string, Entry<Operation>>()
@@ -62,7 +63,7 @@ export class Timers<Operation> {
     return this.#front()?.deadlineMs
   }
 
-  /** Takes the earliest timer whose deadline is not after `nowMs`, if there is one. */
+  /** Removes and returns the earliest timer whose deadline is at or before `nowMs`, if any. */
   takeDue(nowMs: number): DueTimer<Operation> | undefined {
     const entry = this.#front()
     if (entry === undefined || entry.deadlineMs > nowMs) return undefined

@@ -1,6 +1,10 @@
-// The durable state of a share partition (KIP-932): which records a share group has finished.
+// The durable state of a share partition (KIP-932): which records a share group has finished
+// processing.
 
-/** Acquired is never stored: after a leader change those records are available again. */
+/**
+ * The delivery states that are stored. The Acquired state is never stored, so acquired records
+ * become available again after a leader change.
+ */
 export type StoredDeliveryState = 'available' | 'acknowledged' | 'archiving' | 'archived'
 
 /** Consecutive offsets with the same state. */
@@ -13,8 +17,8 @@ export interface StateRange {
   /** Wall clock time in whole ms before which the records must not be delivered; 0 for none. */
   readonly notBeforeMs: number
   /**
-   * The error text that the consumer sent, kept for the dead letter. Texts beyond a total of 64 KiB
-   * per share partition are dropped.
+   * The error text that the consumer sent, kept for the dead letter record. At most 64 KiB of error
+   * text is kept per share partition; further texts are dropped.
    */
   readonly error?: string | undefined
 }
@@ -23,8 +27,8 @@ export interface ShareState {
   /** The share-partition start offset (SPSO). All records below it are finished. */
   readonly startOffset: number
   /**
-   * Ascending, disjoint and not below `startOffset`. Offsets in no range are available and have a
-   * delivery count of 0.
+   * The ranges are in ascending order, do not overlap, and start at or after `startOffset`. Offsets
+   * that are not in any range are available and have a delivery count of 0.
    */
   readonly ranges: readonly StateRange[]
 }

@@ -1,6 +1,7 @@
-// The state machine of one share coordinator shard. It stores whole states without interpreting
-// them, and decides which writes may replace them (SHR-5): a write must come from the latest load
-// of the share partition and have a higher sequence number.
+// The state machine of one share coordinator shard. It stores the state of each share partition as
+// a whole, without interpreting it, and decides which writes may replace that state (invariant
+// SHR-5): a write must carry the state epoch that the latest load of the share partition returned,
+// and a higher sequence number than the stored one.
 
 import { unreachable } from '@klamm/base'
 import { type ErrorName, errorCodes } from '@klamm/protocol/errors'
@@ -35,11 +36,14 @@ const nothing: StateOutcome = {
 
 /**
  * The maximum total size of one group's share partition states, not counting their offset ranges.
- * The limit ensures that a single record batch can delete all of them.
+ * The limit ensures that the tombstones for all of these states fit into a single record batch.
  */
 const maxGroupBytes = 16 * 1024 * 1024
 
-/** Memory that new subscriptions must leave free, because acknowledgements make states grow. */
+/**
+ * Memory that new subscriptions must leave free, because the stored states of existing share
+ * partitions grow as records are acknowledged.
+ */
 const reservedBytes = 64 * 1024 * 1024
 
 /** The approximate size limit for one batch of tombstones, and the pause between such batches. */
@@ -51,7 +55,8 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
   readonly #partitionCountOf: (topicId: string) => number
   /**
    * The last state epoch that had been issued when the shard was loaded. Compaction keeps only one
-   * epoch record, so any group may have used any epoch up to this value.
+   * epoch record for the whole shard, so each group's own last epoch is unknown after loading, and
+   * must be assumed to be as high as this value.
    */
   #loadedEpoch = 0
 
@@ -69,8 +74,8 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
     }
     const { records, results } = decision
     const { groupId, action } = request
-    // An initialization writes an epoch record even if it adds no partition, so that a concurrent
-    // deletion is fenced.
+    // `initialize` advances the state epoch even if it adds no partition, so that a concurrent
+    // `delete`, which carries an older epoch, is fenced.
     const usesEpoch = action === 'initialize' || (action !== 'write' && records.length > 0)
     const epoch = this.table.epoch + (usesEpoch ? 1 : 0)
     if (usesEpoch) records.push({ kind: 'epoch', groupId, epoch })
@@ -122,16 +127,16 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
 
   #initialize({ groupId, partitions }: StateRequest, availableBytes: number): Decision {
     const added = partitions.filter(({ topicId }) => !this.table.hasTopic(groupId, topicId))
-    // This broker's metadata may lag. Do not store state for a topic that it does not know yet,
-    // because the next purge would delete that state.
+    // This broker's metadata may lag. Do not store state for a topic that is not in the metadata
+    // yet, because `#purge` would treat the topic as deleted and delete that state.
     if (!added.every(id => this.#exists(id))) return 'COORDINATOR_LOAD_IN_PROGRESS'
     if (!this.#fits(groupId, added.length)) return 'GROUP_MAX_SIZE_REACHED'
     if (
       added.length * bytesOf(groupId, initialState) >
       Math.max(0, availableBytes - reservedBytes)
     ) {
-      // A new group gets a non-retriable error. An existing group gets a retriable error, so that
-      // its members keep their current topics and retry.
+      // There is not enough memory. A new group gets a non-retriable error. An existing group gets
+      // a retriable error, so that its members keep their current topics and retry.
       const isNew = this.table.partitionCountOf(groupId) === 0
       return isNew ? 'GROUP_MAX_SIZE_REACHED' : 'COORDINATOR_NOT_AVAILABLE'
     }
@@ -178,8 +183,8 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
   }
 
   /**
-   * A partition that was added after the group subscribed starts at offset 0: the group must read
-   * all of its records.
+   * The initial state of a partition that was added to a topic after the group subscribed. It
+   * starts at offset 0, because the group must read all of the partition's records.
    */
   #addedPartition(groupId: string, id: PartitionId): StoredState | ErrorName {
     if (!this.table.hasTopic(groupId, id.topicId)) return 'UNKNOWN_TOPIC_OR_PARTITION'
@@ -197,7 +202,8 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
   }
 
   /**
-   * Sets the state epoch to 0. No load is ever given that epoch, so all earlier loads are fenced.
+   * Resets the start offsets of the partitions. Also sets their state epoch to 0, which no load
+   * ever returns, so that writes based on earlier loads are fenced.
    */
   #reset({ groupId, partitions }: StateRequest): Decision {
     const isKnown = partitions.every(({ topicId }) => this.table.hasTopic(groupId, topicId))

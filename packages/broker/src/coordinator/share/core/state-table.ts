@@ -2,13 +2,16 @@
 
 import type { PartitionId, PartitionState, StateRecord, StoredState } from './types.ts'
 
-/** Approximate memory of one partition, without its ranges. */
+/** Approximate memory used by the state of one share partition, excluding its offset ranges. */
 const partitionOverheadBytes = 384
 
 interface GroupState {
   readonly topics: Map<string, Map<number, StoredState>>
   partitionCount: number
-  /** The last state epoch that was issued for this group, if that epoch record was replayed. */
+  /**
+   * The last state epoch that was issued for this group, or 0 if no epoch record of this group was
+   * replayed (compaction may have removed it).
+   */
   lastEpoch: number
 }
 
@@ -19,8 +22,8 @@ export class StateTable {
   #bytes = 0
 
   /**
-   * The last state epoch issued. The counter is shared by the whole shard, so an epoch is never
-   * reused after a deletion.
+   * The last state epoch issued. All groups of the shard share this counter, so an epoch is never
+   * reused, even after a group's state has been deleted.
    */
   get epoch(): number {
     return this.#epoch
@@ -72,7 +75,8 @@ export class StateTable {
     this.#bytes += bytesOf(groupId, value) - bytesOf(groupId, partitions.get(partition))
     group.partitionCount -= partitions.size
     if (value === undefined) partitions.delete(partition)
-    // Copy the ranges: they may be a view that would keep a whole request or batch in memory.
+    // Copy `ranges`: the array may be a view into a whole request or record batch, which it would
+    // keep in memory.
     else partitions.set(partition, { ...value, ranges: new Uint8Array(value.ranges) })
     group.partitionCount += partitions.size
     if (partitions.size === 0) group.topics.delete(topicId)

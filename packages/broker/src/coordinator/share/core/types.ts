@@ -1,5 +1,5 @@
-// The operations and records of a share coordinator shard. Requests and replies have the shape of
-// the ShareState API, so that a write passes through without being translated.
+// The operations and records of a share coordinator shard. Requests and responses have the same
+// shape as those of ShareState, Klamm's inter-broker API, so that a write needs no translation.
 
 import type { ReplyTo } from '../../runtime/core/outcome.ts'
 
@@ -13,7 +13,10 @@ export interface PartitionId {
   readonly partition: number
 }
 
-/** See `sharePartitionFields` in the protocol package. */
+/**
+ * The stored state of one share partition. `sharePartitionFields` in the protocol package documents
+ * the fields.
+ */
 export interface StoredState {
   readonly stateEpoch: number
   readonly leaderEpoch: number
@@ -51,7 +54,10 @@ export const initialState: StoredState = {
 export interface StateRequest {
   readonly groupId: string
   readonly action: StateAction
-  /** `reset` and `delete` fail with FENCED_STATE_EPOCH if the group has used a later epoch. */
+  /**
+   * A state epoch. `reset` and `delete` fail with FENCED_STATE_EPOCH if a later state epoch has
+   * been issued for the group.
+   */
   readonly epoch: number
   readonly partitions: readonly PartitionState[]
 }

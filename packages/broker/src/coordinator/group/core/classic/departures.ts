@@ -1,5 +1,6 @@
 // Members that a new coordinator must not wait for: those that left or were removed after the last
-// assignment was stored, and in-process members of an earlier run of the cluster.
+// assignment was stored, and those that ran in the same process as an embedded cluster that has
+// since been restarted.
 //
 // A departure is stored as a copy of the last group record, with the member's session timeout set
 // to zero. Any coordinator that reads Kafka's format, including older releases, expires such a
@@ -18,7 +19,7 @@ export function departureRecord(
 ): GroupMetadataRecord | undefined {
   const isRemoved = (member: GroupMetadataMember): boolean => {
     if (hasDeparted(member) || group.member(member.memberId) !== undefined) return false
-    // A restarted static member has a new member id and has not left.
+    // A restarted static member is in the group under a new member id, so it has not left.
     const { groupInstanceId } = member
     return groupInstanceId === undefined || group.staticMemberId(groupInstanceId) === undefined
   }
@@ -30,9 +31,9 @@ export function departureRecord(
 }
 
 /**
- * Restores a group on a new coordinator. Remaining members get a fresh session. If the embedded
- * cluster has restarted, the partitions of an in-process static member stay reserved for that
- * member's restarted instance (KIP-345) until a rebalance starts.
+ * Restores a group on a new coordinator. The members that have not left get a fresh session. If an
+ * embedded cluster has restarted, and a static member ran in the cluster's process, the partitions
+ * of that member stay reserved for its restarted instance (KIP-345) until a rebalance starts.
  */
 export function loadGroup(record: GroupMetadataRecord, effects: Effects): ClassicGroup {
   const { runId } = effects.context
@@ -48,13 +49,15 @@ export function loadGroup(record: GroupMetadataRecord, effects: Effects): Classi
     group.update({ ...member, isOrphaned })
     effects.startSession(group.groupId, member.memberId, member.sessionTimeoutMs)
   }
-  // If `group.max.size` was lowered, rebalance; the members that rejoin first stay in the group.
+  // A rebalance is needed only if members were removed or the group exceeds a lowered
+  // `group.max.size`. In the latter case, the members that rejoin first stay in the group.
   if (!hasLostMembers && group.members.size <= effects.config.maxSize) return group
   if ([...group.members.values()].some(({ isOrphaned }) => !isOrphaned)) {
     prepareRebalance(group, effects)
     return group
   }
-  // No record can be appended while loading, so the join timer appends the empty group's record.
+  // No active member is left, but no record can be appended while loading. Start a join timer that
+  // fires immediately; its handler appends the record of the empty group.
   for (const memberId of [...group.members.keys()]) removeMember(group, memberId, effects)
   group.transition('preparingRebalance', effects.at.wallMs)
   effects.startJoinTimer(group.groupId, 0)

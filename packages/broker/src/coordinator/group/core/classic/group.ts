@@ -1,5 +1,6 @@
-// The state of a classic consumer group: members, generation and rebalance state. Only bookkeeping
-// and invariants; the protocol logic is in join, sync, heartbeat, leave and rebalance.
+// The state of a classic consumer group: members, generation and rebalance state. This file has
+// only bookkeeping and invariants; the protocol logic is in join.ts, sync.ts, heartbeat.ts,
+// leave.ts and rebalance.ts.
 
 import { assert } from '@klamm/base'
 import { memberTimersBytes } from '../group-bytes.ts'
@@ -17,12 +18,12 @@ export interface InitialDelay {
 }
 
 /**
- * Operations work on a copy, which replaces the group once their records are appended, so a failed
- * operation changes nothing.
+ * An operation modifies a copy of the group. The copy replaces the group once the operation's
+ * records are appended, so a failed operation changes nothing.
  *
- * Invariants: the leader is a member, and is undefined only without members; an instance id belongs
- * to one member; members share one protocol type and at least one protocol; SyncGroup requests are
- * parked only in completingRebalance.
+ * Invariants: the leader is a member, and is undefined only if the group has no members; each group
+ * instance id belongs to one member; all members share one protocol type and at least one protocol;
+ * SyncGroup requests are parked only in the state completingRebalance.
  */
 export class ClassicGroup {
   readonly groupId: string
@@ -105,7 +106,7 @@ export class ClassicGroup {
     return this.#generationId
   }
 
-  /** Undefined for a group that never had members: it only stores offsets. */
+  /** Undefined for a group that never had members and is used only to store offsets. */
   get protocolType(): string | undefined {
     return this.#protocolType
   }
@@ -215,7 +216,8 @@ export class ClassicGroup {
     assert(groupInstanceId !== undefined, 'cannot replace the id of a non-static member')
     const members = [...this.#members]
     const next = { ...old, memberId: newMemberId }
-    // Keep the member's position: member order decides leader election and protocol ties.
+    // Keep the member's position in the map: the order of the members determines which one becomes
+    // the group leader, and breaks ties in the protocol vote.
     this.#members = new Map(
       members.map(([id, member]) => (id === old.memberId ? [newMemberId, next] : [id, member])),
     )
@@ -235,7 +237,9 @@ export class ClassicGroup {
     if (this.#leaderId === memberId) this.#leaderId = this.#members.keys().next().value
   }
 
-  /** Ensures that the leader is a member that has rejoined. Returns false if no member has. */
+  /**
+   * Ensures that the leader is a member that has rejoined. Returns false if no member has rejoined.
+   */
   electWaitingLeader(): boolean {
     const leader = this.#members.get(this.#leaderId ?? '')
     if (leader?.awaitingJoin !== undefined) return true
@@ -271,7 +275,10 @@ export class ClassicGroup {
   }
 
   assignmentAppended(): void {
-    assert(this.#state === 'completingRebalance', 'assignment appended outside completingRebalance')
+    assert(
+      this.#state === 'completingRebalance',
+      'an assignment was appended, but the group is not in completingRebalance',
+    )
     this.#isAssignmentAppended = true
   }
 

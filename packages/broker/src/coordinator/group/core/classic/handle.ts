@@ -65,8 +65,9 @@ export class ClassicGroupHandle implements GroupHandle {
         break
       case 'leave':
         effects.answer(operation.replyTo, leave(group, operation.request, effects))
-        // Respond only once the removal is durable, because a retried LeaveGroup gets
-        // UNKNOWN_MEMBER_ID, which clients treat as success.
+        // Wait until the records appended so far are committed before responding. A retried
+        // LeaveGroup appends nothing and gets UNKNOWN_MEMBER_ID, which clients treat as success, so
+        // even that response must wait until the member's removal is durable.
         effects.waitForAppended()
         break
       case 'sessionExpired':
@@ -128,7 +129,8 @@ export class ClassicGroupHandle implements GroupHandle {
       effects.change({ kind: 'groupRemoved', groupId: group.groupId })
       return
     }
-    // If the operation appended records, those records already list the group's current members.
+    // Store which members have left. This is unnecessary if the operation appended records, because
+    // those records already list the group's current members.
     if (this.#logged !== undefined && !effects.hasRecords) {
       const departure = departureRecord(this.#logged, group)
       if (departure !== undefined) effects.append(departure)

@@ -7,8 +7,9 @@ import type { ClassicGroup } from './group.ts'
 import { validateMember } from './validate.ts'
 
 /**
- * REBALANCE_IN_PROGRESS asks the member to rejoin. In completingRebalance a heartbeat succeeds,
- * because the member already knows the new generation.
+ * Handles a heartbeat. Returns REBALANCE_IN_PROGRESS if the member must rejoin. In the state
+ * completingRebalance a heartbeat succeeds, because the member has already joined the new
+ * generation.
  */
 export function heartbeat(
   group: ClassicGroup,
@@ -25,7 +26,8 @@ export function heartbeat(
 /** Restarts the member's session timer. */
 export function extendSession(group: ClassicGroup, memberId: string, effects: Effects): void {
   const member = group.member(memberId)
-  // A new member has no generation yet, and its timer is the join timeout, not a session.
+  // A new member is still waiting for its first JoinGroup response. Its timer runs the join timeout
+  // instead of the session timeout, and must not be restarted.
   if (member === undefined || member.isNew) return
   effects.startSession(group.groupId, memberId, member.sessionTimeoutMs)
 }

@@ -41,10 +41,12 @@ export function join(group: ClassicGroup, operation: JoinOperation, effects: Eff
   const { request, replyTo } = operation
   const growthBytes = growthOf(group, operation)
   if (growthBytes > operation.availableBytes) {
-    // The error is retriable. A member that needs no additional memory can always rejoin.
+    // The coordinator has too little memory left for this join, so respond with a retriable error.
+    // A member that needs no additional memory can always rejoin.
     effects.answer(replyTo, failedJoin('COORDINATOR_NOT_AVAILABLE', request.memberId))
   } else if (!fitsInGroup(group, request.memberId, growthBytes, effects.config)) {
-    // If `group.max.size` was lowered, this also removes the existing members that rejoin last.
+    // The group is full. The rejected member may be an existing one that rejoined too late after
+    // `group.max.size` was lowered, so also remove it from the group.
     group.remove(request.memberId)
     effects.endSession(group.groupId, request.memberId)
     effects.answer(replyTo, failedJoin('GROUP_MAX_SIZE_REACHED', ''))
@@ -69,8 +71,9 @@ function growthOf(group: ClassicGroup, { request, newMemberId }: JoinOperation):
 }
 
 /**
- * Whether the member fits within the group's limits. During a rebalance only members that have
- * rejoined count, since the previous generation may exceed a lowered `group.max.size`.
+ * Whether the group can accept the member within its size and memory limits. During a rebalance
+ * only the members that have rejoined count toward the size, because the previous generation may
+ * have more members than a lowered `group.max.size` allows.
  */
 function fitsInGroup(
   group: ClassicGroup,
@@ -125,15 +128,16 @@ function joinKnown(group: ClassicGroup, operation: JoinOperation, effects: Effec
     awaitJoin(group, member, request, replyTo, effects)
     rebalanceOrComplete(group, effects)
   } else {
-    // Nothing changed, so the member may have missed its JoinGroup response. Respond again, so that
-    // it can proceed to SyncGroup.
+    // The member rejoined without any change, perhaps because it missed its JoinGroup response.
+    // Send the response again, so that the member can proceed to SyncGroup.
     effects.answer(replyTo, joinReply(group, memberId))
   }
 }
 
 function mustRebalance(group: ClassicGroup, member: Member, request: JoinRequest): boolean {
   if (group.state === 'preparingRebalance') return true
-  // The leader rejoins when it sees a change that others do not, such as new partitions of a topic.
+  // A join by the leader always triggers a rebalance: the leader rejoins when it sees a change that
+  // the other members do not see, such as new partitions of a topic.
   if (group.state === 'stable' && group.leaderId === member.memberId) return true
   return !hasSameProtocols(member, request.protocols)
 }
@@ -186,7 +190,8 @@ function rejoinStatic(
     awaitingSync: undefined,
   }
   group.update(member)
-  // A member cannot heartbeat before its first JoinGroup response, even across a restart.
+  // A member cannot send heartbeats before its first JoinGroup response. If it restarted before
+  // receiving that response, the join timeout still applies instead of the session timeout.
   const sessionMs = member.isNew ? newMemberJoinTimeoutMs : member.sessionTimeoutMs
   effects.startSession(groupId, newMemberId, sessionMs)
   if (group.state === 'stable' && isUnchanged(group, old, member)) {
@@ -218,9 +223,10 @@ function isUnchanged(group: ClassicGroup, old: Member, member: Member): boolean 
 }
 
 /**
- * A leader that supports SkipAssignment (KIP-814) receives the member list, so that it can monitor
- * the members' subscriptions. An older client would compute an assignment if it saw itself as the
- * leader, so the response to such a client names the previous leader id.
+ * The JoinGroup response for a static member that rejoins without a rebalance. A leader that
+ * supports SkipAssignment (KIP-814) receives the member list, so that it can monitor the members'
+ * subscriptions. An older client would compute an assignment if it saw itself as the leader, so the
+ * response to such a client names the previous leader id.
  */
 function staticRejoinReply(
   group: ClassicGroup,

@@ -10,8 +10,8 @@ export interface Member {
   readonly clientId: string
   readonly clientHost: string
   /**
-   * Set for members in the embedded cluster's own process: an id that changes on each cluster
-   * start.
+   * Set only for a member that runs in the same process as an embedded cluster. The id changes each
+   * time the cluster starts.
    */
   readonly runId?: string | undefined
   /**
@@ -86,7 +86,10 @@ export function protocolsBytes(protocols: readonly MemberProtocol[]): number {
   return protocols.reduce((sum, { name, metadata }) => sum + 2 * name.length + metadata.length, 0)
 }
 
-/** The subscription under `protocolName`; empty when the member does not support it. */
+/**
+ * The member's metadata (its subscription) for the protocol `protocolName`. Empty if the member
+ * does not support that protocol.
+ */
 export function metadataOf(member: Member, protocolName: string | undefined): Uint8Array {
   const protocol = member.protocols.find(({ name }) => name === protocolName)
   return protocol?.metadata ?? noBytes

@@ -1,4 +1,5 @@
-// Handles SyncGroup: the leader sends the group's assignment, and each member receives its part.
+// Handles SyncGroup: the leader sends the assignment of the whole group, and each member receives
+// its own assignment.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { Effects } from '../effects.ts'
@@ -31,8 +32,9 @@ function validateSync(group: ClassicGroup, request: SyncRequest): ErrorName {
   const error = validateMember(group, request)
   if (error !== 'NONE') return error
   if (request.generationId !== group.generationId) return 'ILLEGAL_GENERATION'
-  // Check the state before the protocol: a member may have joined while this was a consumer group,
-  // where each member has its own protocol, and INCONSISTENT_GROUP_PROTOCOL is fatal to a client.
+  // Check the state before the protocol. A member that joined while this group was a consumer group
+  // (KIP-848) may use a different protocol than the group does now. That member must get the
+  // retriable REBALANCE_IN_PROGRESS, because INCONSISTENT_GROUP_PROTOCOL is fatal to a client.
   if (group.state === 'preparingRebalance') return 'REBALANCE_IN_PROGRESS'
   const { protocolType, protocolName } = request
   const isConsistent =

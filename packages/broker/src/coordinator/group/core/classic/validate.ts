@@ -10,8 +10,9 @@ export interface Identity {
 }
 
 /**
- * Returns NONE, UNKNOWN_MEMBER_ID, or FENCED_INSTANCE_ID if the instance id now belongs to another
- * member, so that the older of two processes with the same instance id stops (KIP-345).
+ * Checks that the sender is a member of the group, and returns NONE or UNKNOWN_MEMBER_ID. Returns
+ * FENCED_INSTANCE_ID if the sender's instance id now belongs to another member; that error stops
+ * the older of two processes with the same instance id (KIP-345).
  */
 export function validateMember(group: ClassicGroup, identity: Identity): ErrorName {
   const { memberId, groupInstanceId } = identity
@@ -24,9 +25,9 @@ export function validateMember(group: ClassicGroup, identity: Identity): ErrorNa
 }
 
 /**
- * While a group has members, only a member of the current generation may commit; any other
- * committer is a zombie (invariant GRP-4). A transactional producer need not name a member, because
- * its producer epoch fences it.
+ * While a group has members, only a member of the current generation may commit offsets; any other
+ * committer is a zombie (invariant GRP-4). A transactional producer may omit the member id, because
+ * a zombie producer is already fenced by its producer epoch.
  */
 export function validateCommit(group: ClassicGroup, request: OffsetCommitRequest): ErrorName {
   const { generationId, memberId, groupInstanceId } = request
@@ -38,7 +39,7 @@ export function validateCommit(group: ClassicGroup, request: OffsetCommitRequest
   const error = validateMember(group, request)
   if (error !== 'NONE') return error
   if (generationId !== group.generationId) return 'ILLEGAL_GENERATION'
-  // Producers do not handle REBALANCE_IN_PROGRESS.
+  // Accept transactional commits during a rebalance: producers do not handle REBALANCE_IN_PROGRESS.
   const isRebalancing = group.state === 'completingRebalance' && !isTransactional
   return isRebalancing ? 'REBALANCE_IN_PROGRESS' : 'NONE'
 }

@@ -1,5 +1,5 @@
-// Translates between classic members, which name their topics, and consumer groups, which use
-// topic ids. Topics that do not exist are omitted.
+// Translates between the classic protocol, which identifies topics by name, and consumer groups
+// (KIP-848), which identify topics by id. Topics that do not exist are omitted.
 
 import type { ClassicSubscription, GroupContext, NamedPartitions } from '../context.ts'
 import type { GroupMetadataMember } from '../records.ts'

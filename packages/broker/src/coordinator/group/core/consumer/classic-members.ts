@@ -1,6 +1,7 @@
-// Serves members that use JoinGroup, SyncGroup, Heartbeat and LeaveGroup in a consumer group. The
-// coordinator assigns, so no member is the leader and no request is parked. A member's generation
-// is its member epoch, and REBALANCE_IN_PROGRESS makes it rejoin for each step of reconciliation.
+// Handles classic members (those that use JoinGroup, SyncGroup, Heartbeat and LeaveGroup) in a
+// consumer group (KIP-848). The coordinator computes the assignment, so no member is the leader and
+// no request is parked. A member's generation id is its member epoch. For each step of
+// reconciliation, the coordinator returns REBALANCE_IN_PROGRESS to make the member rejoin.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import { failedJoin, failedSync } from '../classic/rebalance.ts'
@@ -134,7 +135,10 @@ function leaveOne(draft: Draft, { memberId, groupInstanceId }: LeavingMember): E
   return failure?.error ?? 'NONE'
 }
 
-/** The classic members must share a protocol, so that the group can become classic again. */
+/**
+ * Whether the joining member is a consumer and has a protocol in common with all classic members. A
+ * common protocol is needed to convert the group back to a classic group.
+ */
 function isCompatible(group: ConsumerGroup, request: JoinRequest): boolean {
   if (request.protocolType !== consumerProtocolType) return false
   let names = new Set(request.protocols.map(({ name }) => name))
@@ -156,8 +160,9 @@ function validateJoiner(
   if (group.members.has(memberId) || groupInstanceId !== undefined) {
     return validateClassic(group, request)
   }
-  // Member ids returned with MEMBER_ID_REQUIRED are not stored. But a sender that owns partitions
-  // is a removed member, not a new one, and must learn that others may now own them (GRP-2).
+  // The member id is unknown. That is normal for a new member, because the ids returned with
+  // MEMBER_ID_REQUIRED are not stored. But a sender that owns partitions must be a removed member,
+  // and has to learn that other members may now own those partitions (invariant GRP-2).
   return owned.some(({ partitions }) => partitions.length > 0) ? 'UNKNOWN_MEMBER_ID' : 'NONE'
 }
 

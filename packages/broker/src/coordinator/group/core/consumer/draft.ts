@@ -1,6 +1,7 @@
-// Lets an operation read its own writes. Each record is applied to the group when it is written and
-// undone when the operation ends, so that `decide` has no side effects, and the cost of an
-// operation depends on its records rather than on the size of the group.
+// A `Draft` lets an operation on a consumer group read its own writes. Each record is applied to
+// the group when it is written and undone when the operation ends. So `decide` has no side effects,
+// yet the group is never copied: the cost of an operation depends on its records rather than on the
+// size of the group.
 
 import type { Effects } from '../effects.ts'
 import type { ConsumerGroup } from './group.ts'
@@ -10,7 +11,7 @@ import type { ConsumerGroupRecord } from './records.ts'
 type Written<R = ConsumerGroupRecord> = R extends unknown ? Omit<R, 'groupId'> : never
 
 export class Draft implements Disposable {
-  /** The group's state, including the records written to this draft so far. */
+  /** The group's state, including the records that the current operation has written so far. */
   readonly group: ConsumerGroup
   readonly effects: Effects
   readonly #undo: ConsumerGroupRecord[] = []

@@ -1,5 +1,6 @@
 // The state of a consumer group (KIP-848): the latest value of each of its records, and indexes
-// over them. Only bookkeeping and invariants; the protocol logic is in the files beside this one.
+// over those values. This file has only bookkeeping and invariants; the protocol logic is in the
+// other files of this directory.
 
 import { assert, unreachable } from '@klamm/base'
 import { protocolsBytes } from '../classic/member.ts'
@@ -35,12 +36,16 @@ export const unassigned: MemberAssignment = {
   revoking: noPartitions,
 }
 
-/** Approximate memory per partition: in the target, in an assignment and in the index of owners. */
+/**
+ * Approximate memory per partition, for its entries in the target assignment, in a member's current
+ * assignment and in the index of partition owners.
+ */
 export const partitionBytes = 96
 
 /**
- * Records of different keys may be replayed in any order, because compaction removes some of them.
- * The invariants in `check` therefore hold only between batches, and at the end of the log.
+ * While the log is loaded, records with different keys may be replayed in any order, because
+ * compaction has removed some of the earlier ones. The invariants in `check` therefore hold only
+ * between record batches and once the whole log is loaded.
  */
 export class ConsumerGroup {
   readonly groupId: string
@@ -154,7 +159,7 @@ export class ConsumerGroup {
     return this.#patterns.get(pattern)?.topics.size ?? 0
   }
 
-  /** The names that any member subscribes to, directly or by pattern. */
+  /** The names of the topics that any member subscribes to, directly or by pattern. */
   subscribedTopics(): ReadonlySet<string> {
     const names = new Set(this.#topicCounts.keys())
     for (const { topics } of this.#patterns.values()) for (const name of topics) names.add(name)
@@ -230,7 +235,7 @@ export class ConsumerGroup {
       const isRevoking = revoking.size > 0
       assert(
         (state === 'unrevoked') === isRevoking,
-        "a member's partitions to revoke do not match its state (unrevoked or not)",
+        "a member must have partitions to revoke if and only if its state is 'unrevoked'",
       )
     }
   }
@@ -275,7 +280,7 @@ export function namesBytes(names: Iterable<string>): number {
 
 const noTopics: ReadonlySet<string> = new Set()
 
-/** Sets or, for undefined, deletes a value. Returns the previous one. */
+/** Sets the key to `value`, or deletes it if `value` is undefined. Returns the previous value. */
 function replace<K, V>(map: Map<K, V>, key: K, value: V | undefined): V | undefined {
   const previous = map.get(key)
   if (value === undefined) map.delete(key)

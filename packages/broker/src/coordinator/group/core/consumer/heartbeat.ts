@@ -58,7 +58,10 @@ function stay(
   if (failure !== undefined) return failedHeartbeat(failure)
   const isResubscribed = admission !== undefined && admit(draft, admission)
   if (isResubscribed) advanceEpoch(draft)
-  const { pattern } = present(group.members.get(memberId), 'the admitted member is missing')
+  const { pattern } = present(
+    group.members.get(memberId),
+    'the member that sent a valid heartbeat is not in the group',
+  )
   const isResolving =
     pattern !== undefined && refreshPattern(draft, { groupId, pattern, mayDescribe })
   updateTarget(draft, memberId)
@@ -103,7 +106,8 @@ function advance(
   if (after.state !== 'unrevoked') stopRebalanceTimer(group, memberId, effects)
   if (memberEpoch !== after.epoch || !isSame(before.assigned, after.assigned)) return false
   if (owned === undefined) return true
-  // A client sends all fields after an error or a timeout, when it may have missed a response.
+  // A client sends all fields after an error or a timeout. It may then have missed a response, so
+  // such a request always gets the assignment again.
   const isFull = rebalanceTimeoutMs !== undefined && (topics ?? pattern) !== undefined
   return !isFull && isSame(owned, after.assigned)
 }
@@ -131,8 +135,8 @@ function validateJoin(
 }
 
 /**
- * Checks the member epoch of a heartbeat. The previous epoch is also accepted, because the member
- * may have missed a response, as long as the member claims only its own partitions.
+ * Checks the member epoch of a heartbeat. The member may have missed a response, so its previous
+ * epoch is also accepted, as long as the member claims only its own partitions.
  */
 function validateEpoch(
   group: ConsumerGroup,
@@ -167,7 +171,10 @@ function validateSender(
   return isClassic ? unknownMember(memberId) : validateIdentity(group, memberId, instanceId)
 }
 
-/** Returns undefined if the request changes nothing about a known member. */
+/**
+ * The member's metadata after applying this request. Returns undefined if the member is already in
+ * the group and the request changes none of its metadata.
+ */
 function admissionOf(
   group: ConsumerGroup,
   request: ConsumerHeartbeatRequest,

@@ -9,7 +9,7 @@ import type { MemberMetadata } from './records.ts'
 import { settingsOf } from './settings.ts'
 import { type Failure, joinEpoch } from './types.ts'
 
-/** Checks that a member exists and, if it names an instance id, that it holds that id. */
+/** Checks that the member exists and that `instanceId`, if given, belongs to that member. */
 export function validateIdentity(
   group: ConsumerGroup,
   memberId: string,
@@ -29,14 +29,20 @@ export function unknownMember(memberId: string): Failure {
   return { error: 'UNKNOWN_MEMBER_ID', message }
 }
 
-/** A member's new metadata, and the member that it updates or replaces, if there is one. */
+/**
+ * The new metadata of a member that joins or changes. `formerId` is the id of the existing member
+ * that is updated or replaced, if there is one.
+ */
 export interface Admission {
   readonly memberId: string
   readonly member: MemberMetadata
   readonly formerId: string | undefined
 }
 
-/** Checks the limits on size and memory. A member that needs no more memory always passes. */
+/**
+ * Checks that adding or updating the member stays within the limits on group size and memory. The
+ * memory check always passes if the member needs no additional memory.
+ */
 export function validateAdmission(
   { group, effects }: Draft,
   { memberId, member, formerId }: Admission,
@@ -87,7 +93,10 @@ export const noMemory = {
  */
 const maxCombinedTopics = 200_000
 
-/** `matchCount` is the number of topics that a pattern matches. */
+/**
+ * Checks the limit `maxCombinedTopics`. `matchCount` returns the number of topics that a pattern
+ * matches.
+ */
 export function validateCombinations(
   members: Iterable<MemberMetadata>,
   matchCount: (pattern: string) => number,
@@ -205,9 +214,9 @@ export function stopRebalanceTimer(group: ConsumerGroup, memberId: string, effec
 }
 
 /**
- * Starts the timers on a new coordinator. If the embedded cluster has restarted, the partitions of
- * an in-process static member stay reserved for that member's restarted instance until the next
- * target assignment.
+ * Starts the members' timers on a new coordinator. If an embedded cluster has restarted, and a
+ * static member ran in the cluster's process, the partitions of that member stay reserved for its
+ * restarted instance until the next target assignment.
  */
 export function startTimers(group: ConsumerGroup, effects: Effects): void {
   for (const [memberId, member] of group.members) {

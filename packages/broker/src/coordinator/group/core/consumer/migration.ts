@@ -1,6 +1,6 @@
-// Converts a classic group into a consumer group and back, while its members keep consuming. Each
-// conversion is one batch that deletes the records of one type and writes those of the other.
-// Committed offsets are not affected.
+// Converts a classic group into a consumer group (KIP-848) and back, while its members keep
+// consuming. Each conversion is one record batch, which deletes the records of the old group type
+// and writes those of the new type. Committed offsets are not affected.
 
 import { loadGroup } from '../classic/departures.ts'
 import { ClassicGroup } from '../classic/group.ts'
@@ -28,8 +28,9 @@ interface ConvertedMember {
 }
 
 /**
- * Writes the records of `classic` as a consumer group into an empty draft, or returns why the group
- * cannot be converted. Members keep their partitions, and their generation becomes their epoch.
+ * Converts `classic` to a consumer group by writing its records to `draft`, whose group must be
+ * empty. Returns a failure if the group cannot be converted. Members keep their partitions, and
+ * their generation id becomes their member epoch.
  */
 export function upgrade(draft: Draft, classic: ClassicGroup): Failure | undefined {
   const { group, effects } = draft
@@ -56,7 +57,8 @@ export function upgrade(draft: Draft, classic: ClassicGroup): Failure | undefine
   const topicsHash = hashTopics(group, effects.context)
   draft.write({ kind: 'groupEpoch', value: { epoch, topicsHash, wallMs: effects.at.wallMs } })
   draft.write({ kind: 'targetEpoch', value: { epoch, wallMs: 0 } })
-  // The classic group may have been rebalancing, so its assignment may be incomplete.
+  // Trigger a new target assignment: the classic group may have been rebalancing, so its assignment
+  // may be incomplete.
   if (members.length > 0) advanceEpoch(draft)
   for (const member of classic.members.values()) {
     answerWaiting(member, 'REBALANCE_IN_PROGRESS', effects)
@@ -75,9 +77,9 @@ export function afterRemoval(draft: Draft): void {
 }
 
 /**
- * Converts a group that has only classic members, once they all have the latest epoch. A classic
- * group has a single generation, so a member with a different epoch would lose its partitions
- * without being able to commit. Returns whether the group was converted.
+ * Converts the group to a classic group if it has only classic members and they all have the latest
+ * epoch. A classic group has a single generation, so a member with a different epoch would lose its
+ * partitions without being able to commit. Returns whether the group was converted.
  */
 export function downgradeIfReady(draft: Draft): boolean {
   const { group, effects } = draft
@@ -92,8 +94,9 @@ export function downgradeIfReady(draft: Draft): boolean {
   const [first] = members
   if (first === undefined) return false
   const [protocolName] = commonProtocols(members)
-  // Add a placeholder for a departed member. The placeholder triggers a rebalance, even on a
-  // coordinator that loads this record later.
+  // Add a placeholder member with a session timeout of zero, which marks a member that has left
+  // (see classic/departures.ts). The placeholder triggers a rebalance, even on a coordinator that
+  // loads this record later.
   const departed = { memberId: '', groupInstanceId: undefined, sessionTimeoutMs: 0 }
   const record: GroupMetadataRecord = {
     ...emptyRecord(group),
@@ -109,7 +112,7 @@ export function downgradeIfReady(draft: Draft): boolean {
   return true
 }
 
-/** Converts a group without members, and returns the classic group with its record. */
+/** Converts an empty group to a classic group. Returns the classic group and its record. */
 export function downgradeEmpty(draft: Draft): [ClassicGroup, GroupMetadataRecord] {
   const record = emptyRecord(draft.group)
   eraseGroup(draft)

@@ -1,4 +1,4 @@
-// Decides which senders may commit and fetch the offsets of a consumer group (GRP-4).
+// Decides which senders may commit and fetch the offsets of a consumer group (invariant GRP-4).
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { OffsetCommitRequest, OffsetFetchRequest } from '../types.ts'
@@ -6,9 +6,10 @@ import type { ConsumerGroup } from './group.ts'
 import { validateIdentity } from './members.ts'
 
 /**
- * An older member epoch is accepted for partitions that the member has held since that epoch.
- * Otherwise, a commit would fail whenever a heartbeat advanced the member's epoch while the commit
- * was in flight, and the commit's transaction would be aborted.
+ * Validates the sender of an offset commit. An older member epoch is accepted for partitions that
+ * the member has held since that epoch. Without this rule, a commit would fail whenever a heartbeat
+ * advanced the member's epoch while the commit was in flight, and a transaction that includes the
+ * commit would be aborted.
  */
 export function validateCommit(group: ConsumerGroup, request: OffsetCommitRequest): ErrorName {
   const { memberId, groupInstanceId, generationId, knowsGroupIdNotFound, producer } = request

@@ -56,7 +56,7 @@ export function addAt(
   set.set(topicId, (set.get(topicId) ?? new Map<number, number>()).set(partition, epoch))
 }
 
-/** The same partitions, all with one assignment epoch. */
+/** A copy of the set in which every partition is marked as received at member epoch `epoch`. */
 export function atEpoch(set: AnyPartitions, epoch: number): PartitionEpochs {
   const result = new Map<string, Map<number, number>>()
   for (const [topicId, partition] of entriesOf(set)) addAt(result, topicId, partition, epoch)
@@ -71,7 +71,7 @@ export function setOf(list: Iterable<TopicPartitions>): PartitionSet {
   return set
 }
 
-/** Partitions are in ascending order. */
+/** Converts the set to a list of topics, each with its partitions in ascending order. */
 export function listOf(set: AnyPartitions): TopicPartitions[] {
   return [...set].map(([topicId, partitions]) => ({
     topicId,

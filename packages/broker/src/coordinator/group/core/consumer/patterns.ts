@@ -1,5 +1,6 @@
-// Subscriptions by regular expression. A heartbeat only detects that its member's pattern is out of
-// date. The coordinator then matches the topic names and submits the result as a new operation.
+// Subscriptions by regular expression. A heartbeat only detects that the list of topics matching
+// the member's pattern is out of date. The coordinator then matches the topic names against the
+// pattern, and submits the result as a `patternResolved` operation.
 
 import type { PatternResolvedOperation } from '../operation.ts'
 import type { Draft } from './draft.ts'

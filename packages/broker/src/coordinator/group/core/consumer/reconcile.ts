@@ -1,6 +1,6 @@
-// Moves one member towards its target assignment. A member first revokes partitions, at its old
-// epoch. It then gets the target epoch, and each new partition once no other member holds it
-// (GRP-2).
+// Moves one member towards its target assignment. The member first revokes partitions, while still
+// at its old epoch. It then advances to the epoch of the target assignment, and receives each new
+// partition as soon as no other member holds that partition (invariant GRP-2).
 
 import type { GroupContext } from '../context.ts'
 import type { ConsumerGroup } from './group.ts'
@@ -23,7 +23,7 @@ export interface Report {
   readonly owned: PartitionSet | undefined
 }
 
-/** Returns the member's next assignment; the current object if nothing changes. */
+/** Returns the member's next assignment, or the current assignment object if nothing changes. */
 export function reconcile(
   group: ConsumerGroup,
   memberId: string,
@@ -40,8 +40,8 @@ export function reconcile(
       addAt(has(target, topicId, partition) ? assigned : revoking, topicId, partition, epoch)
     }
   }
-  // Wait for a revocation only if the member may own the partitions. The member may not own them,
-  // if it missed the response that assigned them.
+  // Wait for a revocation only if the member may own the partitions. A member that missed the
+  // response that assigned them never owned them, and has nothing to revoke.
   if (mayOwn(owned, revoking)) {
     return { epoch: current.epoch, previousEpoch, state: 'unrevoked', assigned, revoking }
   }

@@ -25,8 +25,8 @@ export interface MemberMetadata {
   readonly clientId: string
   readonly clientHost: string
   /**
-   * Set for members in the embedded cluster's own process: an id that changes on each cluster
-   * start.
+   * Set only for a member that runs in the same process as an embedded cluster. The id changes each
+   * time the cluster starts.
    */
   readonly runId: string | undefined
   readonly topics: ReadonlySet<string>
@@ -44,8 +44,9 @@ export interface ClassicMetadata {
 }
 
 /**
- * `unrevoked`: the member must revoke partitions before it gets the next epoch. `unreleased`: it
- * waits for partitions that other members still hold. A state's index is its code in the log.
+ * The states of a member. `unrevoked`: the member must revoke partitions before it advances to the
+ * next epoch. `unreleased`: the member waits for partitions that other members still hold. Log
+ * records store a state as its index in this array.
  */
 export const memberStates = ['stable', 'unrevoked', 'unreleased'] as const
 

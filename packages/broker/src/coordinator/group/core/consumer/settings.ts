@@ -30,8 +30,8 @@ export function settingsOf(groupId: string, { config, context }: Effects): Group
 }
 
 /**
- * Clamp the group's override, because the broker's range may have changed since the override was
- * set.
+ * The group's override, or else the broker's value. The override is clamped to the allowed range,
+ * because the broker's minimum or maximum may have changed since the override was set.
  */
 function effective(override: string | undefined, { value, min, max }: Overridable): number {
   return override === undefined ? value : Math.min(Math.max(Number(override), min), max)

@@ -74,8 +74,8 @@ function hashText(text: string, multiplier: number): number {
 }
 
 /**
- * Removes the in-process members that joined before the embedded cluster restarted, so that no
- * rebalance waits for them.
+ * Removes the members that ran in the process of an embedded cluster that has since restarted, so
+ * that no rebalance waits for them.
  */
 function removeOrphans(draft: Draft, requesterId: string): void {
   const orphans = [...draft.group.members].filter(([memberId, member]) => {
@@ -98,7 +98,10 @@ function assign(draft: Draft): void {
   })
 }
 
-/** Sorted, so that the assignment does not depend on the order in which records were loaded. */
+/**
+ * The members, as input for the assignor. They are sorted, so that the assignment does not depend
+ * on the order in which records were loaded.
+ */
 function subscribersOf(group: ConsumerGroup, context: GroupContext): Subscriber[] {
   const existing = new Map<string, Topic | undefined>()
   for (const name of group.subscribedTopics()) existing.set(name, context.topicByName(name))

@@ -52,15 +52,18 @@ export interface ConsumerHeartbeatRequest {
   readonly rackId: string | undefined
   readonly rebalanceTimeoutMs: number | undefined
   readonly topics: readonly string[] | undefined
-  /** Valid RE2 syntax. The empty string removes the pattern. */
+  /**
+   * The subscribed regular expression, in valid RE2 syntax. An empty string removes the member's
+   * pattern.
+   */
   readonly pattern: string | undefined
   readonly assignor: string | undefined
   readonly owned: readonly TopicPartitions[] | undefined
   readonly clientId: string
   readonly clientHost: string
   /**
-   * Set if the client runs in the embedded cluster's process: an id that changes on each cluster
-   * start.
+   * Set only if the client runs in the same process as an embedded cluster. The id changes each
+   * time the cluster starts.
    */
   readonly runId: string | undefined
   /** Whether the client may describe a topic. The client's pattern matches only such topics. */

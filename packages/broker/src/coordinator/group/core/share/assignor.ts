@@ -2,16 +2,17 @@
 
 /**
  * The maximum number of (member, partition) pairs per topic. Up to this limit every member gets
- * every partition, so that no record waits while a member is idle. Each pair costs the partition's
- * leader an entry in a share session and work in every fetch.
+ * every partition, so that no record waits while a member is idle. The number is limited because,
+ * for each pair, the partition's leader has an entry in a share session and does work in every
+ * fetch.
  */
 export const maxPairsPerTopic = 4_096
 
 /**
  * The partitions of the member at `position` among `memberCount` members, in ascending order.
  * Beyond `maxPairsPerTopic`, each member gets a window of consecutive partitions. The windows
- * overlap, so that every partition still has a consumer while one failed member remains in the
- * group.
+ * overlap, so that every partition still has a consumer if one member has failed and has not been
+ * removed from the group yet.
  */
 export function sharedPartitions(
   partitionCount: number,

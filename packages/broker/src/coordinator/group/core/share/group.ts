@@ -14,7 +14,8 @@ const overheadBytes = 512
 const noEpoch: ShareGroupEpoch = { epoch: 0, wallMs: 0, topics: new Map() }
 
 /**
- * Records of different keys may be replayed in any order, because compaction removes some records.
+ * While the log is loaded, records with different keys may be replayed in any order, because
+ * compaction has removed some of the earlier ones.
  */
 export class ShareGroup {
   readonly groupId: string
@@ -63,7 +64,7 @@ export class ShareGroup {
     this.#subscribers = undefined
   }
 
-  /** The group that results from `records`. This group is unchanged. */
+  /** Returns a copy of the group with `records` applied. The original group is unchanged. */
   after(records: readonly ShareGroupRecord[]): ShareGroup {
     const next = new ShareGroup(this.groupId)
     for (const [memberId, member] of this.#members) next.#members.set(memberId, member)
@@ -73,7 +74,7 @@ export class ShareGroup {
     return next
   }
 
-  /** The ids of the subscribers of each subscribed topic name, sorted. */
+  /** Topic name → the sorted ids of the members that subscribe to that topic. */
   subscribers(): ReadonlyMap<string, readonly string[]> {
     if (this.#subscribers !== undefined) return this.#subscribers
     const subscribers = new Map<string, string[]>()
@@ -107,7 +108,10 @@ export class ShareGroup {
   }
 }
 
-/** Counts each topic name twice, because the group epoch's record also lists the name. */
+/**
+ * Approximate memory used by a member. Each topic name is counted twice, because the record of the
+ * group epoch also lists the name.
+ */
 export function shareMemberBytes(memberId: string, member: ShareMember | undefined): number {
   if (member === undefined) return 0
   const { rackId = '', clientId, topics } = member

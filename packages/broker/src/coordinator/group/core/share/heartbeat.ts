@@ -19,14 +19,15 @@ import type {
 const leaveEpoch = -1
 
 /**
- * The maximum number of topics that a share group may subscribe to. Every heartbeat compares the
- * group's topics with the metadata, and a single record lists them all.
+ * The maximum number of topics that a share group may subscribe to. The number is limited because
+ * every heartbeat compares the group's topics with the metadata, and a single record lists them
+ * all.
  */
 const maxTopicsPerGroup = 10_000
 
 /**
- * The maximum length of a topic name. The limit is enforced here because every join and leave
- * rewrites all the subscribed topic names.
+ * The maximum length of a topic name. The limit is enforced for subscriptions because every join
+ * and leave writes all subscribed topic names to the log again.
  */
 const maxTopicNameLength = 249
 
@@ -148,7 +149,10 @@ function validateSize(
   return { error: 'INVALID_REQUEST', message }
 }
 
-/** The records for a member that is new or has changed, and for topics that have changed. */
+/**
+ * The records to append for this heartbeat: one for the member if it is new or has changed, and one
+ * for a new group epoch if the subscription or the subscribed topics have changed.
+ */
 function changesOf(
   group: ShareGroup,
   { request, settings }: ShareHeartbeatOperation,

@@ -11,7 +11,10 @@ import { ShareGroupHandle } from './handle.ts'
 import { nextEpoch, shareHeartbeat, validateShareHeartbeat } from './heartbeat.ts'
 import type { DescribedShareGroup, ShareHeartbeatReply } from './types.ts'
 
-/** `other`: the id belongs to a group of another type, or has committed offsets. */
+/**
+ * The result of looking up a share group by id. `other` means that the id belongs to a group of
+ * another type, or has committed offsets.
+ */
 type Found = ShareGroup | 'other' | undefined
 
 /** Not a retriable error: share groups do not expire, so waiting may never help. */
@@ -30,7 +33,8 @@ export function decideShareRequest(
   switch (operation.kind) {
     case 'shareHeartbeat': {
       const reply = heartbeat(found, operation, effects)
-      // A reply with an error or an assignment may depend on uncommitted records.
+      // A response with an error or an assignment may depend on uncommitted records, so it must
+      // wait until those records are committed.
       if (reply.error !== 'NONE' || reply.assignment !== undefined) effects.waitForAppended()
       effects.answer(operation.replyTo, reply)
       break
@@ -57,7 +61,8 @@ function heartbeat(
   const failure = validateShareHeartbeat(operation.request)
   if (failure !== undefined) return failedHeartbeat(failure)
   if (found === 'other') return failedHeartbeat(notFound(found, groupId))
-  // Clients rejoin after UNKNOWN_MEMBER_ID, but stop after GROUP_ID_NOT_FOUND.
+  // The group does not exist. Return UNKNOWN_MEMBER_ID, because clients rejoin after that error,
+  // but stop after GROUP_ID_NOT_FOUND.
   if (found === undefined && memberEpoch !== joinEpoch)
     return failedHeartbeat(unknownMember(memberId))
   if (found === undefined && operation.isFull) return failedHeartbeat(tooManyGroups)

@@ -12,8 +12,8 @@ export interface ShareHeartbeatRequest {
   readonly clientId: string
   readonly clientHost: string
   /**
-   * Set if the client runs in the embedded cluster's process: an id that changes on each cluster
-   * start.
+   * Set only if the client runs in the same process as an embedded cluster. The id changes each
+   * time the cluster starts.
    */
   readonly runId: string | undefined
 }
@@ -25,7 +25,10 @@ export interface ShareGroupSettings {
 }
 
 export interface ShareHeartbeatReply extends ConsumerHeartbeatReply {
-  /** The topics in `assignment`. Each needs start offsets before the assignment is sent. */
+  /**
+   * The topics in `assignment`. The group's start offsets in each of these topics must be
+   * initialized before the assignment is sent.
+   */
   readonly assignedTopics?: readonly SubscribedTopic[]
 }
 
@@ -35,7 +38,10 @@ export interface SubscribedTopic {
   /** Undefined if the topic does not exist. */
   readonly topicId: string | undefined
   readonly partitionCount: number
-  /** Whether the topic was created after the group subscribed, so that all its records are new. */
+  /**
+   * Whether the topic was created after the group subscribed to it. If so, all of the topic's
+   * records are newer than the subscription.
+   */
   readonly isCreatedLater: boolean
 }
 
@@ -73,7 +79,10 @@ export type ShareGroupRecord =
 /** Succeeds only if the share group has no members. */
 export interface EmptyShareGroupRequest {
   readonly groupId: string
-  /** `create` creates the group if it is missing; `delete` deletes it. */
+  /**
+   * `check` only checks that the group is empty; `create` also creates the group if it is missing;
+   * `delete` also deletes the group.
+   */
   readonly action: 'check' | 'create' | 'delete'
 }
 

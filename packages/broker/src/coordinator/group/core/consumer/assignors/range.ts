@@ -1,6 +1,6 @@
 // The `range` assignor. Topics with the same partition count and the same subscribers are assigned
-// together, so that one member gets the same partition numbers of each, as joins require. Members
-// keep their partition numbers as far as an even split allows.
+// together: a member gets the same partition numbers in each of these topics, as stream joins
+// require. Members keep their previous partition numbers as far as an even split allows.
 
 import { add, type PartitionSet } from '../partitions.ts'
 import {
@@ -65,10 +65,10 @@ function previousOwners(cohorts: readonly Cohort[]): Map<string, Ranked[]> {
 type Family = readonly [SubscribedTopic, ...SubscribedTopic[]]
 
 /**
- * The members that can get a partition, in order, each with the partition numbers that it
- * previously owned. These candidates are the previous owners plus the first N members, where N is
- * the partition count. Visiting all subscribers for every set of co-assigned topics would take time
- * proportional to members times topics.
+ * The members that can receive a partition, in assignment order, each with the partition numbers
+ * that it previously owned. Only the previous owners and the first N members are candidates, where
+ * N is the partition count. This limit avoids visiting all subscribers for every set of co-assigned
+ * topics, which would take time proportional to members times topics.
  */
 function candidates(family: Family, owners: ReadonlyMap<string, readonly Ranked[]>) {
   const [{ partitionCount, cohorts }] = family
@@ -91,7 +91,7 @@ function candidates(family: Family, owners: ReadonlyMap<string, readonly Ranked[
   })
 }
 
-/** Splits the partition numbers of topics that are assigned together among their subscribers. */
+/** Splits the partition numbers among the subscribers, for one set of co-assigned topics. */
 function split(family: Family, owners: ReadonlyMap<string, readonly Ranked[]>): Share[] {
   const [{ partitionCount }] = family
   const memberCount = subscriberCount(family[0])

@@ -18,8 +18,9 @@ import {
 const maxCandidates = 16
 
 /**
- * Balancing compares each member with every other subscription, on the event loop. It stops after
- * this many comparisons of subscriptions and topics; the next assignment continues from there.
+ * Balancing compares each member with every other subscription, which blocks the event loop. So
+ * balancing stops after this many comparisons of subscriptions and topics, and the next assignment
+ * continues from the partly balanced result.
  */
 const maxComparisons = 10_000_000
 
@@ -72,7 +73,10 @@ class Holder {
     this.pool.loadChanged(this)
   }
 
-  /** Removes the most recently assigned partition, and moves its topic to the end of the order. */
+  /**
+   * Removes and returns the member's most recently assigned partition of this topic. The topic
+   * moves to the end of the iteration order of `partitions`.
+   */
   take(topicId: string): number {
     const list = this.partitions.get(topicId) ?? []
     const partition = present(list.pop(), 'the member has no partition of this topic to move')
@@ -119,8 +123,8 @@ function keepPrevious(holders: readonly Holder[], topics: readonly Topic[]): Par
   const taken = new Map<string, Set<number>>()
   for (const holder of holders) {
     const { previous } = holder.subscriber
-    // Iterate over the previously assigned topics, not the subscribed ones: with a pattern, every
-    // member subscribes to thousands of topics.
+    // Iterate over the previously assigned topics, not the subscribed ones: with a regex
+    // subscription, every member may be subscribed to thousands of topics.
     const held = [...previous.keys()]
       .flatMap(id => (holder.pool.topicIds.has(id) ? (byId.get(id) ?? []) : []))
       .sort((a, b) => (a.name < b.name ? -1 : 1))
@@ -140,7 +144,8 @@ function giveFree(topic: SubscribedTopic, taken: PartitionSet, pools: readonly P
   if (taken.get(topic.id)?.size === topic.partitionCount) return
   const eligible = new Heap<Holder>()
   const offer = ({ poorest }: Pool) => eligible.push(poorest.load, poorest)
-  for (const { index } of topic.cohorts) offer(present(pools[index], 'no pool for this cohort'))
+  for (const { index } of topic.cohorts)
+    offer(present(pools[index], 'the assignor has no member list for one of the subscriptions'))
   for (let partition = 0; partition < topic.partitionCount; partition++) {
     if (has(taken, topic.id, partition)) continue
     const poorest = present(eligible.pop(), 'no subscriber is available for a subscribed topic')
@@ -175,7 +180,8 @@ function balance(holders: readonly Holder[], pools: readonly Pool[], budget: Bud
 
 /**
  * Chooses the topic from which to move a partition. Prefers the topic that is spread least evenly
- * between the two members, because topics differ in traffic.
+ * between the two members: topics differ in traffic, so equal partition counts alone would not
+ * balance the load.
  */
 function topicToMove(donor: Holder, recipient: Holder, budget: Budget): string | undefined {
   let best: string | undefined
