@@ -14,8 +14,9 @@ export const maxPeerFrameBytes = 256 * 1024 * 1024
 export const maxRequestsInFlightPerConnection = 128
 
 /**
- * Total bytes of client requests that one broker is receiving or processing. Beyond this,
- * connections with large requests are paused. The default for queued.max.request.bytes.
+ * The maximum total bytes of client requests that one broker is receiving or processing. Beyond
+ * this, connections with large requests are paused. This is the default value of
+ * queued.max.request.bytes.
  */
 export const maxClientRequestBytes = 256 * 1024 * 1024
 
@@ -49,7 +50,10 @@ export const clientTurnMs = 5
  */
 export const maxForwardedBytes = 64 * 1024 * 1024
 
-/** Bytes of requests of one connection that may be in progress before its socket is paused. */
+/**
+ * The maximum total size of the requests in progress on one connection, in bytes. Beyond this,
+ * reading from the socket is paused.
+ */
 export const maxRequestBytesInFlightPerConnection = 64 * 1024 * 1024
 
 /**
@@ -61,8 +65,9 @@ export const maxRequestBytesInFlightPerConnection = 64 * 1024 * 1024
 export const maxPeerRequestBytesInFlight = 256 * 1024 * 1024
 
 /**
- * Response bytes that may be queued for one slow reader, or behind a pending request. Beyond this,
- * the broker stops reading the connection's requests until the client has received its responses.
+ * The maximum bytes of responses queued on one connection, either because the client reads slowly
+ * or because an earlier request is still pending. Beyond this, the broker stops reading the
+ * connection's requests until the client has received its responses.
  */
 export const maxResponseBytesQueuedPerConnection = 32 * 1024 * 1024
 
@@ -87,7 +92,10 @@ export const stalledReaderMs = 10_000
 /** Maximum pending requests to one other broker. */
 export const maxPeerRequestsInFlight = 10_000
 
-/** Maximum bytes queued for one other broker. More are dropped, as if the connection were lost. */
+/**
+ * The maximum bytes queued for sending to one other broker. Further messages are dropped, as if the
+ * connection had been lost.
+ */
 export const maxPeerBytesQueued = 256 * 1024 * 1024
 
 /**
@@ -102,9 +110,9 @@ export const peerDeadMs = 10_000
 export const peerConnectTimeoutMs = 3_000
 
 /**
- * Limit on unflushed bytes across a broker's logs. Above it, client appends are rejected and
- * replica fetching pauses. The store accepts twice this much, to allow for in-flight fetch
- * responses and coordinator appends.
+ * The limit on unflushed bytes across all logs of a broker. Above it, client appends are rejected
+ * and replica fetching pauses. The storage layer itself accepts twice this amount, to leave
+ * capacity for in-flight fetch responses and for appends by coordinators.
  */
 export const maxBytesWaitingForDisk = 256 * 1024 * 1024
 
@@ -130,8 +138,9 @@ export const inlineRecordBytes = {
 export const maxDecompressedBytesPerRequest = 256 * 1024 * 1024
 
 /**
- * Extra decompression budget for large ordinary requests: per request byte for Produce, and per
- * partition for ListOffsets.
+ * Extra decompression budget, in bytes, that grows with the request so that large legitimate
+ * requests succeed. Produce gets `perRequestByte` for each byte of the request, and ListOffsets
+ * gets `perPartition` for each partition.
  */
 export const decompressionCredit = { perRequestByte: 32, perPartition: 1024 * 1024 } as const
 
@@ -149,12 +158,16 @@ export const maxRecordWorkMs = 30_000
 export const maxQueuedProduceBytes = 256 * 1024 * 1024
 export const queuedBatchOverheadBytes = 2 * 1024
 
-/** How long a write waits for the transaction coordinator's verification, in ms. */
+/**
+ * How long a transactional write waits for the transaction coordinator to verify that the partition
+ * belongs to the transaction, in ms.
+ */
 export const verificationTimeoutMs = 5_000
 
 /**
- * Maximum writes that wait for verification on one broker; further writes get a retriable error. It
- * is lower than `maxPeerRequestsInFlight`, so that verifications cannot crowd out replication.
+ * The maximum number of transactional writes on one broker that wait for verification by a
+ * transaction coordinator; further writes get a retriable error. The limit is lower than
+ * `maxPeerRequestsInFlight`, so that verification requests cannot crowd out replication.
  */
 export const maxPendingVerifications = 8_000
 
@@ -167,7 +180,10 @@ export const maxRejectedSequences = 10_000
 /** How long WriteTxnMarkers waits for its markers to be committed, in ms. The sender retries. */
 export const markerTimeoutMs = 4_000
 
-/** Batches per partition whose corrected max timestamp the leader caches; about 50 bytes each. */
+/**
+ * The maximum number of batches per partition for which the leader caches the actual max timestamp,
+ * because the one in the batch header was too high. Each entry uses about 50 bytes.
+ */
 export const maxCorrectedTimestamps = 10_000
 
 /**
@@ -200,12 +216,15 @@ export const maxShareStateBytes = 256 * 1024 * 1024
  */
 export const maxPatternSize = 4_096
 
-/** Total partitions in a broker's client fetch sessions; a few hundred bytes each. */
+/**
+ * The maximum total number of partitions in the consumer fetch sessions of one broker. Each
+ * partition uses a few hundred bytes.
+ */
 export const maxFetchSessionPartitions = 500_000
 
 /**
- * Maximum groups whose configs one request may describe. The groups need not exist, and each has
- * many configs.
+ * The maximum number of groups whose configs one request may describe. The limit is needed because
+ * a request may name groups that do not exist, and the response lists many configs for each.
  */
 export const maxDescribedGroups = 1_000
 

@@ -19,7 +19,10 @@ export interface TopicCreatorOptions {
   readonly clock: Clock
   readonly log: Logger
   readonly controller: ControllerChannel
-  /** The number of brokers in the cluster or, just after startup, the expected number. */
+  /**
+   * The number of brokers in the cluster. Just after startup, when not all brokers have registered
+   * yet, this is the expected number of brokers.
+   */
   readonly clusterSize: () => number
   readonly specs: ReadonlyMap<string, TopicSpec>
   readonly onFailure: (error: unknown) => void
@@ -28,7 +31,10 @@ export interface TopicCreatorOptions {
 const timeoutMs = 10_000
 const version = 7
 
-/** Maximum concurrent creations. Further topics are created when the client retries. */
+/**
+ * The maximum number of topics that are being created at the same time. A request for a further
+ * topic is ignored; that topic is created when the client retries.
+ */
 const maxCreating = 100
 
 /** The settings of an auto-created client topic. */

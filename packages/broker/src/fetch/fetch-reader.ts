@@ -1,5 +1,5 @@
-// Serves the partitions of one Fetch request from a consumer or follower: reads what the read plan
-// allows, and waits if there is too little data.
+// Serves the partitions of one Fetch request from a consumer or follower. It reads as much data as
+// the request's limits allow (see `ReadPlan`), and waits for more if there is too little.
 
 import type { Clock, Timer } from '@klamm/base/env'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -63,7 +63,7 @@ export interface ReplicationThrottle {
 export interface FetchReaderOptions {
   readonly clock: Clock
   readonly lookup: PartitionLookup
-  /** See `BrokerServices`. */
+  /** Confirms that this broker has not lost leadership without noticing; see `BrokerServices`. */
   readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>
   /** Returns the error for a topic that the client may not read right now; otherwise undefined. */
   readonly refusal: (topicName: string) => ErrorName | undefined
@@ -93,7 +93,10 @@ export interface FetchReaderOptions {
 interface Reading {
   readonly request: FetchPartition
   readonly located: Located
-  /** The error or diverging epoch to return to a follower instead of data. Decided on arrival. */
+  /**
+   * The error or diverging epoch to return to a follower instead of data. It is determined once,
+   * when the request arrives.
+   */
   readonly verdict: { readonly error: ErrorName; readonly end: EpochEnd | undefined } | undefined
 }
 
@@ -103,13 +106,17 @@ export class FetchReader {
   /** Ends the current wait. */
   #endWait: (() => void) | undefined
   /**
-   * Set when the follower has asked for an immediate response, or there is an update to send it.
+   * Set when the fetch must respond without waiting any longer: the follower has requested an
+   * immediate response, or a partition has an update that must be sent even without records.
    */
   #isReleased = false
   /** Time until a throttled follower may receive data again. */
   #heldUpMs = Number.POSITIVE_INFINITY
 
-  /** If the fetch is from a follower, its progress is recorded here, before anything is read. */
+  /**
+   * If the fetch is from a follower, the constructor records the follower's replication progress,
+   * before anything is read.
+   */
   constructor(options: FetchReaderOptions) {
     this.#options = options
     options.fetch.onWake = this.#woken
@@ -204,9 +211,9 @@ export class FetchReader {
   }
 
   /**
-   * Adds the partitions that were idle when the request arrived and have changed since. Their
-   * follower progress is not recorded again: the request already counted as a fetch of all idle
-   * partitions.
+   * Adds the partitions that were idle when the request arrived and have changed since. The
+   * follower's progress on these partitions is not recorded again, because the request was already
+   * treated as a fetch of all idle partitions when it arrived.
    */
   #addWoken(): void {
     const { fetch, lookup } = this.#options
@@ -363,10 +370,11 @@ function isOutOfRange({ error }: FetchedData): boolean {
 }
 
 /**
- * A client that receives OFFSET_OUT_OF_RANGE resets its offset and may commit the result. But on an
- * isolated leader the offset may be out of range only because the new leader has more records, and
- * only clients that track leader epochs would notice (KIP-320). So return NOT_LEADER_OR_FOLLOWER,
- * with no leader hint.
+ * Replaces OFFSET_OUT_OF_RANGE with NOT_LEADER_OR_FOLLOWER, without a leader hint, for a broker
+ * that could not confirm its leadership. On an isolated former leader, an offset may be out of
+ * range only because the new leader has more records. A client that received OFFSET_OUT_OF_RANGE
+ * would reset its offset and might commit the result; only clients that track leader epochs would
+ * notice the mistake (KIP-320).
  */
 function withoutStaleError(data: FetchedData): FetchedData {
   if (!isOutOfRange(data)) return data

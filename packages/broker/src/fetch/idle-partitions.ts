@@ -1,5 +1,6 @@
-// Decides which partitions in a fetch response are idle, so that the fetch session can skip them
-// from now on. Registers each with its replica, which notifies the session of the next change.
+// Decides which partitions in a fetch response are idle, so that the fetch session can skip them in
+// later fetches. Each idle partition is registered with its replica, which notifies the session of
+// the next change.
 
 import type { IdleFetch, IdleWatcher } from '../partition/core/idle-fetch.ts'
 import type { ReadableLog } from '../partition/core/readable-log.ts'
@@ -10,8 +11,10 @@ import type { FetchedData, FetchReaderOptions } from './fetch-reader.ts'
 type Reader = Pick<FetchReaderOptions, 'follower' | 'leaderOnly' | 'limits'>
 
 /**
- * Returns the watcher that will wake `fetch`, or undefined if the next fetch must read the
- * partition. `sent` has no error and no records. The replica may have changed since it was read.
+ * If the partition is idle, returns the watcher that will wake `fetch` when the replica changes.
+ * Returns undefined if the next fetch must read the partition. `sent` is the response data for the
+ * partition, and must have no error and no records. The replica may have changed since `sent` was
+ * read.
  */
 export function watchIfIdle(
   { follower, leaderOnly, limits }: Reader,
@@ -24,8 +27,8 @@ export function watchIfIdle(
   if (partition === undefined || log === undefined || !hasOffsetsOf(log, sent)) return undefined
   if (problemWithLeaderEpoch(request.currentLeaderEpoch, log.leaderEpoch)) return undefined
   const { fetchOffset } = request
-  // An offset above the high watermark is never idle: the log may be truncated there without waking
-  // the session.
+  // A fetch at an offset above the high watermark is never idle, because the log may be truncated
+  // above the high watermark without waking the session.
   if (fetchOffset < readableEnd(log, limits.isolation) || fetchOffset > log.highWatermark) {
     return undefined
   }

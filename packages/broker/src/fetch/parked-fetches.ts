@@ -1,12 +1,16 @@
-// Follower fetches waiting on this broker for data. A follower has one fetch in flight at a time.
-// If the follower gains partitions meanwhile, or a partition becomes ready to fetch again, the
-// follower asks for an immediate response so that its next fetch can include them.
+// The follower fetches that are parked on this broker, waiting for data. A follower has only one
+// fetch in flight at a time. If meanwhile the follower is assigned more partitions, or one of its
+// partitions becomes ready to fetch again, it requests an immediate response so that its next fetch
+// can include those partitions.
 
 export class ParkedFetches {
-  /** Release callbacks by follower id. */
+  /** The callbacks that end the waiting fetches, by the follower's broker id. */
   readonly #parked = new Map<number, Set<() => void>>()
 
-  /** Calls `release` when the follower asks for its response. Returns a function to unregister. */
+  /**
+   * Registers `release`, to be called when the follower requests an immediate response. Returns a
+   * function that unregisters the callback.
+   */
   park(replicaId: number, release: () => void): () => void {
     let parked = this.#parked.get(replicaId)
     if (parked === undefined) {

@@ -1,8 +1,8 @@
-// Finds records by timestamp for ListOffsets. The index determines which batches to open, but a
-// header may declare a later max timestamp than any of its records has: the log may start inside
-// the batch, or the batch was stored without validation. A lookup may therefore open many batches.
-// It yields to the event loop in between, and caches their true max timestamps so that a retry gets
-// further.
+// Finds records by timestamp for ListOffsets. The index determines which batches to read. However,
+// a batch header may declare a higher max timestamp than any readable record in the batch has,
+// either because the log starts inside the batch or because the batch was stored without
+// validation. A lookup may therefore read many batches. It yields to the event loop between
+// batches, and caches their actual max timestamps so that a retried request makes more progress.
 
 import { KafkaError, type TimestampedOffset } from '@klamm/protocol'
 import { inlineRecordBytes, maxCorrectedTimestamps } from '../limits.ts'
@@ -14,8 +14,8 @@ import type { RecordWork, RequestBudget } from '../records/record-work.ts'
 import type { BatchInfo } from '../storage/segments/segment-store.ts'
 
 /**
- * The number of index entries read in one step, and the CPU cost of each entry in the unit of
- * `TaskResult.costBytes`.
+ * The number of index entries that a lookup reads at a time, and the CPU cost that is charged for
+ * each entry. The cost is expressed in bytes, like `TaskResult.costBytes`.
  */
 const stepBatches = 4_096
 const indexEntryCostBytes = 128
@@ -26,7 +26,7 @@ const readCostBytes = 4_096
 /** Maximum candidate batches per pass over the index, when searching for the greatest timestamp. */
 const maxCandidates = 64
 
-/** Less than every timestamp, including -1. */
+/** The max timestamp of a batch without records. It is less than every timestamp, even -1. */
 const noRecords = -2
 
 /**
@@ -68,7 +68,10 @@ export class TimestampLookup {
     return undefined
   }
 
-  /** The first record with the greatest timestamp, which is -1 if no record has one. */
+  /**
+   * Finds the first record with the greatest timestamp. If no record has a timestamp, returns the
+   * first record, with timestamp -1.
+   */
   async latest(): Promise<TimestampedOffset | undefined> {
     const top = this.#partition.log.batchWithMaxTimestamp(this.#endOffset)
     if (top === undefined) return undefined
@@ -161,8 +164,8 @@ export class TimestampLookup {
     this.#checkLeader()
     const { record } = outcome
     if (timestampOf(record) < timestamp) this.#correct(batch, timestampOf(record))
-    // Refund the cost of the batch that matched. Otherwise the decompression budget would limit the
-    // number of partitions per request.
+    // Refund the cost of the batch that matched. Every partition needs one such batch, so charging
+    // for it would let the decompression budget limit the number of partitions per request.
     else budget.remainingBytes = remainingBytes
     return record
   }

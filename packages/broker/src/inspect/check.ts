@@ -6,7 +6,7 @@ import { StoredData, type StoredReplica } from './stored-data.ts'
 
 export interface DirectoryReport {
   readonly path: string
-  /** Undefined if the directory's identity cannot be read. */
+  /** Undefined if the broker id and cluster id stored in the directory cannot be read. */
   readonly brokerId: number | undefined
   readonly clusterId: string | undefined
   readonly partitions: number
@@ -34,9 +34,9 @@ export interface CheckOptions {
 }
 
 /**
- * Checks a data directory without modifying it; a broker that starts on the directory handles the
- * reported problems. Rejects with StorageError `inUse` while a broker is running, and `foreign` if
- * this is not a data directory.
+ * Checks a data directory without modifying it. The reported problems are not repaired here; a
+ * broker handles them when it starts on the directory. Rejects with a StorageError with code
+ * `inUse` if a broker is using the directory, or `foreign` if the path is not a data directory.
  */
 export async function checkDataDirectory(
   path: string,

@@ -47,13 +47,19 @@ export interface DumpedBatch {
   /** Present if `isControl` is set. */
   readonly marker?: EndTransactionMarker
   readonly segment: string
-  /** The stored bytes are corrupt. The other fields come from the index. */
+  /**
+   * Whether the stored bytes of the batch are corrupt. The other fields are still valid in that
+   * case, because they come from the index.
+   */
   readonly isDamaged: boolean
   /** Present if `withRecords` is set and the records are readable. */
   readonly records?: readonly StoredRecord[]
 }
 
-/** Yields batches ordered by topic, partition and offset. Rejects like `checkDataDirectory`. */
+/**
+ * Yields the stored batches, ordered by topic, partition and offset. Rejects with the same errors
+ * as `checkDataDirectory`.
+ */
 export async function* dumpLog(
   path: string,
   options: DumpOptions = {},

@@ -91,7 +91,7 @@ test('the loss of the newest segment is noticed, since the directory was closed 
   rmSync(join(directory, segmentWith(`number ${recordCount - 1}`)), { recursive: true })
   const { problems } = await checkDataDirectory(directory)
   expect(problems).toEqual([
-    { message: 'the newest commits are missing: any partition may have lost its latest records' },
+    { message: 'the newest writes are missing: any partition may have lost its latest records' },
   ])
 })
 

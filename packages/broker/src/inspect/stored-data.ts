@@ -1,6 +1,6 @@
-// The contents of a data directory, opened read-only while no broker runs. Corrupt parts are
-// skipped and described in `damages`. The batch index of the directory is not used: all index
-// records are read and verified, into a temporary index.
+// The contents of a data directory, opened read-only while no broker is running. Corrupt parts are
+// skipped and described in `damages`. The directory's own batch index is not used; instead, all
+// index records are read and verified, and a temporary index is built from them.
 
 import { type StorageEngine, StorageError, silentLogger } from '@klamm/base/env'
 import { MetadataImage } from '../metadata/index.ts'
@@ -27,7 +27,7 @@ const segmentBytes = 0
 export class StoredData implements AsyncDisposable {
   readonly path: string
   readonly segments: Segments
-  /** Undefined if unreadable. */
+  /** The broker id, cluster id and other broker-wide values. Undefined if they cannot be read. */
   readonly meta: Meta | undefined
   /** Sorted by topic and partition. */
   readonly replicas: readonly StoredReplica[]
@@ -49,13 +49,16 @@ export class StoredData implements AsyncDisposable {
     this.segments = segments
     const lost = recovered.damagedSegments.map(({ error }) => error.message)
     if (recovered.lostTail !== undefined) {
-      lost.push('the newest commits are missing: any partition may have lost its latest records')
+      lost.push('the newest writes are missing: any partition may have lost its latest records')
     }
     this.damages = [...damages, ...lost]
     this.replicas = recovered.logs.map(log => named(log, metadata)).sort(byName)
   }
 
-  /** Throws StorageError: `inUse`, or `foreign` when this is no data directory. */
+  /**
+   * Rejects with a StorageError with code `inUse` if a broker is using the directory, or `foreign`
+   * if the path is not a data directory.
+   */
   static async open(path: string): Promise<StoredData> {
     await using stack = new AsyncDisposableStack()
     const engine = stack.adopt(openLmdbReader(path), reader => reader.close())
@@ -81,7 +84,10 @@ export class StoredData implements AsyncDisposable {
   }
 }
 
-/** Returns undefined, and adds to `damages`, if the data is corrupt. */
+/**
+ * Returns the result of `read`. If the data is corrupt, adds a description to `damages` and returns
+ * undefined.
+ */
 async function readable<T>(read: () => Promise<T>, damages: string[]): Promise<T | undefined> {
   try {
     return await read()
@@ -92,7 +98,10 @@ async function readable<T>(read: () => Promise<T>, damages: string[]): Promise<T
   }
 }
 
-/** Applies all entries, even uncommitted ones, which is good enough for resolving topic names. */
+/**
+ * Rebuilds the cluster metadata from the Raft log. Uncommitted entries are applied too, which is
+ * acceptable because the result is used only to resolve topic names.
+ */
 async function metadataIn(engine: StorageEngine, meta: Meta | undefined): Promise<MetadataImage> {
   const store = openRaftStore(engine, raftEnvironment(meta?.facts ?? new Map()))
   try {
@@ -107,7 +116,7 @@ async function metadataIn(engine: StorageEngine, meta: Meta | undefined): Promis
   }
 }
 
-/** The id of a log is `topicId-partition`. */
+/** Adds the topic name and partition index to `log`, whose id has the form `topicId-partition`. */
 function named(log: RecoveredLog, metadata: MetadataImage | undefined): StoredReplica {
   const { id } = log.state
   const dash = id.lastIndexOf('-')

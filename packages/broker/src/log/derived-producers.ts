@@ -8,9 +8,9 @@ import { OpenTransactions } from './core/open-transactions.ts'
 import { ProducerStates } from './core/producer-state.ts'
 
 /**
- * Lists the offsets of the few batches that determine the state at an offset. The snapshot does not
- * copy those batches, because retention and compaction may remove some of them, and the state must
- * refer only to existing batches.
+ * A snapshot of the producer state at some offset. It lists the offsets of the few batches from
+ * which that state can be rebuilt. It does not copy those batches, because retention and compaction
+ * may remove some of them, and the rebuilt state must refer only to batches that still exist.
  */
 export interface ProducersSnapshot {
   /** Base offsets of the last batches and the last marker of each producer. */
@@ -37,7 +37,8 @@ export class DerivedProducers {
     this.#log = log
     const { logStartOffset, logEndOffset, checkpointedHighWatermark } = log
     if (snapshot !== undefined) this.#restore(snapshot.state, wallMs)
-    // A deleted batch must not open a transaction, because its marker may have been deleted too.
+    // These are the retained headers of deleted batches. They must not open a transaction, because
+    // the transaction's marker may have been deleted too.
     else for (const batch of log.retainedHeaders()) this.#applyToProducers(batch, false, wallMs)
     for (const batch of log.batches(snapshot?.offset ?? logStartOffset, logEndOffset)) {
       this.#replay(batch, wallMs)
@@ -85,7 +86,8 @@ export class DerivedProducers {
   }
 
   /**
-   * Call when the log start offset advances. DeleteRecords may delete part of an open transaction.
+   * Must be called when the log start offset advances, because DeleteRecords may have deleted part
+   * of an open transaction.
    */
   startAdvanced(): void {
     const { logStartOffset } = this.#log
@@ -99,8 +101,9 @@ export class DerivedProducers {
     const log = this.#log
     const open = new Set(snapshot.openOffsets)
     const offsets = new Set([...snapshot.sourceOffsets, ...open])
-    // Skip retained batch headers that the snapshot does not list. They belong to expired
-    // producers, and may not be the last batches of those producers.
+    // The log retains the headers of some deleted batches. Skip those that the snapshot does not
+    // list: they belong to expired producers and may not be the last batches of those producers, so
+    // applying them could restore an outdated sequence number.
     for (const batch of log.retainedHeaders()) {
       if (offsets.has(batch.baseOffset)) this.#applyToProducers(batch, false, wallMs)
     }

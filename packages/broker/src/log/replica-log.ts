@@ -1,6 +1,7 @@
 // The log of one replica and the state derived from it: the leader epoch cache, the producer state
-// and the open transactions. All are updated together with the log. Snapshots of that state at
-// committed offsets keep the replay after a restart or a truncation short.
+// and the open transactions. The derived state is updated together with the log. Snapshots of that
+// state are taken at committed offsets, so that only a short part of the log has to be replayed
+// after a restart or a truncation.
 
 import type { Clock } from '@klamm/base/env'
 import { type BatchHeader, isControlBatch, RecordsError, readMarker } from '@klamm/protocol'
@@ -33,7 +34,10 @@ interface Snapshot {
   }
 }
 
-/** Batches scanned per step of `lastProducerHeaders`, which blocks the event loop for a few ms. */
+/**
+ * The number of batches that `lastProducerHeaders` scans before it yields. Scanning this many
+ * blocks the event loop for a few ms.
+ */
 const defaultStepBatches = 20_000
 
 export class ReplicaLog {
@@ -53,8 +57,8 @@ export class ReplicaLog {
   #onDurable: (durableEndOffset: number) => void = () => undefined
   #truncationCount = 0
   /**
-   * A snapshot whose offset is not yet committed, and the number of batches since the previous
-   * snapshot.
+   * A snapshot that cannot be saved yet because its offset is not committed, and the number of
+   * batches applied since the previous snapshot.
    */
   #pending: { readonly snapshot: Snapshot; readonly batchCount: number } | undefined
   /**
@@ -76,7 +80,7 @@ export class ReplicaLog {
     return this.#log.logStartOffset
   }
 
-  /** See PartitionLog. */
+  /** The log start offset that has been flushed to disk; see `PartitionLog`. */
   get durableStartOffset(): number {
     return this.#log.durableStartOffset
   }
@@ -90,17 +94,20 @@ export class ReplicaLog {
     return this.#log.durableEndOffset
   }
 
-  /** See PartitionLog. */
+  /** The most recently checkpointed high watermark; see `PartitionLog`. */
   get checkpointedHighWatermark(): number {
     return this.#log.checkpointedHighWatermark
   }
 
-  /** See PartitionLog. */
+  /** The offset up to which the log has been compacted; see `PartitionLog`. */
   get cleanEndOffset(): number {
     return this.#log.cleanEndOffset
   }
 
-  /** How often the log was truncated or reset. If this changes, data read earlier may be gone. */
+  /**
+   * How many times the log has been truncated or reset. If this number changes, data that was read
+   * earlier may no longer be in the log.
+   */
   get truncationCount(): number {
     return this.#truncationCount
   }
@@ -109,7 +116,7 @@ export class ReplicaLog {
     return this.#log.sizeBytes
   }
 
-  /** Callers must not modify it. */
+  /** The leader epoch cache. Callers must not modify it. */
   get epochs(): EpochCache {
     return this.#epochs
   }
@@ -165,7 +172,7 @@ export class ReplicaLog {
     return this.#log.read(fromOffset, maxBytes, endOffset, minOneBatch)
   }
 
-  /** See PartitionLog. */
+  /** Evicts the durable batches below `offset` from the cache; see `PartitionLog`. */
   uncache(offset: number): void {
     this.#log.uncache(offset)
   }
@@ -207,17 +214,17 @@ export class ReplicaLog {
     this.#derived.startAdvanced()
   }
 
-  /** See PartitionLog. */
+  /** The total size of the batches that end before `offset`. */
   bytesBefore(offset: number): number {
     return this.#log.bytesBefore(offset)
   }
 
-  /** See PartitionLog. */
+  /** Replaces consecutive durable batches with `batches`; see `PartitionLog`. */
   replace(replaced: readonly BatchInfo[], batches: readonly StoredBatch[]): Promise<boolean> {
     return this.#log.replace(replaced, batches)
   }
 
-  /** See PartitionLog. */
+  /** Records the offset up to which the log has been compacted; see `PartitionLog`. */
   compactedTo(cleanEndOffset: number): void {
     this.#log.compactedTo(cleanEndOffset)
   }
@@ -239,11 +246,12 @@ export class ReplicaLog {
   }
 
   /**
-   * Base offsets of the last batch of each producer that also has an earlier batch, expired
-   * producers included. Compaction keeps these headers: recovery and followers would otherwise
-   * rebuild an outdated sequence from the earlier batch and reject the producer's next batch. Scans
-   * the log up to `endOffset`, which must be committed, since a later batch may still be truncated.
-   * Yields between steps; meanwhile the log may change in any way except by truncation.
+   * Returns the base offset of the last batch of each producer, even an expired one, that also has
+   * an earlier batch in the log. Compaction keeps the headers of these batches. Otherwise, recovery
+   * and followers would rebuild an outdated sequence number from the earlier batch and reject the
+   * producer's next batch. The log is scanned up to `endOffset`, which must be committed, because
+   * an uncommitted batch may still be truncated. The generator yields after every `stepBatches`
+   * batches; while it is suspended, the log may change in any way except by truncation.
    */
   *lastProducerHeaders(
     endOffset: number,
@@ -285,12 +293,15 @@ export class ReplicaLog {
     return this.#log.setLogStartOffset(this.logStartOffset)
   }
 
-  /** Batches with a record in [from, to), in order. The log must not change meanwhile. */
+  /**
+   * The batches that have a record in [from, to), in order. The log must not change during the
+   * iteration.
+   */
   batches(from: number, to: number): Iterable<BatchInfo> {
     return this.#log.batches(from, to)
   }
 
-  /** See PartitionLog. */
+  /** The headers that are retained for batches below the log start offset; see `PartitionLog`. */
   retainedHeaders(): Iterable<BatchInfo> {
     return this.#log.retainedHeaders()
   }

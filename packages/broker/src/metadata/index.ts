@@ -1,4 +1,5 @@
-// The metadata of the cluster: records, images, and the decisions of the active controller. No I/O.
+// The cluster metadata: metadata records, metadata images, and the decision logic of the active
+// controller. This module performs no I/O.
 
 export { isHostMatching } from './acls/hosts.ts'
 export { superUsersIn } from './acls/super-users.ts'

@@ -3,8 +3,8 @@
 import type { MetadataChanges } from './index.ts'
 
 /**
- * A broker component that acts on new metadata, synchronously. It never throws because of another
- * broker's failure.
+ * A broker component that is notified synchronously of every metadata change. `publish` must not
+ * throw because another broker has failed.
  */
 export interface MetadataPublisher {
   readonly name: string

@@ -1,5 +1,5 @@
-// What the leader of a partition needs from the share coordinator: loading and storing the state of
-// a share partition.
+// The interface through which a partition leader loads and stores the state of a share partition in
+// the share coordinator.
 
 import type { ShareState } from './core/share-state.ts'
 
@@ -16,7 +16,7 @@ export interface SharePartitionKey {
 export interface LoadedShareState {
   /** The start offset may be below the log start offset, or above the log end offset. */
   readonly state: ShareState
-  /** The lease duration that the last write stored; see `DeliveryLease`. */
+  /** The duration of the leader's `DeliveryLease`, as stored by the last call to write(). */
   readonly leaseMs: number
   /**
    * Replaces the whole state, and resolves when the write is committed. `state` is encoded before

@@ -1,5 +1,6 @@
-// Sends ShareState requests to the share coordinator of a group, on this broker or another, and
-// retries while the coordinator is being created, moving or loading. Every request is idempotent.
+// Sends ShareState requests to the share coordinator of a group, which may be on this broker or
+// another. A request is retried while the share state topic is being created, or while the
+// coordinator is moving to another broker or loading its state. Every request is idempotent.
 
 import { shardPartition } from '@klamm/base'
 import { type Clock, Deadline, NetworkError, TimeoutError } from '@klamm/base/env'
@@ -36,8 +37,9 @@ export class StateClient {
   }
 
   /**
-   * Rejects with `signal.reason`, or with KafkaError: the coordinator's own error, or
-   * COORDINATOR_NOT_AVAILABLE after the timeout, when the request may still take effect.
+   * Rejects with `signal.reason` if aborted. Otherwise rejects with a KafkaError: either the error
+   * that the coordinator returned, or COORDINATOR_NOT_AVAILABLE if the request timed out. A request
+   * that timed out may still take effect.
    */
   async request(request: StateRequest, signal: AbortSignal): Promise<StateReply> {
     const { clock, timeoutMs } = this.#options

@@ -1,4 +1,5 @@
-// Serializes the records of a share coordinator shard, and the ranges inside them.
+// Serializes the records of a share coordinator shard, including the offset ranges that they
+// contain.
 
 import { assert, concatBytes, present } from '@klamm/base'
 import {
@@ -35,9 +36,10 @@ export const stateCodec: ShardCodec<StateRecord> = {
   },
 }
 
-// Each range is encoded as its distance from the end of the previous range, its length minus 1, and
-// a varint that holds the state (2 bits), two flags and the delivery count. The flags show whether
-// a not-before time and an error text follow.
+// Each offset range is encoded as its distance from the end of the previous range, its length minus
+// 1, and a varint that holds the delivery state (2 bits), two flags and the delivery count. The
+// flags indicate whether the varint is followed by the earliest redelivery time (`notBeforeMs`) and
+// by an error text.
 const deliveryStates = ['available', 'acknowledged', 'archiving', 'archived'] as const
 const hasNotBefore = 4
 const hasError = 8
@@ -46,7 +48,10 @@ const headBits = 4
 /** A sentinel value which means that the actual distance or length follows as an int64. */
 const longMarker = 0xffff_ffff
 
-/** Length limits in UTF-16 units: for one error text, and for all texts of a share partition. */
+/**
+ * The maximum length of one error text, and of all error texts of a share partition together, in
+ * UTF-16 code units.
+ */
 const maxErrorLength = 8 * 1024
 const maxErrorsLength = 64 * 1024
 
@@ -55,7 +60,7 @@ export function encodeRanges({ startOffset, ranges }: ShareState): Uint8Array {
   let nextOffset = startOffset
   let errorsLength = 0
   for (const { firstOffset, lastOffset, state, deliveryCount, notBeforeMs, error } of ranges) {
-    assert(nextOffset <= firstOffset && firstOffset <= lastOffset, 'ranges must be ascending')
+    assert(nextOffset <= firstOffset && firstOffset <= lastOffset, 'offset ranges must be sorted')
     errorsLength += error?.length ?? 0
     const text = errorsLength <= maxErrorsLength ? error?.slice(0, maxErrorLength) : undefined
     const flags = (notBeforeMs > 0 ? hasNotBefore : 0) | (text === undefined ? 0 : hasError)

@@ -1,5 +1,6 @@
-// Writes the markers of ended transactions: sends WriteTxnMarkers to the current leader of each
-// partition, one request per broker for all markers that are ready, and retries indefinitely.
+// Writes the markers of committed and aborted transactions by sending WriteTxnMarkers to the
+// current leader of each partition. All pending markers for one broker are batched into one
+// request. Failed writes are retried indefinitely.
 
 import {
   type Clock,
@@ -33,7 +34,7 @@ export interface MarkerSenderOptions {
   readonly onBug: (error: unknown) => void
 }
 
-/** The markers of one transaction. */
+/** Tracks the progress of writing the markers of one transaction. */
 interface Job {
   readonly request: MarkerRequest
   /** The partitions without an acknowledged marker, by topic. */
@@ -53,17 +54,18 @@ interface Part {
 }
 
 /**
- * Timeout of a WriteTxnMarkers request. It is longer than the leader's own timeout, so that the
- * leader's response can name the partitions to retry, and so that abandoned requests do not pile up
- * on the connection, which Raft and replication also use.
+ * The timeout of a WriteTxnMarkers request. It is longer than the partition leader's own timeout,
+ * so that the leader responds first and reports which partitions to retry. This also keeps
+ * abandoned requests from piling up on the connection, which is shared with Raft and replication.
  */
 const requestTimeoutMs = markerTimeoutMs + 1_000
 const retryDelayMs = { first: 5, max: 500 } as const
 
 /**
- * Maximum partitions per WriteTxnMarkers request. A leader appends all markers of a request without
- * yielding, and closes the connection if the request exceeds `maxListedItems`. A transaction with
- * more partitions than this gets a request of its own.
+ * The maximum number of partitions per WriteTxnMarkers request. The limit exists because a leader
+ * appends all markers of a request without yielding to the event loop, and closes the connection if
+ * the request exceeds `maxListedItems`. A single transaction with more partitions than this is sent
+ * in a request of its own.
  */
 const maxPartitionsPerRequest = 2_000
 
@@ -139,10 +141,11 @@ export class MarkerSender implements AsyncDisposable {
   }
 
   /**
-   * Groups the remaining partitions by leader, and drops the deleted ones. This broker's metadata
-   * includes every partition that an earlier coordinator added, because the partition's creation
-   * precedes this broker's election in the metadata log. A re-created topic gets the marker,
-   * because it may have accepted the transaction's batches.
+   * Groups the remaining partitions by leader. A partition that is missing from this broker's
+   * metadata has been deleted, and is dropped. It cannot be a new partition that an earlier
+   * coordinator added to the transaction, because in the metadata log the creation of such a
+   * partition precedes this broker's election as coordinator. A topic that was deleted and
+   * re-created still gets the marker, because it may have accepted batches of the transaction.
    */
   #route(job: Job): Map<number, Part['topics'][number][]> {
     const { topics } = this.#options.image()

@@ -59,7 +59,7 @@ function decodeValue(bytes: Uint8Array): Transaction {
   const previous = {
     producerId: value.previousProducerId,
     producerEpoch: value.previousProducerEpoch,
-    cause: present(bumpCauses[value.bumpCause], 'a stored epoch bump cause is unknown'),
+    cause: present(bumpCauses[value.bumpCause], 'unknown epoch bump cause code'),
   }
   return {
     producerId: value.producerId,

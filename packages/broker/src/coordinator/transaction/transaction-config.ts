@@ -1,4 +1,5 @@
-// Derives the transaction coordinator's settings and its topic's spec from the broker configs.
+// Derives the settings of the transaction coordinator and of the __transaction_state topic from the
+// broker configs.
 
 import { staticLayers } from '../../config/effective.ts'
 import { numbersOf } from '../../config/topic-config.ts'

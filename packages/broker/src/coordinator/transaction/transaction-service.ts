@@ -1,5 +1,6 @@
-// The transaction coordinator: turns each call into an operation on the shard of
-// __transaction_state that owns the transactional id, and supplies producer ids and markers.
+// The transaction coordinator. It runs each request as an operation on the shard (the partition of
+// __transaction_state) that owns the transactional id. On behalf of the shards, it also allocates
+// producer ids and writes transaction markers.
 
 import { KafkaError } from '@klamm/protocol'
 import { transactionsEnabled, transactionsTopic } from '../../metadata/index.ts'
@@ -25,29 +26,31 @@ import { MarkerSender, type MarkerSenderOptions } from './marker-sender.ts'
 import { transactionCodec } from './transaction-codec.ts'
 
 /**
- * What the API handlers call. Every method runs its operation synchronously, and resolves when the
- * response may be sent. All reject with KafkaError if this broker cannot decide: NOT_COORDINATOR,
- * COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE (the operation may still take effect),
- * INVALID_REQUEST for an empty id, UNSUPPORTED_VERSION while transactions are not enabled.
+ * The interface that the API handlers call. Every method runs its operation synchronously, and
+ * resolves when the response may be sent. If this broker cannot process the request, the method
+ * rejects with a KafkaError: NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS,
+ * COORDINATOR_NOT_AVAILABLE (the operation may still take effect), INVALID_REQUEST for an empty
+ * transactional id, or UNSUPPORTED_VERSION while transactions are not enabled.
  */
 export interface TransactionCoordinator {
   initProducerId(request: InitRequest, signal: AbortSignal): Promise<ProducerReply>
   addPartitions(request: PartitionsRequest, signal: AbortSignal): Promise<ProducerReply>
   verifyPartitions(request: PartitionsRequest, signal: AbortSignal): Promise<VerifyReply>
   /**
-   * Resolves when the outcome is committed; the markers follow. The error NETWORK_EXCEPTION means
-   * that the request may be a late duplicate, and that its connection must be closed.
+   * Resolves when the decision to commit or abort has been committed to the log; the markers are
+   * written afterwards. The error NETWORK_EXCEPTION means that the request may be a late duplicate,
+   * and that the caller must close the client's connection.
    */
   endTransaction(request: EndRequest, signal: AbortSignal): Promise<ProducerReply>
   describe(transactionalId: string, signal: AbortSignal): Promise<Transaction | undefined>
-  /** The ids that this broker coordinates. */
+  /** Lists the transactional ids that this broker coordinates. */
   list(request: ListRequest, signal: AbortSignal): Promise<readonly ListedTransaction[]>
 }
 
 export interface TransactionServiceOptions extends CoordinatorContext {
   readonly config: TransactionConfig
   readonly producerIds: ProducerIdSource
-  /** See `BrokerServices`. */
+  /** Whether this broker has caught up with the cluster metadata; see `BrokerServices`. */
   readonly hasCaughtUp: () => boolean
   readonly writeMarkers: MarkerSenderOptions['request']
 }

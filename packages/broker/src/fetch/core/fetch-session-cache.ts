@@ -1,5 +1,6 @@
-// The fetch sessions of one broker (KIP-227): finds the session of a request, the partitions to
-// read and to include in the response, and the session to evict when all slots are taken.
+// The cache of fetch sessions on one broker (KIP-227). It looks up the session of a request,
+// selects the partitions to read and to include in the response, and chooses a session to evict
+// when all cache slots are in use.
 
 import { assert, type Random } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -25,11 +26,17 @@ export interface SessionRequest {
    * otherwise the epoch that the session expects next.
    */
   readonly sessionEpoch: number
-  /** Fetch v13 and later. */
+  /** True for Fetch v13 and later, which identify topics by id instead of by name. */
   readonly usesTopicIds: boolean
-  /** Follower sessions evict consumer sessions when slots are scarce. */
+  /**
+   * Whether the request comes from a follower. When the cache is full, a new follower session may
+   * evict a consumer session.
+   */
   readonly isFollower: boolean
-  /** The principal. A client cannot use another principal's session, even if it guesses the id. */
+  /**
+   * The principal that sent the request. A client cannot use another principal's session, even if
+   * it guesses the session id.
+   */
   readonly owner: string
   /** The connection on which the request arrived. */
   readonly connection: Connection
@@ -42,8 +49,9 @@ export interface FetchSessionCacheOptions {
   /** max.incremental.fetch.session.cache.slots; 0 switches sessions off. */
   readonly maxSlots: number
   /**
-   * Limit on the partitions in all client sessions, since clients can name arbitrary partitions. A
-   * client that would exceed it continues without a session.
+   * The maximum total number of partitions in all consumer sessions. The limit is needed because a
+   * consumer can list arbitrary partitions. A consumer that would exceed the limit continues to
+   * fetch without a session.
    */
   readonly maxPartitions: number
   /**
@@ -60,7 +68,9 @@ export interface FetchAnswer {
   readonly error: ErrorName
   /** 0 if there is no session. */
   readonly sessionId: number
-  /** Indexes into the context's partitions, in order. */
+  /**
+   * The partitions to include in the response, in order, as indexes into `FetchContext.partitions`.
+   */
   readonly included: readonly number[]
 }
 
@@ -79,14 +89,17 @@ export interface FetchContext {
    */
   onWake?: ((hasNews: boolean) => void) | undefined
   /**
-   * Selects the partitions to include in the response. Call it once, right before sending;
-   * `answers[i]` belongs to `partitions[i]`. Partitions that woke after the last read have no entry
-   * in `answers`.
+   * Selects the partitions to include in the response. Call this once, right before sending the
+   * response. `answers[i]` is the read result for `partitions[i]`. Partitions that were added to
+   * `partitions` after the last read have no entry in `answers`.
    */
   respond(answers: readonly PartitionAnswer[], nowMs: number, watch: WatchAt): FetchAnswer
 }
 
-/** Returns the watcher that will wake `fetch`, or undefined if `partitions[index]` is not idle. */
+/**
+ * If `partitions[index]` is idle, registers `fetch` with the partition's replica and returns the
+ * watcher that will wake `fetch` when the replica changes. Otherwise returns undefined.
+ */
 type WatchAt = (index: number, fetch: IdleFetch) => IdleWatcher | undefined
 
 /** Invariants: at most `maxSlots` sessions; ids are unpredictable and positive. */
@@ -94,7 +107,7 @@ export class FetchSessionCache {
   readonly #options: FetchSessionCacheOptions
   /** Least recently used first. */
   readonly #sessions = new Map<number, FetchSession>()
-  /** Total number of partitions in client sessions. */
+  /** The total number of partitions in all consumer sessions. */
   #clientPartitions = 0
   #evictions = 0
 

@@ -79,7 +79,7 @@ export class CachedPartition implements IdleFetch {
     this.rank = rank
   }
 
-  /** The offsets that the client was last sent. */
+  /** The offsets that were last sent to the client. */
   get sent() {
     return {
       highWatermark: this.#highWatermark,
@@ -97,9 +97,10 @@ export class CachedPartition implements IdleFetch {
    * `answer` as the last ones sent.
    */
   updateResponseData(answer: PartitionAnswer): boolean {
-    // A follower discards a response to a fetch from an earlier leader epoch, so resend the offsets
-    // in a new epoch: the follower needs the log start offset to join the ISR. Consumers send -1 as
-    // their own log start offset.
+    // A follower discards the response to a fetch that it sent in an earlier leader epoch, so the
+    // offsets are sent again when the epoch changes. They are also sent again while the follower's
+    // log start offset is behind, because the follower needs the leader's log start offset to join
+    // the ISR. Consumers are exempt from that check: they send -1 as their log start offset.
     const { currentLeaderEpoch, logStartOffset } = this.request
     const hasNews =
       currentLeaderEpoch !== this.#leaderEpoch ||
@@ -111,7 +112,8 @@ export class CachedPartition implements IdleFetch {
       answer.preferredReadReplica >= 0 ||
       answer.hasDivergingEpoch ||
       answer.error !== 'NONE'
-    // After an error, include the partition in a response again as soon as the error has cleared.
+    // After an error, store -1 so that the high watermark appears to have changed. The partition is
+    // then included in a response as soon as the error has cleared.
     this.#highWatermark = answer.error === 'NONE' ? answer.highWatermark : -1
     this.#lastStableOffset = answer.lastStableOffset
     this.#logStartOffset = answer.logStartOffset
@@ -158,7 +160,10 @@ function sameConditions(a: FetchConditions, b: FetchConditions): boolean {
   )
 }
 
-/** Returns the watcher that will wake `fetch`, or undefined if the partition is not idle. */
+/**
+ * If the partition is idle, registers `fetch` with the partition's replica and returns the watcher
+ * that will wake `fetch` when the replica changes. Otherwise returns undefined.
+ */
 export type WatchIfIdle = (fetch: IdleFetch) => IdleWatcher | undefined
 
 export interface SessionOptions {
@@ -172,9 +177,10 @@ export interface SessionOptions {
 }
 
 /**
- * Invariants: a partition is either active or has a watcher; reading a watched partition would
- * return nothing new (REP-17). Partitions that just returned data are read last, so that a few busy
- * partitions do not starve the others.
+ * Invariants: each partition is either active (the next fetch reads it) or idle (it has a watcher
+ * that wakes it on a change). Reading an idle partition would return nothing new (REP-17).
+ * Partitions that just returned data are read last, so that a few busy partitions do not starve the
+ * others.
  */
 export class FetchSession implements SessionActivity {
   readonly id: number
@@ -232,7 +238,10 @@ export class FetchSession implements SessionActivity {
     return [...this.#active].sort((a, b) => a.rank - b.rank)
   }
 
-  /** The partitions that the next fetch skips. Scans the session, so it is only for checks. */
+  /**
+   * The idle partitions, which the next fetch skips. This scans the whole session, so it is meant
+   * only for consistency checks.
+   */
   idle(): CachedPartition[] {
     if (this.#active.size === this.#partitions.size) return []
     return [...this.#partitions.values()].filter(cached => !this.#active.has(cached))
@@ -263,8 +272,8 @@ export class FetchSession implements SessionActivity {
   }
 
   /**
-   * Starts a fetch; call it after `update`. The request also counts as a fetch of the partitions
-   * that are skipped as idle.
+   * Starts a fetch; call this after `update`. Idle partitions are not read, but they are treated as
+   * having been fetched at `nowMs` too.
    */
   beginFetch(conditions: FetchConditions, nowMs: number): void {
     if (!sameConditions(conditions, this.#conditions)) this.#wakeAll()
@@ -295,7 +304,10 @@ export class FetchSession implements SessionActivity {
     return hasNews
   }
 
-  /** Detaches the session from all replicas. A fetch in progress still completes. */
+  /**
+   * Unregisters the session's idle partitions from their replicas. A fetch in progress still
+   * completes.
+   */
   close(): void {
     this.#isClosed = true
     this.#wakeAll()
@@ -307,8 +319,9 @@ export class FetchSession implements SessionActivity {
 }
 
 /**
- * Whether the partition's response has no error, diverging epoch or preferred read replica. If one
- * of those fields is set, it must be repeated in every response.
+ * Whether the partition's response has no error, diverging epoch or preferred read replica. A
+ * partition with one of those fields set cannot become idle, because the field must be repeated in
+ * every response.
  */
 function isPlain({ error, hasDivergingEpoch, preferredReadReplica }: PartitionAnswer): boolean {
   return error === 'NONE' && !hasDivergingEpoch && preferredReadReplica < 0

@@ -1,15 +1,16 @@
-// How long a follower's fetch waits at the leader. New records end the wait immediately.
+// Determines how long a follower's fetch waits at the leader. New records end the wait immediately.
 
 /**
- * The normal max wait. It limits how late a follower learns of events that do not wake a waiting
- * fetch: a new high watermark, or the follower becoming eligible for the ISR.
+ * The default max wait of a follower's fetch. It bounds the delay with which a follower learns of
+ * events that do not wake a waiting fetch: a new high watermark, or the follower becoming eligible
+ * for the ISR.
  */
 export const defaultWaitMs = 500
 const longestWaitMs = 3_000
 
 /**
- * A fetch of fewer partitions than this always uses the short wait, so that the follower notices a
- * lost request sooner.
+ * A fetch of fewer partitions than this always uses the shorter wait, `defaultWaitMs`, so that the
+ * follower notices a lost request sooner.
  */
 const manyPartitions = 50
 
@@ -22,7 +23,8 @@ export function wantedWaitMs(
   // omitted partitions cannot be fetched until this request completes.
   if (asked < manyPartitions || asked < followed) return defaultWaitMs
   // Use the short wait for one more fetch after the last data arrived, because the response to that
-  // fetch reports that the last records are committed.
+  // fetch carries the new high watermark, from which the follower learns that the last records are
+  // committed.
   return quietMs < defaultWaitMs ? defaultWaitMs : longestWaitMs
 }
 

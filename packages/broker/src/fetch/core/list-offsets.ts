@@ -11,9 +11,15 @@ export const earliestTimestamp = -2
 export const maxTimestamp = -3
 /** Same as the earliest offset, since there is no tiered storage (KIP-405). */
 export const earliestLocalTimestamp = -4
-/** The last offset in tiered storage (KIP-1005): there is none. */
+/**
+ * The last offset in tiered storage (KIP-1005). Tiered storage is not supported, so the result is
+ * always -1.
+ */
 export const latestTieredTimestamp = -5
-/** The first offset that is to be moved to tiered storage (KIP-1023): there is none. */
+/**
+ * The first offset that is waiting to be uploaded to tiered storage (KIP-1023). Tiered storage is
+ * not supported, so the result is always -1.
+ */
 export const earliestPendingUploadTimestamp = -6
 
 /** Whether the query is for the log start offset, on which all replicas eventually agree. */
@@ -29,14 +35,16 @@ export interface OffsetQuery {
 }
 
 /**
- * How to respond:
+ * How to respond to a ListOffsets query:
  *
- * - `offset`: with this offset (-1 for none) and timestamp -1;
- * - `lookup`: with the first record before `endOffset` with at least this timestamp, else -1;
- * - `lookupMax`: with the record before `endOffset` with the greatest timestamp, else -1.
+ * - `offset`: return this offset (-1 if there is none) and timestamp -1;
+ * - `lookup`: return the first record before `endOffset` whose timestamp is at least `timestamp`,
+ *   or -1 if there is none;
+ * - `lookupMax`: return the record with the greatest timestamp among those before `endOffset`, or
+ *   -1 if there is none.
  *
- * `mayLag`: records from `endOffset` on may have been visible under an earlier leader, so finding
- * no match returns OFFSET_NOT_AVAILABLE instead of -1.
+ * If `mayLag` is true, records from `endOffset` on may have been visible under an earlier leader,
+ * so a lookup that finds no match returns OFFSET_NOT_AVAILABLE instead of -1.
  */
 export type OffsetAnswer =
   | { readonly kind: 'offset'; readonly offset: number }

@@ -1,5 +1,6 @@
-// Plans one fetch: how many bytes to read from each partition, in request order, within minBytes,
-// maxBytes and the isolation level. The driver does the reads and reports their sizes.
+// Plans one fetch: decides how many bytes to read from each partition, in request order, subject to
+// minBytes, maxBytes and the isolation level. The caller performs the reads and reports their sizes
+// back to the plan.
 
 import { assert } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -36,9 +37,9 @@ export interface ReadRequest {
 /**
  * What to do for one partition:
  *
- * - `read` whole batches, starting with the one that contains `fromOffset` and ending before
- *   `endOffset`, up to `maxBytes` (with `atLeastOne`, always the first batch); then call `read`
- *   with their size;
+ * - `read`: read whole batches, starting with the one that contains `fromOffset` and ending before
+ *   `endOffset`, up to `maxBytes`. If `atLeastOne` is set, read the first batch even if it is
+ *   larger. Then report the size to `ReadPlan.read`;
  * - `nothing`: respond without data;
  * - `askLeader`: redirect to the leader, which alone knows whether the offset exists;
  * - `error`: respond with the error.

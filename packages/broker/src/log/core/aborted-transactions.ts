@@ -1,6 +1,6 @@
-// Derives the aborted transactions of a fetch response from the index rows of its batches. Each row
-// records whether the batch's transaction was aborted. There is no separate index of aborted
-// transactions: see decision 33.
+// Derives the aborted transactions of a fetch response from the batch index, in which the entry of
+// each batch records whether the batch's transaction was aborted. There is no separate index of
+// aborted transactions; see design decision 33.
 
 /** A transaction whose records a read_committed consumer must skip. */
 export interface AbortedTransaction {

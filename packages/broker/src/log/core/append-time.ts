@@ -1,7 +1,8 @@
-// The append time of batches whose records have no timestamp. Retention and compaction use it, as
-// Kafka uses the modification time of a segment file. Each replica stores its own append time in
-// the batch index, negated, in place of the max timestamp: every negative value there means "no
-// timestamp", so the stored format and the bytes of the batch stay the same.
+// Tracks the append time of batches whose records have no timestamp. Retention and compaction use
+// the append time of such a batch in the way that Kafka uses the modification time of a segment
+// file. Each replica stores its own append time, negated, in the max timestamp field of the batch
+// index. Any negative value in that field already means "no timestamp", so neither the storage
+// format nor the bytes of the batch have to change.
 
 interface Timed {
   readonly maxTimestamp: number
@@ -17,8 +18,9 @@ export function withAppendTime<H extends Timed>(header: H, appendedMs: number): 
 }
 
 /**
- * The time from which the age of an index entry counts: its max timestamp, else its append time.
- * Undefined if the entry has neither, which happens in data directories of earlier releases.
+ * The time from which the age of an index entry is measured: its max timestamp, or its append time
+ * if it has no timestamp. Undefined if the entry has neither, which happens in data directories
+ * written by earlier releases.
  */
 export function batchTimeOf({ maxTimestamp }: Timed): number | undefined {
   return maxTimestamp === -1 ? undefined : Math.abs(maxTimestamp)

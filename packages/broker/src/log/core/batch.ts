@@ -5,7 +5,10 @@
 export interface LoggedBatch {
   readonly producerId: number
   readonly producerEpoch: number
-  /** -1 if the batch has no sequences, like a coordinator's transactional records. */
+  /**
+   * -1 if the batch has no sequence numbers, as in the transactional offset commits that a
+   * coordinator writes.
+   */
   readonly baseSequence: number
   readonly baseOffset: number
   /** Inclusive. */

@@ -62,7 +62,7 @@ export class EpochCache {
     return true
   }
 
-  /** The epoch of the record at `offset`; undefined before the first record known. */
+  /** The epoch of the record at `offset`; undefined if `offset` is before the first entry. */
   epochAt(offset: number): number | undefined {
     return this.#entries[this.#floorByOffset(offset)]?.epoch
   }
@@ -143,8 +143,8 @@ export class EpochCache {
 }
 
 /**
- * Builds the cache from a log's batches, in offset order; every live cache must equal the result.
- * The first batch may begin before the log start offset.
+ * Builds the cache from a log's batches, in offset order. A cache that is updated incrementally
+ * must always equal this result. The first batch may begin before the log start offset.
  */
 export function epochCacheOf(
   batches: Iterable<{ readonly baseOffset: number; readonly partitionLeaderEpoch: number }>,

@@ -1,5 +1,6 @@
-// The undecided transactions of one partition, which determine its last stable offset. Derived from
-// the log, like the producer state. A transaction takes no memory once its marker is committed.
+// The transactions of one partition that are open or whose marker is not yet committed. They
+// determine the partition's last stable offset. Like the producer state, this state is derived from
+// the log. A transaction uses no memory once its marker is committed.
 
 interface Open {
   /** The base offsets of the transaction's batches; never empty. */
@@ -60,8 +61,9 @@ export class OpenTransactions {
     if (firstOffset === undefined) return offsets
     this.#open.delete(producerId)
     const decided = this.#decided
-    // Drop the transactions that both started and ended while this transaction was open: they
-    // cannot affect the last stable offset.
+    // Drop the transactions that both started and ended while this transaction was open. They
+    // cannot affect the last stable offset, because this transaction starts earlier and its marker
+    // is committed later.
     while ((decided.at(-1)?.firstOffset ?? -1) > firstOffset) decided.pop()
     decided.push({ firstOffset, markerOffset })
     return offsets
@@ -78,7 +80,9 @@ export class OpenTransactions {
     return Math.min(highWatermark, Math.max(logStartOffset, Math.min(open, decided)))
   }
 
-  /** Drops the transactions whose markers are below an offset that is known to be committed. */
+  /**
+   * Drops the transactions whose markers are below `highWatermark`, and are therefore committed.
+   */
   committed(highWatermark: number): void {
     const count = this.#countBelow(highWatermark)
     if (count > 0) this.#decided.splice(0, count)

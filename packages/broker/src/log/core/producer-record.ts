@@ -1,4 +1,5 @@
-// One idempotent producer in one partition: its epoch, its last batches, its open transaction.
+// The state of one idempotent producer in one partition: its epoch, its most recent batches and its
+// open transaction.
 
 import { assert } from '@klamm/base'
 import { addToSequence } from '@klamm/protocol/batch-header'
@@ -32,8 +33,9 @@ export interface ProducerEntry {
 }
 
 /**
- * A producer has at most this many requests in flight to a partition, so a retry is always among
- * the last batches (max.in.flight.requests.per.connection of an idempotent producer).
+ * The number of recent batches that are remembered for each producer. An idempotent producer has at
+ * most this many requests in flight to a partition (max.in.flight.requests.per.connection), so a
+ * retried batch is always among them.
  */
 const maxRetainedBatches = 5
 
@@ -87,8 +89,8 @@ export class ProducerRecord {
   }
 
   /**
-   * False if only markers of this producer were seen, in which case its sequence numbers may have
-   * been lost.
+   * Whether a batch with sequence numbers has been seen from this producer. If only its transaction
+   * markers have been seen, its sequence numbers may have been lost.
    */
   get hasSeenSequence(): boolean {
     return this.#lastSequencedOffset >= 0
@@ -132,7 +134,7 @@ export class ProducerRecord {
 
   applied(batch: LoggedBatch, wallMs: number): void {
     this.#enter(batch.producerEpoch)
-    // The records of a coordinator in a transaction (offset commits) carry no sequences.
+    // Transactional offset commits, which a coordinator writes, have no sequence numbers.
     if (batch.baseSequence >= 0) {
       this.#lastSequencedOffset = batch.baseOffset
       if (this.#batches.length === maxRetainedBatches) this.#batches.shift()

@@ -51,14 +51,17 @@ export interface ProducerSnapshot {
   readonly producers: readonly ProducerEntry[]
 }
 
-/** The greatest producer epoch. It cannot be bumped, so a marker may repeat it. */
+/**
+ * The maximum producer epoch. It cannot be bumped, so a marker is allowed to carry this epoch even
+ * if the producer already has it.
+ */
 const lastEpoch = 32_767
 
 const accept: SequenceVerdict = { kind: 'accept' }
 
 /**
- * Includes appended batches that are not yet durable: with several batches in flight, the second is
- * checked against the first while the first is still being flushed.
+ * The state includes appended batches that are not yet durable: with several batches in flight, the
+ * second is checked against the first while the first is still being flushed.
  *
  * Invariants: the remembered batches of a producer's epoch have consecutive sequences, and all lie
  * before `endOffset`.
@@ -66,7 +69,7 @@ const accept: SequenceVerdict = { kind: 'accept' }
 export class ProducerStates {
   #producers = new Map<number, ProducerRecord>()
   #endOffset = 0
-  /** The offset of the latest marker that belongs to any expired producer. */
+  /** The highest offset among the transaction markers of all producers that have expired. */
   #expiredMarkerOffset = -1
 
   /** End (exclusive) of the part of the log that the state covers. */
@@ -82,7 +85,7 @@ export class ProducerStates {
     return this.#producers.get(producerId)?.entry()
   }
 
-  /** Whether the producer has an open transaction here, in this epoch. */
+  /** Whether the producer has an open transaction in this partition with the given epoch. */
   isInTransaction({
     producerId,
     producerEpoch,
@@ -188,9 +191,9 @@ export class ProducerStates {
 
   /**
    * Handles a log truncation to `toOffset`. Returns true if the state is unaffected. Otherwise the
-   * state is cleared, because it cannot bring back the batches that it has evicted. The caller must
-   * then call `restore` with the latest snapshot at or before `toOffset` and replay the log from
-   * there.
+   * state is cleared: it cannot be rolled back, because only the most recent batches of each
+   * producer are remembered. The caller must then call `restore` with the latest snapshot at or
+   * before `toOffset`, and replay the log from that snapshot.
    */
   truncate(toOffset: number): boolean {
     if (toOffset >= this.#endOffset) return true
@@ -253,10 +256,11 @@ export class ProducerStates {
 }
 
 /**
- * Sequences start at 0 in every epoch and have no gaps. An unknown producer may continue at any
- * sequence if its state may have been lost, for example by expiry. Otherwise a first sequence above
- * 0 means that an earlier batch failed and will be retried. Appending the current batch would make
- * that retry fail permanently (KAFKA-15591).
+ * Checks the epoch and sequence number of a batch. Sequences start at 0 in every epoch and have no
+ * gaps. An unknown producer may continue at any sequence if its state may have been lost, for
+ * example because it expired. If no state can have been lost, a first sequence above 0 means that
+ * an earlier batch failed and will be retried. The current batch is then rejected, because
+ * appending it would make that retry fail permanently (KAFKA-15591).
  */
 function problemWithSequence(
   producer: ProducerRecord | undefined,
@@ -266,7 +270,7 @@ function problemWithSequence(
   if (producer !== undefined && batch.producerEpoch < producer.producerEpoch) {
     return 'INVALID_PRODUCER_EPOCH'
   }
-  // A coordinator's transactional records have no sequences.
+  // Transactional offset commits, which a coordinator writes, have no sequence numbers.
   if (batch.baseSequence < 0) return undefined
   if (
     producer === undefined ||

@@ -1,11 +1,11 @@
 // AlterPartition: a partition leader proposes a new ISR (KIP-497, KIP-841, KIP-903).
 //
-// Brokers resend a proposal when a connection breaks, so it may arrive late, twice or after its own
-// retry. The compare-and-set on the partition epoch makes that harmless: a duplicate of an accepted
-// proposal has a stale epoch. Rejecting an ineligible replica also bumps the epoch, because the
-// leader then drops the pending expansion and commits records that the replica lacks. If a
-// duplicate were accepted once the replica is eligible again, the replica could be elected without
-// those records.
+// A leader resends its proposal when a connection breaks, so a proposal may arrive late, twice or
+// after its own retry. A duplicate of an accepted proposal is harmless: its partition epoch is
+// stale. The epoch is also bumped when a proposal is rejected for an ineligible replica. The leader
+// then abandons the ISR expansion and commits records that the replica lacks. Without the bump, a
+// duplicate could be accepted once the replica is eligible again, and the replica could be elected
+// leader without those records.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { ElectionConfig } from '../image/effective-config.ts'
@@ -85,7 +85,8 @@ function alterOne(
   if (record === undefined) return altered(proposed, before)
   records.push(record)
   const after = partitionAfter(before, record)
-  // The new ISR completes a reassignment that removes the current leader.
+  // The leader changes here if the new ISR completes a reassignment that removes the current
+  // leader.
   if (after.leader !== brokerId) return failed(proposed, 'NEW_LEADER_ELECTED')
   return altered(proposed, after)
 }
@@ -135,8 +136,9 @@ function problemWithIsr(
 }
 
 /**
- * Every ISR member must be active and still be the incarnation that the leader saw catch up. For a
- * replica that joins the ISR, the proposal must include its broker epoch.
+ * Every proposed ISR member must be an active broker, and must not have restarted since the leader
+ * saw it catch up: its broker epoch must still match. For a replica that joins the ISR, the
+ * proposal must include the broker epoch.
  */
 function problemWithMembers(
   state: ControllerState,

@@ -64,10 +64,11 @@ export function checked(
 }
 
 /**
- * The initial ISR consists of the active replicas; the first of them is the leader. If that ISR is
- * smaller than min.insync.replicas, no record can be committed. In that case the replicas outside
- * the ISR are not missing any committed record, so they can take over if the leader loses its disk
- * (decision 21).
+ * Builds the record for a new partition. The initial ISR consists of the replicas on active
+ * brokers, and the first of them is the leader. If that ISR is smaller than min.insync.replicas, no
+ * record can be committed. The replicas outside the ISR are then not missing any committed record,
+ * so they are listed in `lastKnownElr` and can take over if the leader loses its disk (design
+ * decision 21).
  */
 export function newPartition(
   state: ControllerState,

@@ -1,13 +1,13 @@
-// The first records of a new cluster.
+// The first metadata records of a new cluster.
 
 import { firstUserRecords, type UserCredential } from '../image/users.ts'
 import { supportedFeatures } from '../records/features.ts'
 import type { MetadataRecord } from '../records/records.ts'
 
 /**
- * Written by the first controller of a cluster with an empty metadata log. Enables the highest
- * feature levels of this release and creates the initial users, without which no client could
- * authenticate to create others.
+ * Returns the records that the first controller writes to an empty metadata log. They enable the
+ * highest feature levels of this release and create the initial users. Without initial users, no
+ * client could authenticate in order to create further users.
  */
 export function firstRecords(
   users: readonly UserCredential[] = [],

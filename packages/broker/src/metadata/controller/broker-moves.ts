@@ -9,7 +9,8 @@ export interface BrokerMoves {
   /** Brokers that leave every ISR and lose their leaderships. */
   readonly leaving: ReadonlySet<number>
   /**
-   * A broker that this change unfences, so it may lead although the image still shows it fenced.
+   * A broker that this change unfences. It may be elected leader, although the metadata image still
+   * shows it as fenced.
    */
   readonly joining?: number
   /** A broker in `leaving` that may have lost data (unclean shutdown): it also leaves every ELR. */
@@ -18,7 +19,7 @@ export interface BrokerMoves {
   readonly emptied?: number
 }
 
-/** Changes for all affected partitions, in image order. */
+/** Returns the change records for all affected partitions, in the order of the metadata image. */
 export function partitionChangesFor(
   state: ControllerState,
   moves: BrokerMoves,

@@ -131,9 +131,10 @@ function problemWithFeatures(
 }
 
 /**
- * Rejects a registration while another process with the same id is alive, unless the new process
- * has the same log directories. Directories are locked, so the old process must have exited,
- * however recent its last heartbeat. This makes restarts fast.
+ * Rejects a registration while another process with the same broker id is alive, unless the new
+ * process has the same log directories. A running broker locks its directories, so in that case the
+ * old process must have exited, however recent its last heartbeat was. This exception lets a broker
+ * restart without waiting for its old session to expire.
  */
 function problemWithExisting(
   state: ControllerState,

@@ -25,8 +25,8 @@ const limits: ReadonlyMap<string, Limit> = new Map([
 ])
 
 /**
- * Maximum length of a client id that can have its own quota. A client id can be 32 KiB long, and
- * brokers keep the id of every client with a quota in memory.
+ * The maximum length of a client id that can have its own quota. The limit is needed because a
+ * client id can be 32 KiB long, and brokers keep the id of every client with a quota in memory.
  */
 export const maxClientIdLength = 255
 
@@ -58,7 +58,10 @@ export function alterClientQuotas(
   return { records: validateOnly ? [] : records, reply }
 }
 
-/** The entity's parts in canonical (stored) order. */
+/**
+ * Returns the parts of a quota entity (user, client id, IP address) in the canonical order in which
+ * they are stored.
+ */
 function entityOf({ entity }: NamedQuotaEntity): QuotaEntityPart[] {
   return quotaEntityTypes.flatMap(type => {
     const part = entity.find(each => each.type === type)

@@ -26,7 +26,7 @@ import type {
   ResourceReplacement,
 } from './types.ts'
 
-/** The resulting values of one resource, or an error. */
+/** The config values that one resource has after the requested changes, or an error. */
 type NewValues =
   | { readonly kind: 'values'; readonly values: ReadonlyMap<string, string> }
   | { readonly kind: 'refused'; readonly result: ItemResult }
@@ -76,7 +76,7 @@ function alter<R extends ConfigResource>(
   return { records: all, reply }
 }
 
-/** Validates the resulting values as a whole. */
+/** Validates the new config values of a resource together, to find conflicts between them. */
 function conflictWith(
   state: ControllerState,
   { type, name }: ConfigResource,

@@ -1,6 +1,6 @@
 // The active controller, which runs on the quorum leader and decides all metadata operations. The
-// driver appends the resulting records to the Raft log and replays them immediately, so the next
-// decision builds on them.
+// caller appends the resulting records to the Raft log and passes them to `replay` immediately,
+// without waiting for the commit, so that the next decision builds on them.
 
 import { assert, type Random } from '@klamm/base'
 import { imageAfter } from '../image/delta.ts'
@@ -72,9 +72,9 @@ export class Controller {
   #image: MetadataImage
 
   /**
-   * Every registered broker gets a full session starting at `nowMs`, because only the previous
-   * controller knew the time of its last heartbeat. The exception is the previous controller
-   * itself, whose last contact is known.
+   * Every registered broker gets a full session timeout starting at `nowMs`, because only the
+   * previous controller knew when each broker last sent a heartbeat. The exception is the broker
+   * that was the previous controller, for which `predecessor` gives the time of the last contact.
    */
   constructor(
     image: MetadataImage,
@@ -179,8 +179,8 @@ export class Controller {
   }
 
   /**
-   * `newDecoyKey` is a random key for deriving fake salts for unknown users. It is used only if the
-   * cluster has no such key yet.
+   * `newDecoyKey` is a random key from which fake salts for unknown users are derived. It is used
+   * only if the cluster has no such key yet.
    */
   alterScramCredentials(
     alterations: readonly CredentialAlteration[],
@@ -210,7 +210,7 @@ export class Controller {
     nextOffset: number,
     nowMs: number,
   ): Outcome<RegisterBrokerReply> {
-    assert(nextOffset > this.#image.position.offset, 'broker epoch must exceed the image offset')
+    assert(nextOffset > this.#image.position.offset, 'broker epoch must exceed the metadata offset')
     const outcome = registerBroker(this.#state(), request, nextOffset, nowMs)
     const { error, brokerEpoch } = outcome.reply
     if (error === 'NONE') this.#heartbeats.touch(request.brokerId, brokerEpoch, -1, nowMs)
@@ -276,9 +276,9 @@ export class Controller {
 }
 
 /**
- * The session start time for the broker that was the previous controller. The session counts from
- * that broker's last contact, but the broker gets at least a third of the session timeout to send a
- * heartbeat. If its process has exited, the session counts as expired.
+ * The session start time for the broker that was the previous controller. The session is measured
+ * from the last contact with that broker, but the broker gets at least a third of the session
+ * timeout to send a heartbeat. If its process has exited, the session is treated as expired.
  */
 function sessionStartMs(
   { lastContactMs }: Predecessor,

@@ -1,24 +1,25 @@
 // Moves load off a broker with a full disk, which can neither accept produced records nor
-// replicate. The broker reports cordoned log directories in its heartbeats (KIP-1066). While other
-// brokers have space, it gets no new replicas, hands over its leaderships where possible, and
-// leaves every ISR that is large enough without it.
+// replicate. Such a broker is called cordoned: it reports cordoned log directories in its
+// heartbeats (KIP-1066). As long as other brokers have free space, a cordoned broker gets no new
+// replicas, its leaderships are transferred where possible, and it is removed from every ISR that
+// is large enough without it.
 
 import type { PartitionChangeRecord } from '../records/records.ts'
 import { changePartition, without } from './partition-change.ts'
 import { type ControllerState, ElectionConfigs } from './state.ts'
 
 /**
- * How long a broker must be cordoned (report a full disk) before load is moved off it, in ms. By
- * then all brokers that share the disk have reported that it is full, so no load moves between
- * those brokers.
+ * How long a broker must be cordoned (report a full disk) before load is moved off it, in ms.
+ * Several brokers may share one disk; the delay gives all of them time to report that it is full,
+ * so that no load is moved from one of them to another.
  */
 const graceMs = 5_000
 
 /**
  * Moves the broker's leaderships to ISR members with free space, and removes the broker from the
- * ISRs of those partitions. The broker is removed from its other ISRs only once after its disk
- * fills up. A caught-up replica may rejoin, and repeating the removal would make it leave and
- * rejoin the ISR with every heartbeat.
+ * ISRs of those partitions. The broker is removed from its other ISRs only on the first call after
+ * its disk fills up. A caught-up replica may rejoin the ISR, so repeating the removal would make it
+ * leave and rejoin with every heartbeat.
  */
 export function cordonRecords(
   state: ControllerState,

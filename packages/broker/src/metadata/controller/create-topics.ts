@@ -176,7 +176,10 @@ function failed(name: string, { error, message }: ItemResult): CreatedTopic {
 class NameCheck {
   readonly #state: ControllerState
   readonly #duplicates = new Set<string>()
-  /** Topic names by collision key; built lazily, for the first name that can collide. */
+  /**
+   * Existing topic names by `collisionKey`. Names collide if they differ only in '.' and '_'. The
+   * map is built lazily, when the first name that contains one of those characters is checked.
+   */
   #colliding: Map<string, string> | undefined
   /** The topics without duplicates, in request order. */
   readonly distinct: readonly NewTopic[]

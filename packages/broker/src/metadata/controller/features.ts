@@ -42,7 +42,8 @@ function problemWith(
   const now = image.featureLevel(name)
   if (level > now && direction !== 'up')
     return `The new level of a downgrade must not exceed the current level, ${now}.`
-  // No downgrades: records written at the higher level remain in the log.
+  // Downgrades are not supported, because records that were written at the higher level remain in
+  // the metadata log.
   return level < now ? `Downgrading from level ${now} is not supported.` : undefined
 }
 

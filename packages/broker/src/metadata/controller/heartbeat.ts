@@ -1,4 +1,5 @@
-// BrokerHeartbeat (KIP-631): renews the session and requests fencing, unfencing or shutdown.
+// Handles BrokerHeartbeat (KIP-631), with which a broker renews its session and asks to be fenced,
+// unfenced or shut down.
 
 import type { BrokerImage } from '../image/cluster.ts'
 import { type MetadataRecord, noLeader } from '../records/records.ts'
@@ -46,7 +47,8 @@ function nextState(
 ): NextState {
   if (broker.fenced) {
     if (request.wantShutDown) return 'shutDown'
-    // A broker that began a controlled shutdown can only return as a new incarnation.
+    // A broker that has begun a controlled shutdown stays fenced until it restarts and registers
+    // again.
     if (request.wantFence || broker.inControlledShutdown) return 'fenced'
     return isCaughtUp(state, broker, request) ? 'unfenced' : 'fenced'
   }
@@ -120,8 +122,9 @@ function change(
 }
 
 /**
- * Whether the broker has applied its registration (the offset of that record is the broker's epoch)
- * and its latest loss of leadership. Until it has, the broker could act as a stale leader.
+ * Whether the broker has applied both the metadata record of its registration (whose offset is the
+ * broker's epoch) and the record with which it last lost a leadership. Until it has applied both,
+ * the broker could act as a stale leader.
  */
 function isCaughtUp(
   { heartbeats }: ControllerState,

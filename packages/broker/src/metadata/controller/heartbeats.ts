@@ -72,7 +72,9 @@ export class BrokerHeartbeats {
     return true
   }
 
-  /** Whether the broker has been cordoned since `sinceMs` or earlier. */
+  /**
+   * Whether the broker is cordoned (reports a full disk), and has been since `sinceMs` or earlier.
+   */
   isCordoned(brokerId: number, sinceMs = Number.POSITIVE_INFINITY): boolean {
     const since = this.#sessions.get(brokerId)?.cordonedSinceMs
     return since !== undefined && since <= sinceMs
@@ -96,8 +98,8 @@ export class BrokerHeartbeats {
   }
 
   /**
-   * An offset at or after the broker's latest loss of leadership; -1 if it has lost none in this
-   * session.
+   * A metadata offset at or after the record with which the broker last lost a leadership; -1 if it
+   * has not lost any in this session.
    */
   lossOffset(brokerId: number): number {
     return this.#sessions.get(brokerId)?.lossOffset ?? -1

@@ -1,5 +1,5 @@
-// A broker reports that its logs of some partitions are corrupt or lack acknowledged records. These
-// replicas count as empty until they have caught up again.
+// Handles a broker's report that its logs of some partitions are corrupt or are missing
+// acknowledged records. Those replicas are treated as empty until they have caught up again.
 
 import type { MetadataRecord } from '../records/records.ts'
 import { changePartition } from './partition-change.ts'
@@ -9,7 +9,7 @@ import type { LostReplicasReply, LostReplicasRequest, Outcome } from './types.ts
 /**
  * Removes the replicas from the ISR and ELR and elects new leaders where needed. If no other
  * replica is known to be complete, the partition stays leaderless rather than lose acknowledged
- * records. Fails with STALE_BROKER_EPOCH for another incarnation of the broker.
+ * records. Fails with STALE_BROKER_EPOCH unless the broker is registered with the request's epoch.
  */
 export function lostReplicas(
   state: ControllerState,

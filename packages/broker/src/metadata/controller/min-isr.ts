@@ -1,5 +1,6 @@
-// Updates eligible leader replicas when min.insync.replicas changes. With a lower value a leader
-// can immediately commit records that the ELR lacks, so the same Raft entry must clear the ELR.
+// Updates the eligible leader replicas (ELR) when min.insync.replicas changes. Once the value is
+// lowered, a leader can immediately commit records that the ELR members do not have, so the Raft
+// entry that changes the config must also clear the ELR.
 
 import { imageAfter } from '../image/delta.ts'
 import type { ConfigRecord, PartitionChangeRecord } from '../records/records.ts'

@@ -10,19 +10,28 @@ import {
   type TopicId,
 } from '../records/records.ts'
 
-/** Which replicas an election may choose, apart from keeping the current leader. */
+/** The kind of leader election, which determines the replicas that may become the leader. */
 export type Election =
-  /** Any replica known to hold all committed records. */
+  /**
+   * Keeps the current leader if possible; otherwise elects any replica that is known to hold all
+   * committed records.
+   */
   | 'online'
   /** Like `online`, but prefers the first replica over the current leader. */
   | 'preferred'
-  /** Any active replica if there is no clean candidate. May lose records. */
+  /**
+   * Like `online`, but if no available replica is known to hold all committed records, elects any
+   * active replica. This may lose records.
+   */
   | 'unclean'
 
 export interface ElectionContext {
   readonly election: Election
   readonly config: ElectionConfig
-  /** Whether the broker is active (or is unfenced by this change) and remains so. */
+  /**
+   * Whether the broker is active, or is unfenced by this change, and will still be active after the
+   * change.
+   */
   mayLead(brokerId: number): boolean
 }
 
@@ -77,7 +86,7 @@ export function partitionTowards(
   return { ...elected, lastKnownElr: elected.lastKnownElr.filter(isUnproven) }
 }
 
-/** The record of the change; undefined when it changes nothing. */
+/** Returns the metadata record for the change, or undefined if the partition stays the same. */
 export function changePartition(
   topicId: TopicId,
   partitionIndex: number,
@@ -152,8 +161,8 @@ function eligibleAfter(
 
 /**
  * Computes the new last known ELR: the last leader, which had the longest log, followed by the
- * replicas that would be in the ELR if they had shut down cleanly. Those replicas are the only
- * candidates if the leader's disk never returns (decision 21).
+ * replicas that would be in the ELR if they had shut down cleanly. If the last leader's disk is
+ * lost permanently, those replicas are the only candidates for leadership (design decision 21).
  */
 function lastKnownAfter(
   before: PartitionImage,
@@ -179,7 +188,8 @@ function elect(partition: PartitionImage, context: ElectionContext): PartitionIm
     leader: unclean,
     isr: [unclean],
     elr: [],
-    // The other replicas truncate to the new leader's log, even if it lacks records.
+    // If the new leader is not in the last known ELR, clear that list: the other replicas will
+    // truncate to the new leader's log, even if that log lacks records.
     lastKnownElr: lastKnownElr.includes(unclean) ? lastKnownElr : [],
     leaderRecoveryState: 'recovering',
   }

@@ -1,5 +1,5 @@
-// Validates the topic and group configs of queues and dead letters against each other and against
-// the feature levels.
+// Validates the topic and group configs that set up queues and dead-letter topics. They are checked
+// against each other and against the cluster's feature levels.
 
 import { excerpt, listOf } from '../../config/definition.ts'
 import { brokerValue, topicValue } from '../../config/effective.ts'

@@ -10,7 +10,10 @@ import type { ItemResult } from './types.ts'
 /** Tracks the replicas added by one request. */
 export class ReplicaBudget {
   readonly #state: ControllerState
-  /** Replica counts by broker id; computed only once a broker with a limit is involved. */
+  /**
+   * The number of replicas on each broker, by broker id. Computed lazily, when the request first
+   * adds a replica to a broker that has a limit.
+   */
   #counts: Map<number, number> | undefined
 
   constructor(state: ControllerState) {

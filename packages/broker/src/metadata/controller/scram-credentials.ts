@@ -7,7 +7,8 @@ import { type ControllerState, layersOf, noError, refused } from './state.ts'
 import type { AlteredUser, CredentialAlteration, ItemResult, Outcome } from './types.ts'
 
 /**
- * ACLs are enforced once the first user exists, and only a super user can create the first ACLs.
+ * ACLs are enforced once the first user exists, so without a super user no client could create the
+ * first ACLs.
  */
 const noSuperUser = 'super.users must be set before the first user is created.'
 
@@ -26,9 +27,9 @@ const minIterations = 4_096
 const maxIterations = 16_384
 
 /**
- * Returns one result per user, in order of first appearance. A user's alterations are atomic.
- * `newDecoyKey` (for the fake salts of unknown users) is stored only when the first user is
- * created; see `UsersImage`.
+ * Returns one result per user, in order of first appearance. The alterations of one user are
+ * applied atomically. `newDecoyKey` is the key from which fake salts for unknown users are derived;
+ * it is stored only when the first user is created (see `UsersImage`).
  */
 export function alterScramCredentials(
   state: ControllerState,

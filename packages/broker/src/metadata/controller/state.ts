@@ -49,7 +49,7 @@ export function layersOf({ image, options }: ControllerState): BrokerLayers {
   return clusterLayers(image, options.staticConfigs)
 }
 
-/** Looks up and caches the election configs of topics. */
+/** Looks up and caches, for each topic, the configs that affect leader elections. */
 export class ElectionConfigs {
   readonly #image: MetadataImage
   readonly #layers: BrokerLayers

@@ -1,4 +1,4 @@
-// Topic name validation, including collisions in metric names.
+// Validates topic names, and detects different topic names that would map to the same metric name.
 
 /** The audit log topic, used when ACLs are enforced. */
 export const auditTopic = '__audit_log'

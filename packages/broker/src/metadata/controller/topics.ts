@@ -137,7 +137,8 @@ function problemWithCount(
     return refused('INVALID_PARTITIONS', message)
   }
   if (isInternalTopic(topic.name)) {
-    // A group's partition is derived from the group id and the partition count.
+    // For example, the __consumer_offsets partition that stores a group is derived from the group
+    // id and the partition count.
     const message =
       `The number of partitions of the internal topic ${topic.name} cannot be changed: ` +
       'existing keys would map to different partitions.'

@@ -23,7 +23,10 @@ export interface Outcome<Reply> {
   readonly reply: Reply
 }
 
-/** The result for one item of a request. `message` is human-readable; undefined with `NONE`. */
+/**
+ * The result for one item of a request, such as one topic. `message` describes the error for a
+ * human reader, and is undefined if `error` is NONE.
+ */
 export interface ItemResult {
   readonly error: ErrorName
   readonly message: string | undefined
@@ -31,7 +34,7 @@ export interface ItemResult {
 
 export interface NewConfig {
   readonly name: string
-  /** Undefined represents null on the wire, which is rejected. */
+  /** Undefined if the client sent a null value, which the controller rejects. */
   readonly value: string | undefined
 }
 
@@ -65,7 +68,7 @@ export interface CreatedTopic extends ItemResult {
   readonly configs: ReadonlyMap<string, string>
 }
 
-/** By name or by id; exactly one is given. */
+/** Identifies a topic by name or by id. Exactly one of the two must be set. */
 export interface TopicReference {
   readonly name: string | undefined
   readonly topicId: TopicId | undefined
@@ -114,7 +117,10 @@ export interface ResourceReplacement extends ConfigResource {
 
 export interface AlteredResource extends ItemResult, ConfigResource {}
 
-/** A quota entity as sent by a client: parts in any order, types not yet validated. */
+/**
+ * A quota entity as sent by a client. Its (type, name) pairs may be in any order, and the types
+ * have not been validated yet.
+ */
 export interface NamedQuotaEntity {
   readonly entity: readonly { readonly type: string; readonly name: string | undefined }[]
 }
@@ -131,7 +137,10 @@ export interface QuotaAlteration extends NamedQuotaEntity {
 export interface AclFilter {
   readonly resourceType: AclResourceType | undefined
   readonly resourceName: string | undefined
-  /** `match` selects all ACLs that apply to the named resource, including prefixed and `*`. */
+  /**
+   * `match` selects all ACLs that apply to the named resource, including prefixed ACLs and ACLs for
+   * the wildcard `*`.
+   */
   readonly patternType: AclPatternType | 'any' | 'match'
   readonly principal: string | undefined
   readonly host: string | undefined
@@ -169,7 +178,10 @@ export interface ProposedPartition {
   readonly partitionEpoch: number
   readonly newIsr: readonly {
     readonly brokerId: number
-    /** -1 if unknown to the leader; allowed only for current ISR members. */
+    /**
+     * -1 if the leader does not know the broker's epoch. That is allowed only for brokers that are
+     * already in the ISR.
+     */
     readonly brokerEpoch: number
   }[]
   readonly leaderRecoveryState: LeaderRecoveryState
@@ -188,7 +200,10 @@ export interface AlterPartitionRequest {
 export interface AlteredPartition {
   readonly partitionIndex: number
   readonly error: ErrorName
-  /** The resulting state; valid only with `NONE`. */
+  /**
+   * This and the following fields are the partition's resulting state. They are valid only if
+   * `error` is NONE.
+   */
   readonly leaderId: number
   readonly leaderEpoch: number
   readonly isr: readonly number[]
@@ -288,7 +303,9 @@ export interface ReassignedPartition extends ItemResult {
 
 export interface AllocateProducerIdsReply {
   readonly error: ErrorName
-  /** The block is [producerIdStart, producerIdStart + producerIdCount). */
+  /**
+   * The allocated block of producer ids is [producerIdStart, producerIdStart + producerIdCount).
+   */
   readonly producerIdStart: number
   readonly producerIdCount: number
 }

@@ -1,4 +1,4 @@
-// The ACLs of an image, indexed by resource pattern.
+// The ACLs in a metadata image, indexed by resource pattern.
 
 import { present } from '@klamm/base'
 import {
@@ -21,7 +21,9 @@ export class AclsImage {
 
   readonly #byPattern: PersistentMap<Rules>
   readonly size: number
-  /** Lengths of the existing prefixes, longest first; computed lazily. */
+  /**
+   * For each resource type, the name lengths of the prefixed ACLs, longest first. Computed lazily.
+   */
   readonly #prefixLengths = new Map<AclResourceType, readonly number[]>()
 
   constructor(byPattern: PersistentMap<Rules>, size: number) {
@@ -47,10 +49,10 @@ export class AclsImage {
     }
   }
 
-  /** Sorted by pattern, then by rule. */
+  /** All ACLs, sorted by resource pattern and then by `ruleKey`. */
   all(): Acl[] {
     return this.#byPattern.sortedKeys().flatMap(key => {
-      const rules = present(this.#byPattern.get(key), 'a listed ACL pattern has no entry')
+      const rules = present(this.#byPattern.get(key), 'ACL pattern is missing from the map')
       return [...rules.keys()].sort().map(rule => present(rules.get(rule), 'ACL rule is missing'))
     })
   }
@@ -118,7 +120,7 @@ function patternKey({ resourceType, patternType, resourceName }: AclPattern): st
   return `${resourceType}/${patternType}/${resourceName}`
 }
 
-/** Identifies an ACL within its pattern. */
+/** Identifies an ACL among the ACLs that have the same resource pattern. */
 function ruleKey({ principal, host, operation, permission }: Acl): string {
   return JSON.stringify([principal, host, operation, permission])
 }

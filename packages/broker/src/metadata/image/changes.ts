@@ -1,5 +1,6 @@
-// The difference between two images, which a broker's metadata publishers act on. Works for both a
-// single log entry and a snapshot that skips many. The cost is proportional to the difference.
+// The difference between two metadata images, which is passed to a broker's metadata publishers.
+// The images may be one log entry apart or, after a snapshot is loaded, many entries apart. The
+// cost of computing the difference is proportional to its size.
 
 import type { ConfigResourceType, TopicId } from '../records/records.ts'
 import type { BrokerImage } from './cluster.ts'

@@ -1,4 +1,4 @@
-// The brokers of an image, and the delta that replays records about them.
+// The brokers in a metadata image, and `ClusterDelta`, which applies broker records to them.
 
 import { assert, present } from '@klamm/base'
 import type {
@@ -29,7 +29,7 @@ export interface BrokerImage {
 export class ClusterImage {
   static readonly empty = new ClusterImage(new Map())
 
-  /** By id; in the order of their registration. */
+  /** The brokers by id, in the order in which they registered. */
   readonly brokers: ReadonlyMap<number, BrokerImage>
 
   constructor(brokers: ReadonlyMap<number, BrokerImage>) {
@@ -57,7 +57,7 @@ export class ClusterImage {
   /** Sorted by id. */
   toRecords(): MetadataRecord[] {
     return this.sortedIds().map(id => {
-      const broker = present(this.brokers.get(id), 'a listed broker id is not in the image')
+      const broker = present(this.brokers.get(id), 'broker is missing from the metadata image')
       return {
         kind: 'registerBroker',
         brokerId: id,
@@ -106,7 +106,7 @@ export class ClusterDelta {
     const brokers = this.#mutable()
     assert(
       brokers.get(brokerId)?.epoch === brokerEpoch,
-      "the broker to unregister must be registered with the record's broker epoch",
+      "cannot unregister the broker: it is not registered with the record's broker epoch",
     )
     brokers.delete(brokerId)
   }
@@ -114,7 +114,7 @@ export class ClusterDelta {
   replayChange(record: BrokerChangeRecord): void {
     const brokers = this.#mutable()
     const before = present(brokers.get(record.brokerId), 'broker change for an unknown broker')
-    assert(before.epoch === record.brokerEpoch, 'a change must have the current broker epoch')
+    assert(before.epoch === record.brokerEpoch, 'broker change has the wrong broker epoch')
     brokers.set(record.brokerId, {
       ...before,
       fenced: record.fenced ?? before.fenced,

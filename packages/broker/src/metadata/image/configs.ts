@@ -1,4 +1,5 @@
-// The dynamic configs of an image: values set at run time for topics, brokers and other resources.
+// The dynamic configs in a metadata image: the values that were set at run time for topics, brokers
+// and other resources.
 
 import { present } from '@klamm/base'
 import type { ConfigRecord, ConfigResourceType, MetadataRecord } from '../records/records.ts'
@@ -32,7 +33,7 @@ export class ConfigsImage {
   resources(): ResourceConfigs[] {
     return this.#byResource
       .sortedKeys()
-      .map(key => present(this.#byResource.get(key), 'a listed config resource has no entry'))
+      .map(key => present(this.#byResource.get(key), 'config resource is missing from the map'))
   }
 
   differences(after: ConfigsImage): MapDifference<ResourceConfigs>[] {

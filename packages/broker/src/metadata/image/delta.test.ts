@@ -140,16 +140,16 @@ test('records that do not fit the image are bugs', () => {
   const unfit: readonly (readonly [MetadataRecord, string])[] = [
     [topic('A', 'b'), 'a topic id must be unique'],
     [topic('B', 'a'), 'topic names must be unique'],
-    [{ kind: 'removeTopic', topicId: 'B' }, 'a removed topic must exist'],
+    [{ kind: 'removeTopic', topicId: 'B' }, 'cannot remove the topic'],
     [partition('A', 2), 'partitions must be added in index order'],
-    [partition('B', 0), 'a changed topic must exist'],
+    [partition('B', 0), 'cannot change an unknown topic'],
     [change('A', { leader: 2, isr: [1] }), 'the leader must be in the ISR'],
     [change('A', { isr: [1, 3] }), 'the ISR must be a subset of the replicas'],
     [change('A', { isr: [1, 1] }), 'the ISR members must be distinct'],
-    [change('A', { elr: [2] }), 'ISR and ELR are disjoint'],
+    [change('A', { elr: [2] }), 'the ISR and the ELR must be disjoint'],
     [change('A', { replicas: [1, 1, 2] }), 'replicas must be distinct'],
     [broker(1, 4), 'a broker epoch must not decrease'],
-    [{ kind: 'unregisterBroker', brokerId: 1, brokerEpoch: 4 }, 'the broker to unregister'],
+    [{ kind: 'unregisterBroker', brokerId: 1, brokerEpoch: 4 }, 'cannot unregister the broker'],
     [
       {
         kind: 'brokerChange',
@@ -158,7 +158,7 @@ test('records that do not fit the image are bugs', () => {
         fenced: false,
         inControlledShutdown: undefined,
       },
-      'the current broker epoch',
+      'the wrong broker epoch',
     ],
   ]
   for (const [record, invariant] of unfit) {

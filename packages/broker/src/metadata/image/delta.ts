@@ -1,5 +1,5 @@
-// Applies records to an image. Creating a delta is cheap; the cost of a replay is proportional to
-// the change.
+// Applies metadata records to a metadata image. Creating a `MetadataDelta` is cheap, and the cost
+// of replaying records is proportional to what they change.
 
 import { assert, unreachable } from '@klamm/base'
 import type { FeatureLevelRecord, MetadataRecord, ProducerIdsRecord } from '../records/records.ts'
@@ -90,7 +90,10 @@ export class MetadataDelta {
     }
   }
 
-  /** The image with everything replayed so far; `position` is that of the last record. */
+  /**
+   * Returns a new image that includes all records replayed so far. `position` is the log position
+   * of the last record.
+   */
   apply(position: LogPosition): MetadataImage {
     assert(position.offset >= this.#image.position.offset, 'the image offset must not decrease')
     return new MetadataImage(position, {
@@ -118,7 +121,7 @@ export class MetadataDelta {
   }
 }
 
-/** The image after the records of one raft entry. */
+/** Returns the image that results from applying the records of one Raft entry. */
 export function imageAfter(
   image: MetadataImage,
   records: readonly MetadataRecord[],

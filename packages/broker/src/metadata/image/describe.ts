@@ -17,7 +17,7 @@ export function describeImage(image: MetadataImage): string {
     lines.push(describeBroker(present(image.cluster.broker(id), 'broker id is not in the image')))
   }
   for (const name of image.topics.sortedNames()) {
-    const topic = present(image.topics.byName(name), 'a listed topic name is not in the image')
+    const topic = present(image.topics.byName(name), 'topic name is not in the image')
     lines.push(`topic ${name}`)
     topic.partitions.forEach((partition, index) => {
       lines.push(`  ${name}-${index} ${describePartition(partition)}`)

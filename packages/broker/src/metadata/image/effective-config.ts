@@ -1,4 +1,5 @@
-// Resolves effective configs from the dynamic config layers of an image.
+// Resolves the effective value of configs from the dynamic configs in a metadata image and the
+// static broker configs.
 
 import { type BrokerLayers, topicValue } from '../../config/effective.ts'
 import { isTrue, numberOf } from '../../config/topic-config.ts'
@@ -6,7 +7,10 @@ import type { MetadataImage } from './image.ts'
 
 const noConfigs: ReadonlyMap<string, string> = new Map()
 
-/** The config layers of one broker; `staticConfigs` is its startup config. */
+/**
+ * The config layers of one broker: its own dynamic configs, the cluster-wide dynamic defaults, and
+ * `staticConfigs`, with which the broker was started.
+ */
 export function brokerLayers(
   image: MetadataImage,
   brokerId: number,
@@ -20,8 +24,8 @@ export function brokerLayers(
 }
 
 /**
- * The layers for configs that all brokers must agree on, without per-broker overrides. Correct as
- * long as all brokers have the same static values.
+ * The config layers without per-broker overrides, for configs on which all brokers must agree. The
+ * brokers agree only as long as they all have the same static values.
  */
 export function clusterLayers(
   image: MetadataImage,

@@ -1,5 +1,6 @@
-// A digest of an image's content, independent of its history. Checkers compare it between brokers
-// at the same log position. Not a cryptographic hash.
+// A hash of the content of a metadata image, independent of the records that produced it.
+// Consistency checks compare the hashes of brokers that are at the same log position. The hash is
+// not cryptographic.
 
 import { batchToPlain } from '../records/registry.ts'
 import type { MetadataImage } from './image.ts'

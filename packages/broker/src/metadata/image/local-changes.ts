@@ -31,9 +31,9 @@ export interface LocalChanges {
    * the ISR or the replicas.
    */
   readonly leading: readonly LocalPartition[]
-  /** This broker follows `partition.leader`. */
+  /** Partitions for which this broker is a follower of `partition.leader`. */
   readonly following: readonly LocalPartition[]
-  /** There is no leader: nothing is appended and nothing fetched. */
+  /** Partitions that have no leader. This broker neither appends nor fetches records for them. */
   readonly leaderless: readonly LocalPartition[]
 }
 

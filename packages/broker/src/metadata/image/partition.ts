@@ -21,8 +21,8 @@ export interface PartitionImage {
   readonly elr: readonly number[]
   /**
    * Replicas that had all committed records when they stopped, but may have lost some records
-   * since. The last leader comes first. These replicas are elected in this order when the ISR and
-   * ELR are empty.
+   * since. The last leader comes first, and is elected when the ISR and ELR are empty. An unclean
+   * election also considers the other replicas, in this order.
    */
   readonly lastKnownElr: readonly number[]
   readonly addingReplicas: readonly number[]
@@ -88,7 +88,7 @@ function checked(partition: PartitionImage): PartitionImage {
   for (const id of isr) assert(replicas.includes(id), 'the ISR must be a subset of the replicas')
   for (const id of elr) {
     assert(replicas.includes(id), 'every ELR member must be a replica')
-    assert(!isr.includes(id), 'ISR and ELR are disjoint')
+    assert(!isr.includes(id), 'the ISR and the ELR must be disjoint')
   }
   assert(leader === noLeader || isr.includes(leader), 'the leader must be in the ISR')
   return partition

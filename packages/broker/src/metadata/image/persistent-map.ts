@@ -17,7 +17,10 @@ export interface MapDifference<V> {
   readonly after: V | undefined
 }
 
-/** Values must not be undefined, which means absent. Iteration order is unspecified. */
+/**
+ * A value must not be undefined, because undefined represents an absent key. The iteration order is
+ * unspecified.
+ */
 export class PersistentMap<V> {
   readonly #buckets: readonly Bucket<V>[]
   readonly size: number

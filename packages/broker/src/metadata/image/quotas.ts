@@ -1,14 +1,14 @@
-// The client quotas of an image (KIP-546), for users, client ids and IP addresses.
+// The client quotas in a metadata image (KIP-546), for users, client ids and IP addresses.
 
 import { present } from '@klamm/base'
 import type { ClientQuotaRecord, MetadataRecord, QuotaEntityPart } from '../records/records.ts'
 import { PersistentMap } from './persistent-map.ts'
 
-/** The limits of one entity; never empty. */
+/** The quotas of one entity, such as a user or a client id. `limits` is never empty. */
 export interface EntityQuotas {
   /** In the order of `quotaEntityTypes`. */
   readonly entity: readonly QuotaEntityPart[]
-  /** By Kafka's names: `producer_byte_rate` and so on. */
+  /** The quota values by their Kafka name, for example `producer_byte_rate`. */
   readonly limits: ReadonlyMap<string, number>
 }
 
@@ -36,7 +36,7 @@ export class QuotasImage {
   all(): EntityQuotas[] {
     return this.#byEntity
       .sortedKeys()
-      .map(key => present(this.#byEntity.get(key), 'a listed quota entity has no entry'))
+      .map(key => present(this.#byEntity.get(key), 'quota entity is missing from the map'))
   }
 
   with(changes: ReadonlyMap<string, EntityQuotas | undefined>): QuotasImage {

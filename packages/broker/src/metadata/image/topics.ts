@@ -1,4 +1,5 @@
-// The topics and partitions of an image, and the delta that replays records about them.
+// The topics and partitions in a metadata image, and `TopicsDelta`, which applies topic and
+// partition records to them.
 
 import { assert, present } from '@klamm/base'
 import {
@@ -78,7 +79,10 @@ export class TopicsImage {
     return this.#idByName.sortedKeys()
   }
 
-  /** Topics that are not the same object in `after`, by id. */
+  /**
+   * The topics that were created, changed or deleted in `after`, keyed by topic id. Topics are
+   * compared by object identity.
+   */
   differences(after: TopicsImage): MapDifference<TopicImage>[] {
     return this.#byId.differences(after.#byId)
   }
@@ -103,7 +107,7 @@ export class TopicsImage {
   toRecords(): MetadataRecord[] {
     const records: MetadataRecord[] = []
     for (const name of this.sortedNames()) {
-      const topic = present(this.byName(name), 'a listed topic name is not in the image')
+      const topic = present(this.byName(name), 'topic name is not in the image')
       records.push({ kind: 'topic', topicId: topic.id, name })
       topic.partitions.forEach((partition, index) => {
         records.push(partitionToRecord(topic.id, index, partition))
@@ -113,7 +117,10 @@ export class TopicsImage {
   }
 }
 
-/** A topic being changed; the delta owns its partition list. */
+/**
+ * A topic that a `TopicsDelta` is changing. The partition list is a copy, which the delta may
+ * modify.
+ */
 interface ChangedTopic {
   readonly id: TopicId
   readonly name: string
@@ -138,7 +145,7 @@ export class TopicsDelta {
   }
 
   replayRemoveTopic({ topicId }: RemoveTopicRecord): string {
-    const topic = present(this.#find(topicId), 'a removed topic must exist before its removal')
+    const topic = present(this.#find(topicId), 'cannot remove the topic: it does not exist')
     this.#changed.set(topicId, undefined)
     this.#created.delete(topic.name)
     return topic.name
@@ -175,8 +182,8 @@ export class TopicsDelta {
   #mutable(topicId: TopicId): ChangedTopic {
     const changed = this.#changed.get(topicId)
     if (changed !== undefined) return changed
-    assert(!this.#changed.has(topicId), 'a removed topic must not be changed')
-    const topic = present(this.#image.byId(topicId), 'a changed topic must exist')
+    assert(!this.#changed.has(topicId), 'cannot change the topic: it has been removed')
+    const topic = present(this.#image.byId(topicId), 'cannot change an unknown topic')
     const own = { id: topicId, name: topic.name, partitions: topic.partitions.slice() }
     this.#changed.set(topicId, own)
     return own

@@ -1,4 +1,4 @@
-// The SCRAM users of an image and their credentials (KIP-554).
+// The SCRAM users in a metadata image, and their credentials (KIP-554).
 
 import { present } from '@klamm/base'
 import {
@@ -69,7 +69,7 @@ export class UsersImage {
       }
       this.#profiles = [...found.keys()]
         .sort()
-        .map(key => present(found.get(key), 'a listed SCRAM profile has no entry'))
+        .map(key => present(found.get(key), 'SCRAM profile is missing from the map'))
     }
     return this.#profiles
   }
@@ -78,7 +78,7 @@ export class UsersImage {
   all(): UserCredential[] {
     return this.#credentials
       .sortedKeys()
-      .map(key => present(this.#credentials.get(key), 'a listed SCRAM credential has no entry'))
+      .map(key => present(this.#credentials.get(key), 'SCRAM credential is missing'))
   }
 
   with(changes: ReadonlyMap<string, UserCredential | undefined>, decoyKey: string): UsersImage {
@@ -130,7 +130,7 @@ export class UsersDelta {
   }
 }
 
-/** Unambiguous because mechanism names contain no slash. */
+/** The key is unambiguous, because mechanism names contain no slash. */
 function keyOf(user: string, mechanism: ScramMechanismName): string {
   return `${mechanism}/${user}`
 }

@@ -28,7 +28,7 @@ export type Placement =
   | { readonly kind: 'placed'; readonly replicas: readonly (readonly number[])[] }
   | { readonly kind: 'impossible'; readonly reason: string }
 
-/** One broker while replicas are being placed. */
+/** The state of one broker during replica placement. */
 interface Candidate {
   readonly id: number
   readonly zone: number

@@ -1,6 +1,6 @@
 // The ACL model (KIP-11, KIP-290): an ACL allows or denies a principal one operation on the
-// resources that match a pattern. Kafka's codes are derived from the order of each list: never
-// reorder, only append.
+// resources that match a pattern. Kafka's wire codes are derived from the position of each value in
+// the lists below, so never reorder a list; only append to it.
 
 export const aclResourceTypes = [
   'topic',

@@ -3,8 +3,9 @@
 import type { FeatureRange } from './records.ts'
 
 /**
- * Versions the metadata log format. A broker must stop on an unknown record, so new record types
- * are written only after all brokers are upgraded and an operator raises the level.
+ * The feature whose level is the version of the metadata log format. A broker must stop when it
+ * reads an unknown record, so new record types are written only after all brokers are upgraded and
+ * an operator raises the level.
  */
 export const klammVersion = 'klamm.version'
 
@@ -46,7 +47,7 @@ export const supportedFeatures: readonly FeatureRange[] = [
   metadataVersion,
 ]
 
-/** The finalized levels, as a metadata image has them. */
+/** The part of `MetadataImage` that returns finalized feature levels. */
 interface Levels {
   featureLevel(name: string): number
 }

@@ -39,7 +39,10 @@ export const text = scalar('string', (value): value is string => typeof value ==
 
 export const flag = scalar('boolean', (value): value is boolean => typeof value === 'boolean')
 
-/** A string enum, encoded as its index: never reorder, only append. */
+/**
+ * A string enum. A value is encoded as its index in `values`, so never reorder that list; only
+ * append to it.
+ */
 export function oneOf<T extends string>(values: readonly T[]): PlainCodec<T> {
   const texts: readonly string[] = values
   return {

@@ -11,7 +11,10 @@ export interface Endpoint {
   readonly listener: string
   readonly host: string
   readonly port: number
-  /** Kafka's code: 0 PLAINTEXT, 1 SSL, 2 SASL_PLAINTEXT, 3 SASL_SSL. */
+  /**
+   * The security protocol as Kafka encodes it: 0 is PLAINTEXT, 1 is SSL, 2 is SASL_PLAINTEXT and 3
+   * is SASL_SSL.
+   */
   readonly securityProtocol: number
 }
 
@@ -22,7 +25,10 @@ export interface FeatureRange {
   readonly maxLevel: number
 }
 
-/** Registers a new broker incarnation, or amends the registration of the current one. */
+/**
+ * Registers a newly started broker process (an incarnation), or updates the registration of the
+ * process that is already registered.
+ */
 export interface RegisterBrokerRecord {
   readonly kind: 'registerBroker'
   readonly brokerId: number
@@ -36,7 +42,7 @@ export interface RegisterBrokerRecord {
   readonly zone: string | undefined
   readonly fenced: boolean
   readonly inControlledShutdown: boolean
-  /** Identities of the data directories, text form as for topic ids. */
+  /** The ids of the broker's data directories, in the same text form as topic ids. */
   readonly logDirs: readonly string[]
 }
 
@@ -46,7 +52,7 @@ export interface UnregisterBrokerRecord {
   readonly brokerEpoch: number
 }
 
-/** Undefined fields keep their value. */
+/** A change to a broker's registration. A field that is undefined keeps its current value. */
 export interface BrokerChangeRecord {
   readonly kind: 'brokerChange'
   readonly brokerId: number
@@ -70,7 +76,10 @@ export interface RemoveTopicRecord {
 /** `recovering`: the leader was elected uncleanly and may lack records (KIP-704). */
 export type LeaderRecoveryState = 'recovered' | 'recovering'
 
-/** The whole state of a partition: at its creation, and in snapshots. */
+/**
+ * The complete state of a partition. This record is written when the partition is created, and in
+ * snapshots.
+ */
 export interface PartitionRecord {
   readonly kind: 'partition'
   readonly topicId: TopicId
@@ -119,12 +128,15 @@ export interface ConfigRecord {
   readonly value: string | undefined
 }
 
-/** Quota entity types, in the canonical order of an entity's parts. */
+/** The quota entity types. The parts of an entity (`QuotaEntityPart`) are stored in this order. */
 export const quotaEntityTypes = ['user', 'client-id', 'ip'] as const
 
 export type QuotaEntityType = (typeof quotaEntityTypes)[number]
 
-/** A user, client id or IP. An entity is one part, or a user combined with a client id. */
+/**
+ * One component of a quota entity: a user, a client id or an IP address. An entity consists of
+ * either a single component, or a user combined with a client id.
+ */
 export interface QuotaEntityPart {
   readonly type: QuotaEntityType
   /**
@@ -134,7 +146,7 @@ export interface QuotaEntityPart {
   readonly name: string | undefined
 }
 
-/** One limit of one entity (KIP-546). */
+/** Sets or removes one quota of one quota entity (KIP-546). */
 export interface ClientQuotaRecord {
   readonly kind: 'clientQuota'
   /** In the order of `quotaEntityTypes`. */
@@ -154,7 +166,10 @@ export interface RemoveAclRecord extends Acl {
   readonly kind: 'removeAcl'
 }
 
-/** The supported SCRAM mechanisms. Never reorder, only append. */
+/**
+ * The supported SCRAM mechanisms. A mechanism is stored as its index in this list, so never reorder
+ * the list; only append to it.
+ */
 export const scramMechanisms = ['SCRAM-SHA-256', 'SCRAM-SHA-512'] as const
 
 export type ScramMechanismName = (typeof scramMechanisms)[number]

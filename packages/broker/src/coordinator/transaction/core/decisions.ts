@@ -1,5 +1,6 @@
-// Decides how each producer request changes its transactional id, under both transaction protocols:
-// v1 keeps the epoch between transactions, and v2 (KIP-890) bumps it after each one.
+// Decides how each producer request changes the state of its transactional id. Both transaction
+// protocols are supported: v1 keeps the same producer epoch between transactions, and v2 (KIP-890)
+// bumps the epoch after each transaction.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { Producer } from '../../runtime/core/outcome.ts'
@@ -23,7 +24,7 @@ import type { EndRequest, InitRequest, PartitionsRequest, TransactionConfig } fr
 export interface DecisionContext {
   readonly config: TransactionConfig
   readonly wallMs: number
-  /** See `ProducerOperation`. */
+  /** A newly allocated producer id, if the caller supplied one; see `ProducerOperation`. */
   readonly unusedProducerId: number | undefined
   readonly usedBytes: number
 }
@@ -43,7 +44,10 @@ const hold: Decision = { kind: 'hold' }
 const needsProducerId: Decision = { kind: 'needsProducerId' }
 const outOfMemory: Decision = { kind: 'invalid', error: 'POLICY_VIOLATION' }
 
-/** Grouped in an object, so that a simulation can replace one function with a faulty one. */
+/**
+ * These functions are grouped in an object so that a simulation test can replace one of them with a
+ * faulty version.
+ */
 export const decisions = {
   initProducerId(
     known: Transaction | undefined,
@@ -104,8 +108,9 @@ export const decisions = {
     if (known.state === 'Ongoing') {
       return accept({ ...known, state: isCommit ? 'PrepareCommit' : 'PrepareAbort', version: 1 })
     }
-    // A retry succeeds even while the transaction is still in a Prepare state, because the original
-    // request also gets its response in that state.
+    // A retried EndTxn succeeds even if the transaction is still in a Prepare state, because the
+    // coordinator also responds to the original request in that state, without waiting for the
+    // markers.
     return endedWith(known, isCommit) ? accept(known) : reject('INVALID_TXN_STATE')
   },
 
@@ -159,17 +164,20 @@ function endedBefore(
   context: DecisionContext,
 ): Decision {
   const cause = known.previous?.cause
-  // Accept any version: after a restart, Flink repeats a v2 producer's commit with EndTxn v4.
+  // Accept the retry in any transaction protocol version, because after a restart Flink repeats the
+  // commit of a v2 producer with EndTxn v4, which belongs to protocol v1.
   if (cause === 'end')
     return endedWith(known, isCommit) ? accept(known) : reject('INVALID_TXN_STATE')
-  // Only a v2 producer can learn its new epoch after a transaction timeout has bumped it.
+  // After a transaction timeout has bumped the epoch, only a v2 producer can continue, because only
+  // a v2 EndTxn response carries the new epoch.
   if (cause !== 'timeout' || isCommit || version === 1) return reject('PRODUCER_FENCED')
   return isPreparing(known) ? hold : withUsableEpoch(known, context)
 }
 
 function endWithBump(known: Transaction, request: EndRequest, context: DecisionContext): Decision {
   const isOngoing = known.state === 'Ongoing'
-  // Abort is allowed with no open transaction: a producer may not know if a Produce started one.
+  // An abort is allowed even if no transaction is open, because a producer may not know whether one
+  // of its Produce requests started a transaction.
   if (!isOngoing && request.isCommit) return reject('INVALID_TXN_STATE')
   if (isPreparing(known)) return hold
   const prepared = preparedWithBump(known, request.isCommit, previousProducer(request, 'end'))
@@ -182,8 +190,8 @@ function endWithBump(known: Transaction, request: EndRequest, context: DecisionC
 }
 
 /**
- * Accepts `next`, which must have no pending markers. If the producer epoch has reached the
- * maximum, the transactional id gets a new producer id with epoch 0.
+ * Accepts the request with `next` as the new state, which must have no pending markers. If the
+ * producer epoch has reached the maximum, the transactional id gets a new producer id with epoch 0.
  */
 function withUsableEpoch(
   next: Transaction,

@@ -8,9 +8,9 @@
 export const maxTransactionsBytes = { newIds: 128 * 1024 * 1024, all: 192 * 1024 * 1024 } as const
 
 /**
- * How many requests of one transactional id may wait for the markers of its previous transaction,
- * and for how long, in ms. Beyond either limit they get CONCURRENT_TRANSACTIONS, which clients
- * retry.
+ * The maximum number of requests for one transactional id that may wait for the markers of its
+ * previous transaction to be written, and the maximum wait in ms. Beyond either limit a request
+ * fails with CONCURRENT_TRANSACTIONS, and the client retries it.
  */
 export const maxHeldTransactionRequests = 64
 export const maxTransactionHoldMs = 1_000

@@ -4,7 +4,8 @@
 import type { Producer } from '../../runtime/core/outcome.ts'
 
 /**
- * The transaction states, by Kafka's names. A state's index in this list is its code in the log.
+ * The transaction states, named as in Kafka. In __transaction_state, a state is stored as its index
+ * in this list.
  */
 export const transactionStates = [
   'Empty',
@@ -27,7 +28,10 @@ export const nextStates: Readonly<Record<TransactionState, readonly TransactionS
   CompleteAbort: ['Empty', 'Ongoing'],
 }
 
-/** The causes of a producer epoch bump. A cause's index in this list is its code in the log. */
+/**
+ * The causes of a producer epoch bump. In __transaction_state, a cause is stored as its index in
+ * this list.
+ */
 export const bumpCauses = ['init', 'end', 'timeout'] as const
 
 /** The id and epoch that the current producer had before its last epoch bump. */
@@ -43,11 +47,15 @@ export const noPartitions: TopicPartitions = new Map()
 /** In a Prepare state, `producerId` and `producerEpoch` are the values to write in the markers. */
 export interface Transaction extends Producer {
   readonly state: TransactionState
-  /** If epochs are exhausted, the producer id to use once the markers are written; otherwise -1. */
+  /**
+   * If the producer epoch has reached its maximum, this is the new producer id to use once the
+   * markers are written. Otherwise it is -1.
+   */
   readonly nextProducerId: number
   /**
-   * Identifies the retries of a producer that has not learned its new epoch. Undefined once the
-   * producer has used the new epoch, or once another producer has taken over the transactional id.
+   * The producer id and epoch before the last epoch bump, used to recognize retries from a producer
+   * that has not yet learned its new epoch. Undefined once the producer has used the new epoch, or
+   * once another producer has taken over the transactional id.
    */
   readonly previous: PreviousProducer | undefined
   readonly partitions: TopicPartitions
@@ -63,13 +71,16 @@ export interface Transaction extends Producer {
   readonly version: 1 | 2
 }
 
-/** A record of the log. An undefined transaction is a tombstone. */
+/** A record in __transaction_state. If `transaction` is undefined, the record is a tombstone. */
 export interface TransactionRecord {
   readonly transactionalId: string
   readonly transaction: Transaction | undefined
 }
 
-/** Whether the outcome is decided, but not all markers are known to be written. */
+/**
+ * Whether the commit or abort has been decided, but some of the transaction markers may not have
+ * been written yet.
+ */
 export function isPreparing({ state }: Transaction): boolean {
   return state === 'PrepareCommit' || state === 'PrepareAbort'
 }
@@ -120,7 +131,7 @@ export function preparedWithBump(
   }
 }
 
-/** The state after all markers of a Prepare state are written. */
+/** Returns the state that follows a Prepare state once all markers have been written. */
 export function completed(transaction: Transaction): Transaction {
   return {
     ...transaction,

@@ -1,7 +1,7 @@
 // The transaction state machine of one shard: turns decisions into records, responses, timers and
 // marker requests, and holds the requests that arrive while markers are being written.
 //
-// A response to a producer is released by the commit of a record, even if nothing changed. A
+// A producer gets its response only after a record has been committed, even if nothing changed. A
 // deposed coordinator cannot commit, so it never reports success or fencing from outdated state.
 
 import { assert, present, unreachable } from '@klamm/base'
@@ -31,7 +31,7 @@ import type {
   TransactionOperation,
 } from './types.ts'
 
-/** A change to in-memory state only. */
+/** A change that affects only the in-memory state and is not written to the log. */
 export type TransactionChange =
   | {
       readonly kind: 'held'
@@ -71,14 +71,18 @@ export class Transactions
 {
   readonly #config: TransactionConfig
   readonly #coordinatorEpoch: number
-  /** Includes records that are not yet committed. */
+  /** The state of each transactional id, including changes that are not yet committed. */
   readonly #transactions = new Map<string, Transaction>()
   /** The latest record of each transactional id, kept until it is committed. */
   readonly #uncommitted = new Map<string, TransactionRecord>()
-  /** Requests that wait for the markers of their id, in arrival order. */
+  /**
+   * For each transactional id, the requests that are waiting for its transaction markers to be
+   * written, in arrival order.
+   */
   readonly #held = new Map<string, ProducerOperation[]>()
   /**
-   * By transactional id: the newest client connection that added partitions or ended a transaction.
+   * For each transactional id, the id of the newest client connection that added partitions or
+   * ended a transaction.
    */
   readonly #connections = new Map<string, number>()
   #usedBytes = 0
@@ -248,8 +252,9 @@ export class Transactions
   }
 
   /**
-   * Appends a new transaction state, and sets the timeout and requests the markers that the new
-   * state requires.
+   * Appends a record with the new transaction state. On entering the Ongoing state, also starts the
+   * transaction timeout; on entering a Prepare state, cancels the timeout and requests that the
+   * markers be written.
    */
   #write(transactionalId: string, next: Transaction | undefined, at: Instant): TransactionOutcome {
     const transaction = next && { ...next, updatedMs: at.wallMs }
@@ -258,7 +263,7 @@ export class Transactions
     if (transaction === undefined || transaction.state === state) return { ...nothing, records }
     assert(
       nextStates[state].includes(transaction.state),
-      'a transaction state transition must be valid',
+      'invalid transaction state transition',
       () => {
         return `${state} to ${transaction.state}`
       },
@@ -322,7 +327,7 @@ export class Transactions
       this.#transactions.get(transactionalId),
       'markers were written for an unknown transactional id',
     )
-    assert(isPreparing(known), 'markers were written outside a Prepare state')
+    assert(isPreparing(known), 'markers were written, but the state is not a Prepare state')
     const outcome = this.#write(transactionalId, completed(known), at)
     const followUps = this.#held.get(transactionalId)
     if (followUps === undefined) return outcome
@@ -372,7 +377,8 @@ function bytesOf(transactionalId: string, transaction: Transaction | undefined):
 }
 
 /**
- * The start time may come from another broker's clock, so the remaining time is capped at the full
+ * Returns the timer for the transaction timeout. The transaction's start time may come from another
+ * broker's clock and so lie in the future; the remaining time is therefore capped at the full
  * timeout.
  */
 function timeoutTimer(

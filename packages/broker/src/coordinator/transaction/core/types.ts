@@ -56,11 +56,14 @@ export interface VerifyReply {
 }
 
 export interface ListRequest {
-  /** Undefined matches all. */
+  /** The transaction states to list. If undefined, transactions in any state are listed. */
   readonly states: ReadonlySet<string> | undefined
-  /** Undefined matches all. */
+  /** The producer ids to list. If undefined, the transactions of all producers are listed. */
   readonly producerIds: ReadonlySet<number> | undefined
-  /** Matches transactions that started more than this long ago; negative matches all. */
+  /**
+   * Only transactions that started more than this many ms ago are listed. A negative value disables
+   * this filter.
+   */
   readonly minDurationMs: number
 }
 
@@ -83,7 +86,7 @@ export type ProducerCall =
 export type ProducerOperation = ProducerCall & {
   readonly replyTo: ReplyTo<ProducerReply | 'needsProducerId'>
   readonly unusedProducerId: number | undefined
-  /** The memory that the transactional ids of all shards on this broker use. */
+  /** The memory used by the transactional ids of all shards on this broker. */
   readonly usedBytes: number
 }
 
@@ -111,7 +114,7 @@ export type TransactionOperation =
     }
   | { readonly kind: 'expireIds'; readonly replyTo?: undefined }
 
-/** The outgoing request: write this marker to all these partitions. */
+/** A request from the state machine to write `marker` to each of `partitions`. */
 export interface MarkerRequest {
   readonly transactionalId: string
   readonly marker: Required<Marker>
