@@ -6,11 +6,14 @@ import type { Entry } from '@klamm/raft'
 import { RecentParts } from './recent.ts'
 
 export interface RaftRates {
-  /** Time from proposing an entry on this node to applying it, in ms; 0 if there were none. */
+  /**
+   * Time from proposing an entry on this node to applying it, in ms; 0 if no such entry was applied
+   * recently.
+   */
   readonly commitLatencyMs: { readonly average: number; readonly max: number }
   /** Entries per second appended as the leader. */
   readonly appendRate: number
-  /** Entries per second received from another leader. */
+  /** Entries per second received from the leader while this node is a follower. */
   readonly fetchRate: number
 }
 
@@ -36,7 +39,7 @@ export class RaftMeter {
     this.#recent = new RecentParts(partMs, clock.monotonicMs(), () => new Sums())
   }
 
-  /** Drops pending proposals, since the next leader decides their outcome. */
+  /** Stops timing the pending proposals, because the next leader decides whether they commit. */
   roleChanged(isLeader: boolean): void {
     this.#isLeader = isLeader
     this.#proposedMs.clear()

@@ -23,7 +23,7 @@ export class RecentParts<T> {
     this.#startedMs = nowMs
   }
 
-  /** Returns the current interval, rolling over if it has ended. */
+  /** Returns the current interval, after starting a new one if the previous one has ended. */
   at(nowMs: number): T {
     const passed = Math.floor((nowMs - this.#startedMs) / this.#partMs)
     if (passed > 0) {

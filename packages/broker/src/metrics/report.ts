@@ -31,7 +31,8 @@ export interface BrokerReport {
   /** The groups that this broker coordinates. */
   readonly groups: readonly GroupReport[]
   /**
-   * The schedule partitions that this broker leads. Absent if the broker runs an earlier release.
+   * The partitions that store scheduled jobs and that this broker leads. Absent if the broker runs
+   * an earlier release.
    */
   readonly schedules?: readonly ScheduleReport[]
   /** The share partitions in memory. Absent if the broker runs an earlier release. */
@@ -82,7 +83,7 @@ export interface LeadershipReport {
 export interface ScheduleReport {
   readonly topic: string
   readonly partition: number
-  /** All jobs and cron schedules, including the blocked ones. */
+  /** Number of scheduled jobs and cron schedules, including those counted in `blocked`. */
   readonly jobs: number
   /** Number of due jobs that cannot be written to their target topic. */
   readonly blocked: number
@@ -96,7 +97,7 @@ export interface ScheduleReport {
 
 export interface GroupReport {
   readonly groupId: string
-  /** As in ListGroups. Absent in the reports of brokers that run an earlier release. */
+  /** The group type, as ListGroups returns it. Absent if the broker runs an earlier release. */
   readonly type?: string
   readonly state?: string
   readonly members: number
@@ -132,15 +133,15 @@ type ShareEvent =
   | 'discarded'
   | 'deleted'
 
-/** The metadata quorum as this broker sees it; -1: unknown. */
+/** The state of the metadata quorum as this broker sees it. A value of -1 means unknown. */
 export interface QuorumReport extends RaftRates {
   readonly role: string
   readonly epoch: number
   readonly leaderId: number
   readonly votedFor: number
-  /** Exclusive. */
+  /** The offset after the last committed entry of the metadata log. */
   readonly highWatermark: number
-  /** Exclusive. */
+  /** The offset after the last entry of the metadata log. */
   readonly logEndOffset: number
 }
 

@@ -12,7 +12,10 @@ import { RecentParts } from './recent.ts'
 /** Timestamps of one request, in ms of the monotonic clock. */
 export interface RequestTimes {
   readonly apiKey: number
-  /** A raw SASL token without a request header. Its content must never be logged. */
+  /**
+   * Whether the request is a raw SASL token, which has no request header. The content of a token
+   * must never be logged.
+   */
   readonly isToken: boolean
   readonly requestBytes: number
   /**
@@ -39,9 +42,12 @@ export interface ApiTimes {
   readonly handlerMs: number
   readonly waitingMs: number
   readonly sendingMs: number
-  /** Histogram of the time from `received` to `sent`; see `bucketBoundsMs`. Not cumulative. */
+  /**
+   * Histogram of the time from receiving a request to sending its response; see `bucketBoundsMs`.
+   * The counts are not cumulative.
+   */
   readonly buckets: readonly number[]
-  /** The same histogram for the last one to two minutes. */
+  /** The same histogram as `buckets`, but only for the last one to two minutes. */
   readonly recentBuckets: readonly number[]
 }
 
@@ -52,7 +58,10 @@ export interface RequestMeterOptions {
   readonly slowRequestMs: number
 }
 
-/** Maximum slow-request log lines per second. The next line reports how many were suppressed. */
+/**
+ * Maximum number of slow requests logged per second. The next log line that is written reports how
+ * many were suppressed.
+ */
 export const maxSlowLinesPerSecond = 10
 
 /** APIs that wait by design, so their waiting time does not count as slow. */

@@ -15,7 +15,7 @@ export interface TopicCounts {
   readonly bytesOut: number
   readonly produceRequests: number
   readonly failedProduceRequests: number
-  /** Consumer fetches only. */
+  /** Number of fetches by consumers, excluding fetches by followers. */
   readonly fetchRequests: number
   readonly failedFetchRequests: number
 }

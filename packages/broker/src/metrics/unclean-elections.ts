@@ -13,14 +13,15 @@ export class UncleanElections implements MetadataPublisher {
     this.#brokerId = brokerId
   }
 
-  /** Since the broker started. */
+  /** Number of unclean elections that have made this broker a leader since it started. */
   get count(): number {
     return this.#count
   }
 
   publish(changes: MetadataChanges): void {
     for (const { partition, previous } of localChanges(changes, this.#brokerId).leading) {
-      // For a partition that is new to this broker, the kind of election is unknown.
+      // If the partition is new to this broker, its previous ISR is unknown, so the election cannot
+      // be classified as clean or unclean.
       if (previous === undefined || previous.leader === this.#brokerId) continue
       const { isr, elr } = previous
       const isClean = isr.includes(this.#brokerId) || elr.includes(this.#brokerId)

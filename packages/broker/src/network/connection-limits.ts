@@ -1,4 +1,5 @@
-// Connection count, rate and idle limits for clients, from Kafka's configs.
+// The limits on client connections (number, creation rate and idle time), read from Kafka's broker
+// configs.
 
 import { type AllowedSource, allowedSource, connectionsByAddress } from '../config/addresses.ts'
 import { listOf } from '../config/definition.ts'
@@ -26,7 +27,7 @@ export interface ConnectionLimits {
   readonly maxConnectionsPerIp: number
   /** Per-address overrides of `maxConnectionsPerIp`. */
   readonly overrides: ReadonlyMap<string, number>
-  /** The source allowlist; undefined allows all sources. */
+  /** The addresses that may connect (`allowed.connections`). If undefined, any address may. */
   readonly allowed: readonly AllowedSource[] | undefined
 }
 
@@ -67,7 +68,7 @@ export function refusalOf(
   return openFromHost >= maxFromHost ? `too many connections from ${host}` : undefined
 }
 
-/** Whether the allowlist permits `host` to connect to `port`, like a security group. */
+/** Whether the allowlist, which works like an AWS security group, lets `host` connect to `port`. */
 export function mayConnect({ allowed }: ConnectionLimits, host: string, port: number): boolean {
   if (allowed === undefined) return true
   return allowed.some(source => {
@@ -75,7 +76,7 @@ export function mayConnect({ allowed }: ConnectionLimits, host: string, port: nu
   })
 }
 
-/** Parses allowed.connections. A malformed entry allows nothing. */
+/** Parses the value of `allowed.connections`. A malformed entry matches no address. */
 function allowedOf(text: string): readonly AllowedSource[] | undefined {
   const pairs = listOf(text)
   if (pairs.length === 0) return undefined

@@ -1,7 +1,7 @@
 // One connection: reads frames, dispatches requests and writes responses. Applies backpressure by
 // pausing reads when the client has too many requests in flight or does not read its responses,
-// when a large request finds the shared request memory exhausted, or while other connections have
-// their turn.
+// when the shared request memory is insufficient for a large request, or while the connection
+// yields the event loop to other connections.
 
 import {
   type ByteStream,
@@ -42,8 +42,8 @@ export interface ConnectionOptions {
   readonly stream: ByteStream
   readonly listener: ListenerKind
   /**
-   * Responses advertise the endpoints of this listener. If undefined, the endpoints of any listener
-   * may be used.
+   * The name of the listener whose endpoints are advertised in responses on this connection. If
+   * undefined, the endpoints of any listener may be used.
    */
   readonly listenerName: string | undefined
   /** A fixed identity, or the SASL session that will establish it. */
@@ -53,16 +53,20 @@ export interface ConnectionOptions {
   readonly clock: Clock
   readonly log: Logger
   /**
-   * Shared by client connections. Not used between brokers, where the sender limits its requests.
+   * The memory budget for requests, shared by all client connections. Undefined for inter-broker
+   * connections, where the sending broker limits its own requests.
    */
   readonly requestMemory: RequestMemory | undefined
   readonly responseMemory: ResponseMemory | undefined
   readonly requestTurns: RequestTurns | undefined
-  /** Shared by all client connections, or by all inter-broker connections. */
+  /**
+   * Records request latency metrics. All client connections share one meter, and all inter-broker
+   * connections share another.
+   */
   readonly meter: RequestMeter
   /**
-   * Handles one frame. Called in arrival order; its synchronous part completes before the next
-   * frame is processed. A rejection closes the connection.
+   * Handles one request frame. It is called in arrival order, and its synchronous part completes
+   * before the next frame is processed. If the promise rejects, the connection is closed.
    */
   readonly answer: (connection: Connection, frame: Uint8Array) => Promise<ResponseChunks>
   readonly onClosed: (connection: Connection) => void
@@ -81,9 +85,9 @@ export interface IdleLimits {
 }
 
 /**
- * One abort reason shared by all connections. Fetch sessions retain the signal and thus its reason.
- * A new Error for each connection would retain the connection, its socket and its read buffer
- * through the captured stack.
+ * The abort reason that all connections share. A fetch session retains the abort signal of its
+ * connection, and thus the reason. If each connection had its own Error, the captured stack would
+ * keep the connection, its socket and its read buffer from being garbage-collected.
  */
 const connectionClosed = new Error('the connection closed')
 
@@ -117,7 +121,8 @@ export class Connection {
    */
   #awaitsTurn = false
   /**
-   * Set while waiting for event loop time or request memory. The wait does not count as idle time.
+   * Set while the connection waits for a later event loop iteration or for request memory. This
+   * wait does not count as idle time.
    */
   #isInLine = false
   readonly #openedMs: number
@@ -131,7 +136,7 @@ export class Connection {
   /** Set while the connection is throttled by a quota. */
   #muted: Timer | undefined
   #mutedUntilMs = 0
-  /** This connection's bytes as counted in `ResponseMemory`. */
+  /** The bytes of unsent responses that this connection has reported to `ResponseMemory`. */
   #answerBytes = 0
   /** When the client last read response bytes, or when unread responses began to queue up. */
   #lastTakenMs = 0
@@ -249,7 +254,8 @@ export class Connection {
     this.#frames.push(chunk)
     this.#lastReceivedMs = this.#options.clock.monotonicMs()
     this.#quietBytes += chunk.byteLength
-    // A large request on a slow link counts as activity; an occasional byte does not.
+    // Receiving a large request over a slow network resets the idle timeout, but receiving an
+    // occasional byte does not.
     if (this.#quietBytes >= freeRequestBytesPerConnection) this.#markActive()
     this.#takeFrames()
   }
@@ -268,7 +274,10 @@ export class Connection {
 
   readonly #resume = (): void => this.#takeFrames()
 
-  /** Starts as many buffered requests as the limits allow; one chunk may hold more than that. */
+  /**
+   * Starts as many buffered requests as the limits allow. One chunk from the socket may contain
+   * more requests than can be started.
+   */
   #takeFrames(): void {
     if (this.#isTaking) return
     this.#isTaking = true

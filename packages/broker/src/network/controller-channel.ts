@@ -57,8 +57,9 @@ export class ControllerChannel {
   }
 
   /**
-   * Called when the controller may have changed. Retries idempotent requests that were sent to the
-   * old controller, because a stalled broker keeps its connections open without responding.
+   * Called when the controller may have changed. Retries the idempotent requests that were sent to
+   * the old controller instead of waiting for them to fail, because a stalled broker keeps its
+   * connections open without responding.
    */
   controllerChanged(): void {
     const now = this.#options.controllerId()
@@ -72,10 +73,10 @@ export class ControllerChannel {
 
   /**
    * Sends a request to the active controller. `errorOf` extracts the response's error code, to
-   * detect NOT_CONTROLLER. The request may be sent several times, so it must be idempotent. With
-   * `isRepeatable: false`, the call instead rejects with KafkaError REQUEST_TIMED_OUT if the
-   * connection is lost after sending. Rejects with TimeoutError after `timeoutMs`, or with
-   * `signal.reason`.
+   * detect NOT_CONTROLLER. By default, the request may be sent several times, so it must be
+   * idempotent. With `isRepeatable: false`, a request whose connection is lost after sending is not
+   * resent, and the promise rejects with KafkaError REQUEST_TIMED_OUT. Rejects with TimeoutError
+   * after `timeoutMs`, or with `signal.reason` on abort.
    */
   async request<S extends ApiSchema>(
     schema: S,
@@ -211,6 +212,6 @@ function mayHaveArrived(error: unknown): boolean {
 }
 
 function outcomeUnknown(cause: unknown): KafkaError {
-  const message = 'the connection to the controller was lost before it responded; outcome unknown'
+  const message = 'lost the connection to the controller; the request may have taken effect'
   return new KafkaError('REQUEST_TIMED_OUT', message, { cause })
 }

@@ -37,7 +37,7 @@ export function fromEnvelope({ requestPrincipal, clientHostAddress }: EnvelopeSe
 }
 
 function principalIn(bytes: Uint8Array | null) {
-  // Older Klamm releases, which have no users, send no principal.
+  // Older Klamm releases, which do not support users, send no principal.
   if (bytes === null) return anonymous
   try {
     const { type, name, alias } = decodePrincipal(bytes)

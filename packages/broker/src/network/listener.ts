@@ -20,13 +20,13 @@ import type { ListenerKind } from './listener-kind.ts'
 export interface BrokerListenerOptions {
   readonly kind: ListenerKind
   /**
-   * Responses advertise the endpoints of this listener. If undefined, the endpoints of any listener
-   * may be used.
+   * The name of the listener whose endpoints are advertised in responses to the accepted
+   * connections. If undefined, the endpoints of any listener may be used.
    */
   readonly name: string | undefined
   readonly network: Network
   readonly address: Address
-  /** Returns the connection's identity or SASL session; undefined rejects the connection. */
+  /** Returns the connection's identity or SASL session, or undefined to reject the connection. */
   readonly identify: (stream: ByteStream) => Identity | undefined
   /** Connection counts across all listeners that share the limits. */
   readonly connectionCounts: ConnectionCounts
@@ -46,8 +46,8 @@ export interface BrokerListenerOptions {
 }
 
 /**
- * How long a connection over the rate limit is held before it is closed, in ms. This keeps a client
- * that reconnects immediately from spinning.
+ * How long a connection that exceeds the rate limit is kept open before it is closed, in ms. The
+ * delay keeps a client that reconnects immediately from doing so in a tight loop.
  */
 export const refusalDelayMs = 1_000
 
@@ -60,7 +60,7 @@ const shareToDelay = 0.1
 /** Minimum interval between log messages about rejected connections, in ms. */
 const refusalPauseMs = 10_000
 
-/** Interval between idle checks, in ms. An idle connection may be closed this much late. */
+/** Interval between idle checks, in ms. Closing an idle connection may be delayed by this long. */
 export const idleCheckMs = 5_000
 
 export class BrokerListener implements AsyncDisposable {
@@ -85,7 +85,7 @@ export class BrokerListener implements AsyncDisposable {
     return self
   }
 
-  /** The bound address, with the real port. */
+  /** The bound address, with the port that was actually assigned. */
   get address(): Address {
     return this.#listener?.address ?? this.#options.address
   }
@@ -137,7 +137,7 @@ export class BrokerListener implements AsyncDisposable {
 
   #refusal(limits: ConnectionLimits | undefined, host: string): string | undefined {
     const { address } = this
-    // In-process clients are exempt, so that remote clients cannot lock them out.
+    // In-process clients are exempt from the limits, so that remote clients cannot lock them out.
     if (limits === undefined || address.kind !== 'tcp') return undefined
     if (!mayConnect(limits, host, address.port)) return 'address is not in allowed.connections'
     if (this.#connections.size >= limits.maxListenerConnections) {

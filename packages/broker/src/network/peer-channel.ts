@@ -49,8 +49,8 @@ export class PeerChannel implements AsyncDisposable {
   #connecting: Promise<ByteStream> | undefined
   #lastCorrelationId = 0
   /**
-   * The time since which the peer has sent no data although a request is pending; undefined if no
-   * request is pending.
+   * When the peer's current silence began, that is, the period in which a request is pending but no
+   * data arrives. Undefined if no request is pending.
    */
   #silentSinceMs: number | undefined
   #isPinged = false
@@ -209,7 +209,7 @@ export class PeerChannel implements AsyncDisposable {
       if (!(error instanceof DecodeError)) throw error
       this.#onMalformed(stream, error)
     }
-    // Restart the silence timeout if responses are still due.
+    // Data has arrived, so restart the timeout for an unresponsive peer if responses are still due.
     this.#silentSinceMs = this.#waiting.size > 0 ? this.#options.clock.monotonicMs() : undefined
     this.#isPinged = false
   }
@@ -230,8 +230,8 @@ export class PeerChannel implements AsyncDisposable {
   }
 
   /**
-   * Starts the timer that detects an unresponsive peer. This also applies to one-way frames: a peer
-   * that sends nothing back is pinged.
+   * Starts the timer that detects an unresponsive peer. The timer also runs after a one-way frame:
+   * a peer that sends nothing back is pinged.
    */
   #owesAnswer(): void {
     this.#silentSinceMs ??= this.#options.clock.monotonicMs()

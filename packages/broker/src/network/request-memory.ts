@@ -10,7 +10,7 @@ import { advancedRequestBytes, freeRequestBytesPerConnection } from '../limits.t
 export interface RequestHolder {
   /** Resumes reading. */
   readOn(): void
-  /** Closes the connection, which must release its bytes before returning. */
+  /** Closes the connection. Its request memory must be released before this method returns. */
   evict(reason: string): void
 }
 
@@ -29,13 +29,13 @@ export interface RequestClaim {
 
 interface Turn {
   readonly claim: RequestClaim
-  /** Bytes received since the last check. */
+  /** Bytes received since the last check for slow senders. */
   bytes: number
   checks: number
   /**
-   * One connection at a time may keep reading while the memory is exhausted. This is true once that
-   * connection has received its whole frame. The permission then passes to the next connection when
-   * one of the current connection's requests finishes.
+   * Whether the connection has received its whole frame. Only one connection at a time may keep
+   * reading while the memory is exhausted. Once its frame is complete and one of its requests
+   * finishes, that permission passes to the next queued connection.
    */
   isComplete: boolean
 }
@@ -49,37 +49,42 @@ export interface RequestMemoryOptions {
 const checkMs = 2_000
 
 /**
- * Minimum bytes that a connection must send between checks while it is allowed to read despite
- * exhausted memory: 256 KiB/s.
+ * The minimum number of bytes that a client must send between two checks while its connection is
+ * allowed to exceed the memory limit. This equals 256 KiB/s.
  */
 const minTurnBytes = 512 * 1024
 
 /**
- * The maximum number of checks for which a connection may keep reading despite exhausted memory.
- * This allows 30 s for one request and its response.
+ * The maximum number of check intervals (`checkMs`) for which a connection may exceed the memory
+ * limit. This allows 30 s for one request and its response.
  */
 const maxTurnChecks = 15
 
-/** A large partial frame without progress for this long is evicted if others are waiting, in ms. */
+/**
+ * A connection whose large partial frame makes no progress for this many ms is closed if other
+ * connections are waiting for memory.
+ */
 const stalledMs = 10_000
 
 /**
- * Counts bytes received, never announced lengths: thousands of connections that announce 50 MiB and
- * send one byte per second hold only a few bytes each.
+ * Counts the bytes actually received, not the frame lengths that clients announce. So thousands of
+ * connections that announce 50 MiB and send one byte per second hold only a few bytes each.
  *
- * Invariant: with `limitBytes` L and the largest frame F, at most L + F is held, plus the few MiB
- * of `advance` and a small amount per connection. That amount is one stream chunk (already received
- * when exhaustion is detected) plus `freeRequestBytesPerConnection`. A connection within that
- * allowance is always read, so ordinary requests never queue behind large ones.
+ * Invariant: if L is `limitBytes` and F is the size of the largest frame, at most L + F is in use,
+ * plus the few MiB of preallocated buffers (see `advance`) and a small amount per connection. That
+ * amount is one stream chunk (already received when exhaustion is detected) plus
+ * `freeRequestBytesPerConnection`. A connection that holds no more than this free allowance is
+ * always read, so ordinary requests never queue behind large ones.
  *
- * Liveness: requests in progress finish or time out, but partial frames could deadlock by filling
- * the memory. So the first queued connection with a partial frame gets the *turn*: it is read
- * despite the exhaustion until its frame is complete and a request finishes (the F above). If the
- * connection with the turn sends less than 256 KiB/s or takes more than 30 s, slow senders are
- * holding the memory. That connection is then closed. So are the connections with the oldest large
- * partial frames, until such frames hold at most half of the memory; closing hundreds one at a time
- * would take minutes. An unpaused connection whose large partial frame makes no progress for 10 s
- * is closed as soon as any connection waits.
+ * Liveness: requests in progress finish or time out, but partial frames could fill the memory and
+ * cause a deadlock. So the first queued connection with a partial frame is allowed to exceed the
+ * limit (see `Turn`; this is the F above) until its frame is complete and one of its requests
+ * finishes. If that connection sends less than 256 KiB/s or takes more than 30 s, slow senders are
+ * assumed to be holding the memory, and the connection is closed. If its frame was still partial,
+ * the connections with the oldest large partial frames are closed too, until such frames hold at
+ * most half of the memory; closing hundreds one at a time would take minutes. An unpaused
+ * connection whose large partial frame makes no progress for 10 s is closed as soon as any other
+ * connection is waiting for memory.
  *
  * Fairness: the queue is first come, first served.
  */
@@ -93,7 +98,7 @@ export class RequestMemory {
   readonly #clock: Clock
   /** The queue of paused connections, in arrival order. */
   readonly #line = new Set<RequestClaim>()
-  /** Partial frames larger than the per-connection allowance, oldest first. */
+  /** The connections whose partial frame exceeds `freeRequestBytesPerConnection`, oldest first. */
   readonly #large = new Set<RequestClaim>()
   #largeBytes = 0
   #advancedBytes = 0
@@ -153,8 +158,9 @@ export class RequestMemory {
 
   /**
    * Reserves memory to preallocate a buffer for the whole frame, until `settle` is called. If this
-   * returns false, the frame is read in chunks that are joined afterwards. So a client that
-   * announces large frames without sending them only makes other clients' requests a little slower.
+   * returns false, the frame is read in chunks that are joined afterwards. So a client that uses up
+   * the reservations by announcing large frames without sending them only makes other clients'
+   * requests a little slower.
    */
   advance(claim: RequestClaim, frameBytes: number): boolean {
     if (claim.advancedBytes > 0) return true
@@ -165,13 +171,16 @@ export class RequestMemory {
     return true
   }
 
-  /** Releases the reservation once the frame is complete or its buffer is no longer referenced. */
+  /**
+   * Releases the memory that `advance` reserved, once the frame is complete or its buffer is no
+   * longer referenced.
+   */
   settle(claim: RequestClaim): void {
     this.#advancedBytes -= claim.advancedBytes
     claim.advancedBytes = 0
   }
 
-  /** Dequeues a connection that has paused for another reason. */
+  /** Dequeues a connection that has paused for a reason other than a lack of request memory. */
   leave(claim: RequestClaim): void {
     this.#line.delete(claim)
     const turn = this.#turn
@@ -230,7 +239,8 @@ export class RequestMemory {
   #enough(): void {
     this.#isShort = false
     const waiting = [...this.#line]
-    // The connection that may exceed the limit is paused too, once its frame is complete.
+    // Also resume the connection that was allowed to exceed the limit: it is not in the queue, but
+    // it is paused once its frame is complete.
     if (this.#turn !== undefined) waiting.unshift(this.#turn.claim)
     this.#turn = undefined
     this.#line.clear()

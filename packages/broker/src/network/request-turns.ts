@@ -6,34 +6,36 @@ import { type Clock, NextTurn } from '@klamm/base/env'
 import { clientTurnMs } from '../limits.ts'
 
 /**
- * Each request gets 1 ms of uncounted processing time for every this many bytes of its size,
- * because other connections are served while those bytes arrive. Appending records takes only a
- * fraction of that time, so producers never use up the time limit of an event loop iteration.
+ * For every this many bytes of a request, 1 ms of its processing time does not count toward the
+ * time limit of an event loop iteration, because other connections are served while those bytes
+ * arrive. Appending records takes only a fraction of this allowance, so producers never use up the
+ * time limit.
  */
 const paidBytesPerMs = 100 * 1024
 
 /**
- * While the counted processing time is below this many ms, no reset is scheduled, and the time
- * carries over to the next event loop iteration.
+ * The counted processing time is reset in the next event loop iteration only once it has reached
+ * this many ms. A smaller amount carries over to later iterations.
  */
 const countedMs = 1
 
 /**
- * Shared by client connections. Under ordinary load, requests start as they arrive. Once a turn's
- * time is used up, connections with further requests are queued, and later turns serve them
- * round-robin, one request at a time. Every connection makes progress, and the busiest waits
- * longest.
+ * Shared by all client connections. Under ordinary load, requests start as they arrive. Once the
+ * time limit of an event loop iteration is used up, connections with further requests are queued,
+ * and later iterations serve them round-robin, one request at a time. Every connection makes
+ * progress, and the busiest connection waits longest.
  *
- * The time counted is the handler's synchronous part, less the credit for request bytes. Encoding
- * the response is not counted and can take as long again.
+ * Only the synchronous part of a handler counts toward the limit, minus an allowance that depends
+ * on the request size (see `paidBytesPerMs`). Encoding the response is not counted, although it can
+ * take as long as the handler.
  *
- * Invariant: while the queue is not empty, the next turn is scheduled.
+ * Invariant: while the queue is not empty, a callback is scheduled for the next iteration.
  */
 export class RequestTurns {
   readonly #nextTurn: NextTurn
   /** Resume callbacks of the queued connections, in arrival order. */
   readonly #line = new Set<() => void>()
-  /** The connection that may start one request now. */
+  /** The resume callback of the connection that may start one request now. */
   #called: (() => void) | undefined
   #workedMs = 0
 

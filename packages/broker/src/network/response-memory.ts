@@ -1,10 +1,10 @@
 // Bounds the memory held by responses that clients have not yet read. Fetches return less data as
-// slow readers use up this memory, and none when it is far over the limit.
+// slow readers use up this memory, and no data when memory use is far over the limit.
 
 import { assert } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
 
-/** One waiting callback is woken each time this many bytes are freed. */
+/** When memory becomes available, one waiting callback is called per this many free bytes. */
 const bytesPerWaiter = 1024 * 1024
 
 /**
@@ -12,11 +12,13 @@ const bytesPerWaiter = 1024 * 1024
  * an earlier response, and those read from the log in this event loop iteration. Bytes below a
  * stream's high-water mark are not counted, because a stream does not report when they are sent.
  *
- * Below the limit, a fetch may use the remainder, and gets at least one batch. At or above the
- * limit it gets one batch (KIP-74: consumers must make progress), so clients that read are served
- * slowly until stalled ones are closed (see BrokerListener). At twice the limit it gets nothing and
- * waits. Fetched data therefore never exceeds twice the limit plus one batch. For other responses,
- * a connection can queue a few more and must then read them first (see Connection).
+ * Below the limit, a fetch may use the remaining memory, and returns at least one batch. At or
+ * above the limit, a fetch returns only one batch (KIP-74: consumers must make progress), so
+ * clients that read their responses are served slowly until the stalled clients are disconnected
+ * (see BrokerListener). At twice the limit, a fetch reads nothing and waits. Fetched data therefore
+ * never exceeds twice the limit plus one batch. Responses of other APIs are bounded per connection:
+ * after a few of them are queued, the client must read them before any more of its requests are
+ * processed (see Connection).
  */
 export class ResponseMemory {
   readonly #limitBytes: number
@@ -54,7 +56,8 @@ export class ResponseMemory {
   read(bytes: number): void {
     if (bytes === 0) return
     if (this.#justReadBytes === 0) {
-      // By the next event loop iteration, the connections have counted these bytes.
+      // By the next event loop iteration, the connections have reported these bytes through
+      // `changed`, so they must no longer be counted here.
       this.#clock.setTimer(0, () => {
         this.#justReadBytes = 0
         this.#wake()

@@ -24,7 +24,7 @@ export interface ResponseQueueOptions<Request> {
   readonly finished: (request: Request) => void
 }
 
-/** `Request` is the owner's handle for a request. */
+/** The type parameter `Request` is the value by which the caller identifies a request. */
 export class ResponseQueue<Request> {
   readonly #ordered: boolean
   readonly #options: ResponseQueueOptions<Request>

@@ -1,8 +1,8 @@
 // Makes waiting for a promise abortable.
 
 /**
- * Settles like the promise, or rejects with the signal's reason if it aborts first. The promise's
- * later outcome is then ignored.
+ * Settles like the promise, or rejects with the signal's reason if the signal aborts first. In that
+ * case, the promise's eventual result is ignored.
  */
 export function untilAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {

@@ -1,5 +1,6 @@
-// Tracks which producers may have written to a deleted topic. Idempotent producers continue their
-// sequences in a new topic of the same name (decision 8).
+// Tracks which producers may have written to a deleted topic. This is needed because an idempotent
+// producer continues its sequence numbers in a new topic of the same name (see
+// docs/decisions/0008-first-sequence-of-an-unknown-producer.md).
 
 import type { MetadataChanges, MetadataImage } from '../metadata/index.ts'
 

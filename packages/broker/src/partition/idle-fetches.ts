@@ -11,8 +11,8 @@ export class IdleFetches implements IdleWatcher {
   readonly #traffic: TopicTraffic
   #followers: Map<IdleFetch, FollowerProgress> | undefined
   /**
-   * Maps each idle consumer fetch to its session's response count at the time when its skipped
-   * fetches were last added to `#traffic`.
+   * For each idle consumer fetch, the `responseCount` that its session had when `#traffic` was last
+   * updated. Each later response counts as one more fetch of this partition.
    */
   #consumers: Map<IdleFetch, number> | undefined
 
@@ -22,8 +22,8 @@ export class IdleFetches implements IdleWatcher {
 
   /** The follower must be idle; see `PartitionLeader.isFollowerIdle`. */
   addFollower(fetch: IdleFetch, follower: FollowerProgress): void {
-    // A follower can have the partition in two fetch sessions, but only one of them can count as
-    // its idle fetch, so wake the earlier session.
+    // A follower can have this partition in two fetch sessions, but only one session at a time may
+    // skip the partition as idle. So wake the earlier session.
     follower.idleFetch?.wake(false)
     follower.beginIdle(fetch)
     this.#followers ??= new Map()
@@ -62,7 +62,10 @@ export class IdleFetches implements IdleWatcher {
     return true
   }
 
-  /** Adds the skipped fetches to the topic's traffic: Kafka counts all partitions of a session. */
+  /**
+   * Adds the fetches that skipped this partition to the topic's fetch count, because Kafka counts
+   * each fetch once for every partition in the session.
+   */
   countSkipped(): void {
     for (const fetch of this.#consumers?.keys() ?? []) this.#count(fetch)
   }

@@ -10,7 +10,7 @@ export interface Located {
   readonly topic: TopicImage | undefined
   readonly image: PartitionImage | undefined
   readonly partition: Partition | undefined
-  /** NONE, or why there is no partition. */
+  /** NONE, or the error that explains why `partition` is undefined. */
   readonly error: ErrorName
 }
 

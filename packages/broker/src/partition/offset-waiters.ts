@@ -1,4 +1,5 @@
-// Callbacks waiting for a partition to reach an offset, such as acks=all for the high watermark.
+// Callbacks that wait for a partition to reach an offset. For example, a produce request with
+// acks=all waits for the high watermark to reach the end of its batch.
 
 import { Heap } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -48,7 +49,7 @@ export class OffsetWaiters {
     }
   }
 
-  /** Fails all waiters, because the leadership or the log is gone. */
+  /** Fails all waiters, because this broker has lost the leadership or no longer has the log. */
   fail(error: ErrorName): void {
     for (let waiter = this.#heap?.pop(); waiter !== undefined; waiter = this.#heap?.pop()) {
       this.#complete(waiter, error)

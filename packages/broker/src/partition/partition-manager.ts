@@ -37,7 +37,7 @@ export interface PartitionManagerOptions {
   /** Starts following a partition. Called again for each new leader epoch. */
   readonly follow: (partition: Partition, leaderId: number, leaderEpoch: number) => void
   readonly unfollow: (partition: Partition) => void
-  /** Called when this broker gains or loses the leadership of a partition of an internal topic. */
+  /** Called when this broker gains or loses the leadership of a partition. */
   readonly onLeadership: (partition: Partition, leads: boolean) => void
   /** Called when a replica was opened or removed, or its config may have changed. */
   readonly onReplica?: (partition: Partition, exists: boolean) => void
@@ -112,7 +112,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     return this.#traffics.counts(topicId => this.#image?.topics.byId(topicId)?.name)
   }
 
-  /** Returns a new array whenever a partition was added or removed. */
+  /** All open partitions. A new array is returned after a partition has been added or removed. */
   get all(): readonly Partition[] {
     this.#all ??= [...this.#partitions.values()].flatMap(byIndex => [...byIndex.values()])
     return this.#all
@@ -204,7 +204,10 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     else this.#follow(change)
   }
 
-  /** Quarantines replicas with corrupt or incomplete logs, on the first metadata after startup. */
+  /**
+   * Quarantines the replicas whose logs are corrupt or incomplete. Called for the first metadata
+   * update after startup.
+   */
   #holdLost(changes: MetadataChanges): void {
     const { store, brokerId } = this.#options
     const { corruptLogs, lostTail } = store
@@ -359,7 +362,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
 
   #updateConfigs({ after, configs }: MetadataChanges): void {
     const ofTopic = (name: string) => this.#partitions.get(after.topics.byName(name)?.id ?? '')
-    // A broker's configs are the defaults of all topics.
+    // Broker configs provide the defaults for topic configs, so a change affects all topics.
     const affected = configs.some(({ type }) => type === 'broker')
       ? this.all
       : configs.flatMap(({ type, name }) =>
@@ -396,7 +399,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     try {
       this.changed.checkpoint()
     } catch (error) {
-      // The store has failed; its error gives the cause.
+      // The checkpoint could not be written because the segment store has failed.
       this.#options.onFailure(error)
     }
   }

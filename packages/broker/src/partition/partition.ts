@@ -57,7 +57,7 @@ export interface BrokersView {
 /** The callback of `whenCommitted`, `whenDurable` and `whenDeleted`. */
 export type Completion = (error: ErrorName) => void
 
-/** Wakes a parked fetch. With `hasNews`, it should respond even if there are no records. */
+/** Wakes a waiting fetch. If `hasNews` is true, the fetch should respond even without records. */
 export type Wake = (hasNews: boolean) => void
 
 export interface BatchRejection {
@@ -67,7 +67,7 @@ export interface BatchRejection {
   readonly recordErrors: readonly RecordError[]
 }
 
-/** The hooks through which a schedule topic's index affects produce requests and compaction. */
+/** Lets the index of a topic that stores scheduled jobs control produce requests and compaction. */
 export interface ScheduleHooks {
   /**
    * Compaction must stop at this offset: the stored schedule index needs all later records and
@@ -75,8 +75,8 @@ export interface ScheduleHooks {
    */
   readonly compactableEndOffset: number
   /**
-   * Returns undefined if the index has reached the log end, or if a request that started waiting at
-   * `sinceMs` should stop waiting. Otherwise returns a promise; call again when it resolves.
+   * Returns undefined if the schedule index has caught up with the log, or if a request waiting
+   * since `sinceMs` should give up. Otherwise returns a promise; call again when it resolves.
    */
   whenReady(sinceMs: number): Promise<unknown> | undefined
   /** Returns the batch to append in place of a client's valid batch. Append it in the same tick. */
@@ -89,11 +89,11 @@ export class Partition {
   readonly topicId: string
   readonly topicName: string
   readonly partitionIndex: number
-  /** See FollowedPartition. */
+  /** The key by which fetchers look up this replica; see `FollowedPartition`. */
   readonly key: string
   readonly log: ReplicaLog
   readonly traffic: TopicTraffic
-  /** Set while the topic is a schedule topic. */
+  /** Set while the topic is a schedule topic, that is, one that stores scheduled jobs. */
   schedule: ScheduleHooks | undefined
   readonly idleFetches: IdleFetches
   readonly #options: PartitionOptions
@@ -106,11 +106,11 @@ export class Partition {
   readonly #durable = new OffsetWaiters()
   /** Requests waiting until records are deleted on all live replicas. */
   readonly #deleted = new OffsetWaiters()
-  /** Parked follower fetches: woken by every append, and when the log start offset advances. */
+  /** Waiting follower fetches: woken by every append, and when the log start offset advances. */
   #followersWaiting: Set<Wake> | undefined
-  /** Parked fetches of consumers: woken when the high watermark or last stable offset rises. */
+  /** Waiting consumer fetches: woken when the high watermark or last stable offset advances. */
   #consumersWaiting: Set<Wake> | undefined
-  /** Used while this replica is a follower; taken from the latest metadata. */
+  /** Whether all replicas are in the ISR according to the metadata. Used only on a follower. */
   #isFullyReplicated = false
   #consumedMs = Number.NEGATIVE_INFINITY
 
@@ -138,7 +138,10 @@ export class Partition {
     return this.#config
   }
 
-  /** Whether a producer unknown to this log may have written to a partition of this name before. */
+  /**
+   * Whether a producer for which this log has no state may have written to the partition before, or
+   * to a deleted topic of the same name.
+   */
   mayHaveLostProducer(producerId: number): boolean {
     if (this.log.logEndOffset > 0) return true
     return this.#options.deletedTopics?.mayHaveHadProducer(this.topicName, producerId) === true
@@ -181,7 +184,7 @@ export class Partition {
     return this.#options.diskRejection(appender)
   }
 
-  /** The partition as a reader sees it. */
+  /** The state needed to serve reads; undefined if this replica neither leads nor follows. */
   readable(): ReadableLog | undefined {
     const leaderEpoch = this.#leader?.leaderEpoch ?? this.#follower?.leaderEpoch
     if (leaderEpoch === undefined) return undefined
@@ -206,7 +209,7 @@ export class Partition {
     if (current !== undefined && current.leaderEpoch > partition.leaderEpoch) return
     this.#leave('NOT_LEADER_OR_FOLLOWER')
     // Start from the checkpointed high watermark. Otherwise nothing would be readable after a
-    // restart with an ISR too small to advance it.
+    // restart, for as long as the ISR is too small for the high watermark to advance.
     this.#highWatermark = Math.max(this.#highWatermark, this.log.checkpointedHighWatermark)
     const { clock, brokerId, replicaLagTimeMaxMs, logger } = this.#options
     const leader = new PartitionLeader({
@@ -233,8 +236,8 @@ export class Partition {
     if (this.#leader !== undefined && this.#leader.leaderEpoch >= leaderEpoch) return false
     this.#leave('NOT_LEADER_OR_FOLLOWER')
     // A replica that was down during an unclean election may find the partition already marked as
-    // recovered. It may still truncate committed records if it is outside the ISR and ELR, because
-    // the ISR and ELR members hold all committed records.
+    // recovered, yet it must truncate the committed records that the election lost. So any replica
+    // outside the ISR and ELR may do so; the members of those sets hold all committed records.
     const isCountedOn = [...isr, ...elr].includes(this.#options.brokerId)
     this.#follower = new PartitionFollower({
       leaderEpoch,
@@ -309,12 +312,12 @@ export class Partition {
     this.traffic.fetched(error, sizeInBytes)
   }
 
-  /** Executes the leader state machine's effects. Call it after every input. */
+  /** Executes the leader state machine's effects. Call it after every input to that machine. */
   performLeader(leader: PartitionLeader): void {
     if (leader === this.#leader) this.#perform(leader)
   }
 
-  /** Call after the leader appends. Wakes parked follower fetches. */
+  /** Call after the leader appends. Wakes waiting follower fetches. */
   leaderAppended(leader: PartitionLeader): void {
     leader.appended(this.log.logEndOffset)
     this.#options.onChange?.(this)
@@ -322,7 +325,10 @@ export class Partition {
     wake(this.#followersWaiting)
   }
 
-  /** Advances the log start to `offset`, which must be committed. Followers do the same. */
+  /**
+   * Advances the log start offset to `offset`, which must not exceed the high watermark, and wakes
+   * the followers' fetches so that they advance theirs too.
+   */
   startAt(leader: PartitionLeader, offset: number): void {
     if (offset <= this.log.logStartOffset) return
     leader.logStartAdvanced(offset)
@@ -331,7 +337,7 @@ export class Partition {
     wake(this.#followersWaiting, true)
   }
 
-  /** Executes the follower state machine's effects. Call it after every input. */
+  /** Executes the follower state machine's effects. Call it after every input to that machine. */
   performFollower(follower: PartitionFollower): void {
     if (follower !== this.#follower) return
     this.#options.onChange?.(this)
@@ -381,8 +387,8 @@ export class Partition {
 
   /**
    * Calls `answer` when every potential leader has durably deleted the records before `offset`.
-   * Waits while the ISR is below min.insync.replicas: an offline replica could be elected
-   * (KIP-966).
+   * Keeps waiting while the ISR is below min.insync.replicas, because an offline replica that still
+   * has the records could then be elected (KIP-966).
    */
   whenDeleted(offset: number, answer: Completion): () => void {
     if (this.#leader === undefined) {
@@ -394,7 +400,7 @@ export class Partition {
     return giveUp
   }
 
-  /** Calls `run` on every event that may give a parked fetch more data. */
+  /** Calls `run` on every event that may give a waiting fetch more data. */
   subscribe(who: 'follower' | 'consumer', run: Wake): () => void {
     const waiting =
       (who === 'follower' ? this.#followersWaiting : this.#consumersWaiting) ?? new Set()
@@ -449,8 +455,8 @@ export class Partition {
     const nowMs = this.#options.clock.monotonicMs()
     if (this.idleFetches.wakeConsumers()) this.#consumedMs = nowMs
     const unreadMs = nowMs - this.#consumedMs
-    // All ISR members have these records, so the cache can drop them; lagging replicas read from
-    // disk.
+    // All ISR members have these records, so the cache can drop them unless a consumer is likely to
+    // read them soon. Lagging replicas read them from disk.
     if (!expectsConsumers(this.#consumersWaiting?.size ?? 0, unreadMs))
       this.log.uncache(highWatermark)
     this.#committed.reached(highWatermark)
@@ -475,7 +481,7 @@ export class Partition {
 
   #offsets(): LogOffsets {
     const { logStartOffset, logEndOffset } = this.log
-    // If the log start offset is inside the first batch, no record is durable until that batch is.
+    // The log start offset can be inside the first batch, and so exceed the durable end offset.
     const durableEndOffset = Math.max(this.log.durableEndOffset, logStartOffset)
     return { logStartOffset, highWatermark: this.#highWatermark, durableEndOffset, logEndOffset }
   }

@@ -13,11 +13,11 @@ export interface ScrubOptions {
   readonly onFailure: (error: unknown) => void
 }
 
-/** Bytes per read. A read blocks the event loop, for longer on a page cache miss. */
+/** Bytes per read. Each read blocks the event loop, especially on a page cache miss. */
 const stepBytes = 128 * 1024
 /** Pause between reads, in ms. Limits disk reads and checksumming to about 12 MiB/s. */
 const stepPauseMs = 10
-/** Pauses between rounds and before the first round, in ms. */
+/** The pause between two passes over all logs and the pause before the first pass, in ms. */
 const roundPauseMs = 3_600_000
 const firstPauseMs = 1_000
 
@@ -44,15 +44,16 @@ export class Scrub implements AsyncDisposable {
     const { clock, partitions } = this.#options
     await clock.sleep(firstPauseMs, signal)
     for (;;) {
-      // Records written during a round are checked in the next one.
+      // Records written during this pass over the logs are checked in the next pass.
       const round = Array.from(partitions, each => [each, each.log.durableEndOffset] as const)
       for (const [partition, end] of round) await this.#check(partition, end, signal)
-      // A broker has no online replicas until it is unfenced, which may take a while.
+      // A broker has no online replicas until it is unfenced, which may take a while. So retry soon
+      // if there was nothing to check.
       await clock.sleep(round.length === 0 ? firstPauseMs : roundPauseMs, signal)
     }
   }
 
-  /** A replica found corrupt goes offline, as after any other read. */
+  /** Reads the log up to `end`. If it is corrupt, the replica goes offline, as on any read. */
   async #check(partition: Partition, end: number, signal: AbortSignal): Promise<void> {
     const { clock, partitions } = this.#options
     const { topicId, partitionIndex, log } = partition

@@ -6,7 +6,7 @@ import type { MarkerToAppend } from '../log/core/producer-state.ts'
 import type { Partition } from '../partition/partition.ts'
 import { type AppendOutcome, appendProduced, notLeader, refused } from './append.ts'
 
-/** A repeated marker is appended again and has no effect. */
+/** A marker that is sent twice is appended twice; the duplicate has no effect. */
 export function appendMarker(
   partition: Partition,
   marker: MarkerToAppend,

@@ -39,8 +39,8 @@ export interface ProduceTransaction {
 }
 
 /**
- * Proof that the transaction coordinator knows of the transaction, which a client's batch needs in
- * order to open that transaction in the partition.
+ * Proof that the transaction coordinator has verified the transaction. A client's batch needs this
+ * proof in order to open the transaction in the partition.
  */
 export interface TransactionProof {
   readonly error: 'NONE'
@@ -51,7 +51,10 @@ export interface TransactionProof {
 export interface Appended {
   readonly error: 'NONE'
   readonly baseOffset: number
-  /** Exclusive. The response waits until this offset is committed, or durable. */
+  /**
+   * The offset after the batch's last record. The response is delayed until the records before this
+   * offset are committed or durable, depending on `acks`.
+   */
   readonly endOffset: number
   /** -1 if the topic uses CreateTime. */
   readonly logAppendTimeMs: number
@@ -75,7 +78,7 @@ export interface Admitted {
   readonly task: ValidateTask | undefined
 }
 
-/** The outcome used for a batch whose records are not validated. */
+/** Stands in for the validation result of a batch whose records are not validated. */
 export const unvalidated = {
   error: 'NONE',
   maxTimestamp: undefined,
@@ -83,8 +86,8 @@ export const unvalidated = {
 } as const
 
 /**
- * Validates and appends synchronously, without a cost limit: for batches that the broker built
- * itself. The bytes are modified in place and retained.
+ * Validates and appends a batch that the broker built itself. Runs synchronously, with no limit on
+ * the validation time. The bytes are modified in place and retained by the log.
  */
 export function appendProduced(
   partition: Partition,
@@ -126,7 +129,7 @@ export function admitBatch(
   const { origin, wallMs, zstdIsAllowed } = options
   const verdict = validateAppend(headers, { rules: config, origin, wallMs, zstdIsAllowed })
   if (verdict.kind === 'rejected') return refused(verdict.error, verdict.message)
-  const header = present(headers[0], 'append was accepted but contains no batch')
+  const header = present(headers[0], 'the append passed validation but contains no batch')
   if (origin === 'client' && isTransactionalBatch(header) && options.transaction === undefined) {
     const message = 'a request with a transactional batch must have a transactional id'
     return refused('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', message)
@@ -148,8 +151,9 @@ export function admitBatch(
 }
 
 /**
- * Appends the batch if it is valid and the leader that admitted it still accepts appends. A
- * client's batch opens a transaction only with a `proof`.
+ * Appends the batch if its records are valid and the leader on which `admitBatch` checked it still
+ * accepts appends. A client's batch can open a transaction only if `proof` shows that the
+ * coordinator has verified the transaction.
  */
 export function appendAdmitted(
   admitted: Admitted,
@@ -159,7 +163,8 @@ export function appendAdmitted(
 ): AppendOutcome {
   if (validated.error !== 'NONE') return validated
   const { partition, leader, options } = admitted
-  // The topic may have become a schedule topic since the batch arrived.
+  // A topic that stores scheduled jobs always uses LogAppendTime, and this topic may have become
+  // one since the batch arrived.
   const isLogAppendTime = admitted.isLogAppendTime || partition.schedule !== undefined
   const settled = problemWithLeader(partition, leader, options) ?? checkProducer(admitted, proof)
   if (settled !== undefined) return settled
@@ -201,7 +206,8 @@ function problemWithLeader(
 }
 
 /**
- * Returns undefined if the batch should be appended. A retry gets its original offsets (IDEM-2).
+ * Checks the producer's epoch, sequence and transaction. Returns undefined if the batch should be
+ * appended. For a retry of a stored batch, returns the original offsets (invariant IDEM-2).
  */
 function checkProducer(
   { partition, header, options }: Admitted,
@@ -243,6 +249,6 @@ function checkProducer(
 }
 
 export function refused(error: ErrorName, message: string): NotAppended {
-  if (error === 'NONE') throw new RangeError('a refused append must not have error NONE')
+  if (error === 'NONE') throw new RangeError('a rejected append must not have error NONE')
   return { error, message, recordErrors: [] }
 }

@@ -1,5 +1,5 @@
-// Produces the broker's own records to any partition, local or remote, with acks=all: audit events,
-// dead letters and due jobs.
+// Produces the broker's own records to any partition, local or remote, with acks=all. These are
+// audit events, dead-letter records and scheduled jobs that are due.
 
 import { Backoff, type Random } from '@klamm/base'
 import { type Clock, Deadline, NetworkError, TimeoutError } from '@klamm/base/env'
@@ -24,8 +24,8 @@ export interface InternalProducerOptions {
 }
 
 /**
- * One batch. With `producerId` (and `producerEpoch` and `baseSequence`) it is idempotent; without,
- * a retry may duplicate it.
+ * One batch to produce. If `producerId`, `producerEpoch` and `baseSequence` are set, the write is
+ * idempotent; otherwise a retry may duplicate the batch.
  */
 export interface InternalBatch
   extends Pick<BatchOptions, 'compression' | 'producerId' | 'producerEpoch' | 'baseSequence'> {
@@ -74,7 +74,8 @@ export class InternalProducer {
     const leader = topic?.partitions[batch.partition]?.leader
     if (topic === undefined || leader === undefined) return 'UNKNOWN_TOPIC_OR_PARTITION'
     if (leader === noLeader) return 'LEADER_NOT_AVAILABLE'
-    // Encode for each attempt: a local leader modifies the bytes and keeps them.
+    // Encode the batch again for each attempt, because a leader on this broker modifies the bytes
+    // in place and retains them.
     const partitionData = [{ index: batch.partition, records: [encode(batch)] }]
     const topicData = [{ name: topic.name, topicId: topic.id, partitionData }]
     const request = { transactionalId: null, acks: -1, timeoutMs: replicationTimeoutMs, topicData }

@@ -1,7 +1,8 @@
-// Validates and appends the batches of Produce requests. Almost all are appended before `append`
-// returns. A batch that waits for the record worker, the transaction coordinator or a schedule
-// index is appended later, and the following batches of its connection or its producer for the same
-// partition wait behind it. Other clients and transaction markers do not wait.
+// Validates and appends the batches of Produce requests. Almost all batches are appended before
+// `append` returns. A batch is appended later if it must wait for the worker thread that validates
+// records, for the transaction coordinator, or for the index of scheduled jobs. Later batches for
+// the same partition from the same connection or producer then wait behind it. Other clients'
+// batches and transaction markers do not wait.
 
 import type { Clock } from '@klamm/base/env'
 import { isTransactionalBatch } from '@klamm/protocol'

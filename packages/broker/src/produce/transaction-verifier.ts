@@ -1,6 +1,7 @@
-// Before a transaction first writes to a partition, asks the transaction coordinator to verify (v1)
-// or add (v2) that partition (KIP-890). A write that the coordinator does not know of would never
-// get a marker, and would hold back the last stable offset forever.
+// Before a transaction first writes to a partition, asks the transaction coordinator to verify that
+// the partition is in the transaction (transaction protocol v1) or to add it (v2); see KIP-890. A
+// write that the coordinator does not know of would never get a commit or abort marker, and would
+// hold back the last stable offset forever.
 
 import { type Clock, Deadline } from '@klamm/base/env'
 import {
@@ -73,7 +74,10 @@ export interface TransactionVerifierOptions {
 /** The partitions of one transaction that are verified in the same request. */
 interface Pending {
   readonly partitions: Set<Partition>
-  /** Resolves with each partition's error, keyed by `nameOf`. A missing entry is retriable. */
+  /**
+   * Resolves with each partition's error, keyed by `nameOf`. A partition without an entry is
+   * treated as having failed with a retriable error.
+   */
   readonly errors: Promise<ReadonlyMap<string, ErrorName>>
 }
 
@@ -87,7 +91,10 @@ export class TransactionVerifier {
     this.#options = options
   }
 
-  /** Never rejects. Asks the coordinator only if the transaction is not open in the partition. */
+  /**
+   * Verifies that the partition is part of the claimed transaction. Asks the coordinator only if
+   * the transaction is not yet open in the partition. Never rejects.
+   */
   async verify(partition: Partition, claim: TransactionClaim): Promise<Verified> {
     const first = await this.#attempt(partition, claim)
     // Under transaction protocol v2, a producer does not wait for the markers of its previous
@@ -124,8 +131,8 @@ export class TransactionVerifier {
 
   /**
    * Returns the transaction's pending request, which covers all partitions of a Produce request.
-   * Transactions do not share requests, because the coordinator delays adding a partition until the
-   * producer's previous transaction completes.
+   * Transactions do not share requests, because one could hold up the others: the coordinator
+   * delays adding a partition until the producer's previous transaction completes.
    */
   #pendingFor(brokerId: number, claim: TransactionClaim): Pending {
     const { transactionalId, producerId, producerEpoch, transactionVersion } = claim
@@ -146,7 +153,7 @@ export class TransactionVerifier {
   async #ask(brokerId: number, request: AddPartitionsToTxnRequest) {
     const { clock, send, signal } = this.#options
     using deadline = new Deadline(clock, verificationTimeoutMs, 'transaction verification', signal)
-    // The producer retries, regardless of the cause of the failure.
+    // Any failure becomes a retriable error for the producer, so its cause can be ignored.
     const response = await send(brokerId, request, deadline.signal).catch(() => undefined)
     const errors = new Map<string, ErrorName>()
     if (response?.errorCode !== errorCodes.NONE) return errors

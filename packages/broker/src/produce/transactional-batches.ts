@@ -9,9 +9,9 @@ import type { TransactionVerifier, Verified } from './transaction-verifier.ts'
 export class TransactionalBatches {
   readonly #verifier: TransactionVerifier
   /**
-   * The lowest sequence that verification rejected with a retriable error, keyed by `keyOf`. A
-   * later batch must not overtake the retry of the rejected batch, even if the producer is unknown
-   * to this partition (KAFKA-14920).
+   * The lowest sequence number that verification rejected with a retriable error, per partition,
+   * producer id and epoch (see `keyOf`). A later batch must not overtake the retry of the rejected
+   * batch, even if this partition has no state for the producer (KAFKA-14920).
    */
   readonly #rejected = new Map<string, number>()
 
@@ -32,7 +32,8 @@ export class TransactionalBatches {
   }
 
   /**
-   * Converts a verification result to a proof or a rejection. Call it in the tick of the append.
+   * Converts a verification result to the `TransactionProof` that the append needs, or to a
+   * rejection. Call it in the same tick as the append.
    */
   proofOf(admitted: Admitted, verified: Verified): TransactionProof | NotAppended {
     const { baseSequence } = admitted.header
@@ -41,7 +42,8 @@ export class TransactionalBatches {
     const rejection = rejectionOf(admitted, verified)
     if (rejection === undefined) {
       if (baseSequence === lowest) this.#rejected.delete(key)
-      // Under v2 every transaction has its own epoch, whose sequences start at 0.
+      // Under transaction protocol v2, every transaction has its own producer epoch, whose sequence
+      // numbers start at 0. So only a v1 producer may start at another sequence number.
       const isV1 = transactionOf(admitted).transactionVersion === 1
       return { error: 'NONE', mayStartAtAnySequence: isV1 && baseSequence === lowest }
     }
@@ -62,7 +64,8 @@ function rejectionOf(admitted: Admitted, { error, holds }: Verified): NotAppende
   const { transactionalId, transactionVersion, knowsAbortable } = transactionOf(admitted)
   const { producerId, producerEpoch } = admitted.header
   const producer = `producer ${producerId} with epoch ${producerEpoch}`
-  // Every client retries NOT_ENOUGH_REPLICAS; older ones treat coordinator errors as fatal here.
+  // Use NOT_ENOUGH_REPLICAS to make the client retry. Every client retries that error, whereas
+  // older clients treat coordinator errors in a Produce response as fatal.
   const retry = 'NOT_ENOUGH_REPLICAS'
   switch (error) {
     case 'NONE':

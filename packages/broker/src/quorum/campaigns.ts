@@ -1,6 +1,6 @@
-// Starts elections before Raft's election timeout: from startup until there is a leader, and when
-// the leader's process has exited. Each attempt is a pre-vote, which does not disrupt an existing
-// leader and costs one message per voter.
+// Starts elections without waiting for Raft's election timeout, in two cases: after startup until
+// there is a leader, and when the leader's process has exited. Each attempt is a pre-vote, which
+// does not disrupt an existing leader and costs one message per voter.
 
 import type { Random } from '@klamm/base'
 import type { Clock, Timer } from '@klamm/base/env'
@@ -29,7 +29,7 @@ export class Campaigns implements Disposable {
     this.#options = options
   }
 
-  /** Campaigns after `delayMs`, and retries until there is a leader. */
+  /** Starts an election after `delayMs`, and retries until there is a leader. */
   begin(delayMs: number): void {
     this.#timer?.cancel()
     this.#term = this.#options.status().term

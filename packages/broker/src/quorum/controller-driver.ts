@@ -1,5 +1,6 @@
 // Drives the active controller while this broker leads the quorum: runs operations, proposes their
-// records, releases replies once all prior decisions are committed, and runs the timers.
+// records to Raft, holds back each reply until all records proposed so far are committed, and runs
+// the controller's timers.
 
 import type { Random } from '@klamm/base'
 import type { Clock, Logger, Timer } from '@klamm/base/env'
@@ -28,7 +29,7 @@ export interface ControllerDriverOptions {
   readonly balanceIntervalMs: number
   /** Kafka's auto.leader.rebalance.enable. */
   readonly isBalancing: boolean
-  /** The committed image. */
+  /** Returns the metadata image built from the committed records. */
   readonly image: () => MetadataImage
   readonly raft: () => RaftDriver
   /** Called when this broker becomes the active controller. */
@@ -40,13 +41,13 @@ export interface ControllerDriverOptions {
 const maxBalancedPerRound = 1_000
 
 interface Waiting {
-  /** The reply is released once the entry at this index is committed. */
+  /** The reply may be sent once the Raft entry at this index is committed. */
   readonly index: number
   readonly release: () => void
   readonly fail: (error: KafkaError) => void
 }
 
-/** One term as active controller. */
+/** The state of one Raft term in which this broker is the active controller. */
 interface Active {
   readonly controller: Controller
   readonly term: number
@@ -178,7 +179,10 @@ export class ControllerDriver implements ControllerService {
     }
   }
 
-  /** Proposes the records and replays them immediately. Returns an error if the proposal fails. */
+  /**
+   * Proposes the records to Raft and applies them to the controller's state immediately, without
+   * waiting for the commit. Returns an error if the proposal fails.
+   */
   #append(active: Active, { records }: Outcome<unknown>): KafkaError | undefined {
     if (records.length === 0) return undefined
     const result = this.#options.raft().propose(encodeRecords(records))
@@ -195,8 +199,8 @@ export class ControllerDriver implements ControllerService {
     }
     const { index, term } = result.position
     active.lastIndex = index
-    // During `propose`, a single-voter quorum may have committed the entry, or leadership may have
-    // ended.
+    // Check that this controller is still active: `propose` runs Raft synchronously, so it may have
+    // ended the leadership (or, in a single-voter quorum, committed the entry).
     if (this.#active === active) {
       active.controller.replay(records, { offset: index, epoch: term })
     }
@@ -260,7 +264,10 @@ function notController(): KafkaError {
   return new KafkaError('NOT_CONTROLLER', 'this broker is not the active controller')
 }
 
-/** The next controller may either commit the records or truncate them. */
+/**
+ * The error for an operation whose records were uncommitted when this broker stopped being the
+ * controller. The next controller may either commit those records or truncate them.
+ */
 function outcomeUnknown(): KafkaError {
   return new KafkaError(
     'REQUEST_TIMED_OUT',

@@ -11,7 +11,8 @@ import {
   type MetadataRecord,
 } from '../metadata/index.ts'
 
-// Disables msgpackr's record extension, which would compile readers from received strings.
+// Disables msgpackr's record extension, which would compile decoder functions from strings in the
+// received data.
 const packr = new Packr({ useRecords: false, variableMapSize: true })
 
 export function encodeRecords(records: readonly MetadataRecord[]): Uint8Array {

@@ -1,5 +1,5 @@
-// Builds images from committed metadata log entries and passes each new image to the publishers in
-// a fixed order.
+// Builds metadata images from committed log entries, and passes each new image to the metadata
+// publishers in a fixed order.
 
 import { assert } from '@klamm/base'
 import type { Entry, Snapshot } from '@klamm/raft'
@@ -11,7 +11,10 @@ import type { StateMachine } from './raft-driver.ts'
 export interface MetadataLoaderOptions {
   /** The publishers are notified in the order of this list. */
   readonly publishers: readonly MetadataPublisher[]
-  /** Called for every applied entry of any kind, after its records were published. */
+  /**
+   * Called for every applied Raft entry, including entries without metadata records, after the
+   * publishers have been notified.
+   */
   readonly onApplied: (entry: Entry) => void
 }
 

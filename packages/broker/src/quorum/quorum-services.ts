@@ -10,28 +10,29 @@ export interface MetadataService {
   readonly controllerId: number
 }
 
-/** The inputs of a controller decision, besides the metadata. */
+/** The inputs that a controller operation needs besides the metadata. */
 export interface DecisionContext {
   readonly nowMs: number
   readonly random: Random
-  /** The metadata log offset at which this decision's records will be appended. */
+  /** The metadata log offset at which the operation's records will be appended. */
   readonly nextOffset: number
 }
 
 /** Access to the controller, while this broker is the active one. */
 export interface ControllerService {
   /**
-   * Runs a decision immediately; resolves with its reply once its records and all earlier ones are
-   * committed. Rejects with KafkaError NOT_CONTROLLER if this broker is not the active controller,
-   * and with REQUEST_TIMED_OUT if it loses that role before the commit: the outcome is then
-   * unknown.
+   * Runs the controller operation `decide` immediately, and resolves with its reply once its
+   * records and all earlier ones are committed. Rejects with KafkaError NOT_CONTROLLER if this
+   * broker is not the active controller. Rejects with REQUEST_TIMED_OUT if it loses that role
+   * before the commit, in which case the operation may or may not take effect.
    */
   run<Reply>(
     decide: (controller: Controller, context: DecisionContext) => Outcome<Reply>,
   ): Promise<Reply>
   /**
-   * Resolves once a majority confirms that this broker is still the active controller. Rejects with
-   * KafkaError NOT_CONTROLLER if another controller may have made changes since.
+   * Resolves once a majority of the voters confirms that this broker is still the active
+   * controller. Otherwise rejects with KafkaError NOT_CONTROLLER, because another controller may
+   * have changed the metadata.
    */
   confirm(): Promise<void>
 }

@@ -30,7 +30,7 @@ import { VoterManager } from './voter-manager.ts'
 
 export interface QuorumOptions {
   readonly id: VoterId
-  /** The intended voters, which are contacted to discover the leader. */
+  /** The ids of the brokers intended as voters, which this node contacts to discover the leader. */
   readonly contacts: readonly number[]
   readonly state: PersistedState | Unreadable
   readonly store: RaftWriter
@@ -51,14 +51,14 @@ export interface QuorumOptions {
 }
 
 /**
- * Poll interval for the commit of a voter change, in ms. Such changes are rare, so there is no
- * notification.
+ * How often to check whether a voter change has been committed, in ms. Voter changes are rare, so
+ * polling is used instead of a notification.
  */
 const commitPollMs = 20
 
 /**
- * Maximum number of entries that compaction retains below a snapshot's index. The entries of one
- * typical snapshot interval are retained, up to this limit.
+ * When the Raft log is compacted, it retains as many entries before the snapshot as are typically
+ * written between two snapshots, but at most this many.
  */
 const maxKeptEntries = 1_000
 const typicalEntryBytes = 1_000
@@ -75,7 +75,10 @@ const heartbeatMs = 200
  */
 const stepMs = 30
 
-/** Maximum probes of a broker that may be exiting, and the pause between them in ms. */
+/**
+ * When checking whether a broker has exited: the maximum number of connection attempts, and the
+ * pause between them in ms.
+ */
 const exitProbes = { most: 20, pauseMs: 50 }
 
 /** Time for all voters to notice that the leader has exited, in ms. */
@@ -193,9 +196,10 @@ export class Quorum implements MetadataService, AsyncDisposable {
 
   /**
    * Probes a broker after a lost connection, or when its state is unknown. A refused connection
-   * means that the broker's process has exited, so there is no need to wait for a timeout: a dead
-   * leader is replaced, and the leader fences a dead broker. If the probe gets no response, the
-   * network may have failed, and the normal timeouts handle that case.
+   * means that the broker's process has exited, so there is no need to wait for a timeout: if that
+   * broker was the quorum leader, an election is started, and if this node is the controller, it
+   * fences that broker. If the probe gets no response, the network may have failed, and the normal
+   * timeouts handle that case.
    */
   async connectionLost(brokerId: number): Promise<void> {
     const brokerEpoch = this.image.cluster.broker(brokerId)?.epoch
@@ -206,7 +210,8 @@ export class Quorum implements MetadataService, AsyncDisposable {
   }
 
   /**
-   * An exiting process may still accept a connection and then close it, so the probe is retried.
+   * Whether the broker refuses connections, which means that its process has exited. An exiting
+   * process may still accept a connection and then close it, so the probe is retried in that case.
    */
   async #hasExited(brokerId: number): Promise<boolean> {
     const { peers, clock } = this.#options
@@ -224,9 +229,10 @@ export class Quorum implements MetadataService, AsyncDisposable {
   }
 
   /**
-   * Adds or removes a voter and resolves once the change is committed. Rejects with KafkaError
-   * NOT_CONTROLLER if this node is not the leader, REQUEST_TIMED_OUT if it loses leadership or
-   * `signal` times out (the outcome is then unknown), or the reason why the change is invalid.
+   * Adds or removes a voter and resolves once the change is committed. Rejects with a KafkaError if
+   * the change is invalid or this node is not the leader (NOT_CONTROLLER). If this node loses
+   * leadership while waiting, rejects with REQUEST_TIMED_OUT, and if `signal` aborts, with its
+   * reason. In those two cases, the change may still take effect.
    */
   async changeVoters(change: ConfigChange, signal: AbortSignal): Promise<void> {
     const result = this.#raft.changeVoters(change)
@@ -235,7 +241,10 @@ export class Quorum implements MetadataService, AsyncDisposable {
     for (;;) {
       const { commitIndex, term: now } = this.status
       if (now !== term)
-        throw new KafkaError('REQUEST_TIMED_OUT', 'the quorum leader changed; outcome unknown')
+        throw new KafkaError(
+          'REQUEST_TIMED_OUT',
+          'the quorum leader changed; the voter change may or may not take effect',
+        )
       if (commitIndex >= index) return
       await this.#options.clock.sleep(commitPollMs, signal)
     }

@@ -48,12 +48,12 @@ export interface RaftDriverOptions {
   readonly snapshotAfterBytes: number
 }
 
-/** A leader whose writes are stalled for this long transfers leadership, in ms. */
+/** A leader whose disk writes are stalled for this many ms transfers its leadership. */
 const handOverAfterMs = 5_000
 
 /**
- * A broker whose writes are stalled for this long exits, in ms. Network disks can stall for several
- * seconds and recover, and waiting for that is cheaper than a restart.
+ * A broker exits if its disk writes are stalled for this many ms. Network disks can stall for
+ * several seconds and recover, and waiting for the recovery is cheaper than a restart.
  */
 const hungAfterMs = 30_000
 
@@ -116,7 +116,7 @@ export class RaftDriver implements AsyncDisposable {
     this.#input(nowMs => this.node.step(packet, nowMs))
   }
 
-  /** Proposes an entry. The outcome is known once an entry at its index is applied. */
+  /** Proposes an entry. Whether it was committed is known once an entry at its index is applied. */
   propose(data: Uint8Array): ProposeResult {
     const result = this.node.propose(data)
     if (result.ok) this.#meter.proposed(result.position.index)
@@ -125,8 +125,8 @@ export class RaftDriver implements AsyncDisposable {
   }
 
   /**
-   * Proposes adding or removing one voter. As with `propose`, the outcome is known once an entry at
-   * the proposal's index is applied.
+   * Proposes adding or removing one voter. As with `propose`, whether the change was committed is
+   * known once an entry at the proposal's index is applied.
    */
   changeVoters(change: ConfigChange): ConfigChangeResult {
     const result = this.node.proposeConfigChange(change)

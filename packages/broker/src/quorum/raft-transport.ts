@@ -7,7 +7,7 @@ import { decodePacket, encodePacket, type Packet, RaftDecodeError } from '@klamm
 import type { PeerChannels } from '../network/peer-channels.ts'
 import { raftMessageKey } from '../request/dispatch.ts'
 
-/** Frame: length, API key, packet. */
+/** Encodes a packet as a frame, which consists of the length, the API key and the packet. */
 export function frameOf(packet: Packet): readonly Uint8Array[] {
   const body = encodePacket(packet)
   const head = new Uint8Array(6)

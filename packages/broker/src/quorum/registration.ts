@@ -46,8 +46,9 @@ const requestTimeoutMs = 5_000
 const waitingPauseMs = 30_000
 
 /**
- * Heartbeat interval while fenced, in ms. The interval doubles after each heartbeat. It starts
- * short because the broker usually only needs to apply its own registration.
+ * The first and the maximum heartbeat interval while the broker is fenced, in ms. The interval
+ * doubles after each heartbeat. It starts short because the broker can usually be unfenced as soon
+ * as it has applied its own registration record.
  */
 const fencedPauseMs = { first: 5, most: 50 }
 
@@ -91,8 +92,8 @@ export class Registration implements AsyncDisposable {
   }
 
   /**
-   * Assigned by the controller; -1 until then. The epoch may appear in the metadata image before
-   * the registration response arrives.
+   * The broker epoch that the controller assigned, or -1 before registration. The epoch may appear
+   * in the metadata image before the registration response arrives.
    */
   get brokerEpoch(): number {
     return Math.max(this.#brokerEpoch, this.#options.publishedEpoch())

@@ -1,7 +1,8 @@
-// Maintains the voter set; runs on the leader. A broker that returns with a new directory id (empty
-// directory or lost Raft state) regains its vote (KIP-853): its old replica is removed, then the
-// new one is added. If there are too few voters, because the cluster grew or one was removed, an
-// observer is promoted. A voter is never removed merely for being offline.
+// Maintains the set of voters; runs on the quorum leader. If a voter returns with a new directory
+// id (because its directory is empty or its Raft state was lost), it becomes a voter again
+// (KIP-853): its old replica is removed, then the new one is added. If there are too few voters,
+// because the cluster grew or a voter was removed, an observer is promoted. A voter is never
+// removed merely for being offline.
 
 import type { Clock, Logger, Timer } from '@klamm/base/env'
 import type { ConfigChange, ConfigChangeResult, FollowerStatus, Status, VoterId } from '@klamm/raft'
@@ -26,12 +27,16 @@ export interface VoterManagerOptions {
 const intervalMs = 500
 
 /**
- * A replica without contact for this long counts as offline, in ms. Only offline voters are
- * replaced, so that two processes with the same id do not keep taking the vote from each other.
+ * A replica counts as offline if the leader has had no contact with it for this many ms. Only
+ * offline voters are replaced, so that two processes with the same broker id do not keep replacing
+ * each other as the voter.
  */
 const silentAfterMs = 3_000
 
-/** A new voter counts toward the majority immediately, so it must be nearly caught up. */
+/**
+ * The maximum number of entries by which an observer may lag when it is promoted. A new voter
+ * counts toward the majority immediately, so it must be nearly caught up.
+ */
 const maxLagEntries = 100
 
 export class VoterManager implements Disposable {

@@ -17,9 +17,9 @@ export interface WriteWatchOptions {
 }
 
 /**
- * Stall time is measured by counting checks, one per second, rather than by the clock. A process
- * pause or system sleep then counts as only one check, and completed writes are seen before the
- * next check.
+ * Stall time is measured by counting checks, one per second, rather than by the clock, so that a
+ * process pause or system sleep is not mistaken for a hung disk. Such a pause counts as only one
+ * check, and the writes that completed meanwhile are noticed before the next check.
  */
 const checkIntervalMs = 1_000
 

@@ -6,13 +6,14 @@ export interface AccountOptions {
   /** The token buckets for produced bytes. All of them apply, and other clients may share them. */
   readonly produced: readonly TokenBucket[]
   readonly fetched: readonly TokenBucket[]
-  /** Event loop time, in ms. */
+  /** The token bucket for the event loop time that the client's requests use, in ms. */
   readonly workedMs: TokenBucket | undefined
-  /** Partitions created and deleted. */
+  /** The token bucket for the number of partitions that the client creates and deletes. */
   readonly changed: TokenBucket | undefined
   /**
-   * Maximum throttle time per response, in ms, because the client's heartbeats may share the
-   * connection. Any remaining debt throttles the next request.
+   * Maximum throttle time per response, in ms. It is capped because throttling also delays any
+   * heartbeats that the client sends on the same connection. Usage that this time does not make up
+   * for causes the next request to be throttled too.
    */
   readonly maxThrottleMs: number
 }
@@ -42,7 +43,7 @@ export class ClientAccount {
     this.#options.workedMs?.take(durationMs, nowMs)
   }
 
-  /** Records a response and returns the throttle time, in whole ms. */
+  /** Charges a request's bytes to the quota for `api`. Returns the throttle time, in whole ms. */
   answered(api: 'produce' | 'fetch' | 'other', bytes: number, nowMs: number): number {
     const { produced, fetched, workedMs } = this.#options
     let waitMs = workedMs?.waitMs(nowMs) ?? 0

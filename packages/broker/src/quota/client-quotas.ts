@@ -24,7 +24,10 @@ interface User {
   readonly alias: string | undefined
 }
 
-/** Maximum cached accounts and buckets; beyond it, idle ones are evicted. */
+/**
+ * The maximum number of tracked clients, and of token buckets. When it is reached, the cache of
+ * clients is cleared and unused buckets are evicted.
+ */
 export const maxTracked = 10_000
 
 const noTotals = { produced: undefined, fetched: undefined }
@@ -36,7 +39,7 @@ export class ClientQuotas {
   readonly #mutationWindowSeconds: number
   /** Undefined while no quotas are set, which skips all lookups. */
   #limitsOf: LimitsOf | undefined
-  /** Accounts by user and client id; cleared when the quotas change. */
+  /** Each client's quota usage, by user and then by client id. Cleared when the quotas change. */
   readonly #accounts = new Map<string, Map<string, ClientAccount>>()
   #accountCount = 0
   /** Keyed by quota name and the user and client id that share the bucket. */
@@ -77,12 +80,15 @@ export class ClientQuotas {
     return this.#limitsOf !== undefined || produced !== undefined || fetched !== undefined
   }
 
-  /** The size of the larger cache: quota trackers (one per user and client id) or token buckets. */
+  /** The number of tracked clients or of token buckets, whichever is larger. */
   get size(): number {
     return Math.max(this.#accountCount, this.#buckets.size)
   }
 
-  /** Undefined if no quota is set. `alias` is a second name of the user. */
+  /**
+   * Returns the object that tracks this client's quota usage, or undefined if no quota is set.
+   * `alias` is a second name of the user, which quotas also match (see `UserNames`).
+   */
   accountOf(
     name: string,
     clientId: string,

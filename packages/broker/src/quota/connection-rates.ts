@@ -8,7 +8,10 @@ export type RateOf = (host: string) => number | undefined
 /** Maximum tracked addresses; beyond it, those without recent connections are evicted. */
 const maxTracked = 10_000
 
-/** Rejected connections are not charged, so a client over the limit still gets its share. */
+/**
+ * Rejected connections do not count toward the rate, so a client that tries to connect too often
+ * can still connect at the allowed rate.
+ */
 export class ConnectionRates {
   readonly #windowSeconds: number
   #rateOf: RateOf | undefined

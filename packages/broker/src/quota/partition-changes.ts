@@ -12,13 +12,16 @@ export class PartitionChanges {
   readonly #mayRefuse: boolean
   #throttleTimeMs = 0
 
-  /** `account`: undefined when the client has no quota. */
+  /** `account` tracks the client's quota usage; it is undefined if no quota is set. */
   constructor(account: ClientAccount | undefined, mayRefuse: boolean) {
     this.#account = account
     this.#mayRefuse = mayRefuse
   }
 
-  /** Returns the check that the controller calls for each topic during a decision at `nowMs`. */
+  /**
+   * Returns a function that the controller calls for each topic while it handles the request at
+   * `nowMs`. The function returns whether the quota allows that many partitions to be changed.
+   */
   admitAt(nowMs: number): (partitionCount: number) => boolean {
     const account = this.#account
     if (account === undefined) return () => true

@@ -6,8 +6,8 @@
  * can catch up. This is equivalent to Kafka's windowed rates, but needs only two numbers and no
  * allocation.
  *
- * Invariant: the total taken is at most rate times elapsed time, plus one window, plus the last
- * admitted amount.
+ * Invariant: the total number of tokens taken is at most the rate times the elapsed time, plus one
+ * window's worth of tokens, plus the amount that was taken last.
  */
 export class TokenBucket {
   readonly #windowMs: number

@@ -1,6 +1,6 @@
-// The work that requests need done on the records inside a batch: validating a produced batch, and
-// searching a stored batch by timestamp. Tasks and results are plain data, so the same function
-// runs both on the event loop (with a cost limit) and in a worker thread.
+// The tasks that must read the records inside a batch: validating a produced batch, and searching a
+// stored batch by timestamp. Tasks and results are plain data, so the same function runs both on
+// the event loop (with a limit on CPU cost) and in a worker thread.
 
 import {
   type BatchHeader,
@@ -69,7 +69,7 @@ export type TaskOutcome<T extends RecordTask> =
   | TaskFailure
 
 export interface TaskResult<T extends RecordTask> {
-  /** Undefined if the task was abandoned because it would cost more than its limit. */
+  /** Undefined if the task was abandoned because its CPU cost would exceed `maxCostBytes`. */
   readonly outcome: TaskOutcome<T> | undefined
   /**
    * The CPU time spent, expressed as the number of bytes that could be decompressed in that time.
@@ -80,8 +80,8 @@ export interface TaskResult<T extends RecordTask> {
 }
 
 /**
- * The CPU cost of compressing one byte, and the CPU cost of the slowest step of a RecordCursor.
- * Both are in the unit of `TaskResult.costBytes`.
+ * The CPU cost of compressing one byte, and the worst-case CPU cost of reading one record with a
+ * `RecordCursor`. Both are in the unit of `TaskResult.costBytes`.
  */
 const compressionCostBytes = 32
 const cursorCostBytes = 128
@@ -93,8 +93,8 @@ const cursorCostBytes = 128
 const compressedInputCostBytes = 4
 
 /**
- * Runs the task without modifying `task.batch`. The result lacks an outcome only if the task would
- * cost more than `maxCostBytes`.
+ * Runs the task without modifying `task.batch`. The result's `outcome` is undefined only if the
+ * task's CPU cost would exceed `maxCostBytes`.
  */
 export function runRecordTask<T extends RecordTask>(
   task: T,
@@ -168,7 +168,7 @@ function search(task: SearchTask, meter: CostMeter): TaskOutcome<SearchTask> | u
 class CostMeter {
   costBytes = 0
   decompressedBytes = 0
-  /** See DecompressedOutput. */
+  /** The reason why Kafka's Java consumer could not decompress the batch, if there is one. */
   javaProblem: string | undefined
   readonly #maxCostBytes: number
 
@@ -183,7 +183,10 @@ class CostMeter {
     return true
   }
 
-  /** The decompressed records; undefined if they exceed the limit. Throws RecordsError. */
+  /**
+   * Returns the decompressed records, or undefined if decompressing them would exceed the cost
+   * limit. Throws RecordsError if the batch is malformed or too large.
+   */
   open(batch: Uint8Array, header: BatchHeader): Uint8Array | undefined {
     if (compressionOf(header) === 'none') return batch.subarray(batchHeaderBytes)
     const inputCostBytes = batch.length * compressedInputCostBytes

@@ -1,7 +1,8 @@
 // Schedules tasks that read record batches so that no client can block the event loop or starve the
-// others. Cheap tasks run on the event loop, up to an allowance per iteration that all requests
-// share. The rest run in a worker thread one at a time, with connections taking turns. Each request
-// has one budget for decompression and one deadline. See decision 25.
+// others. Cheap tasks run on the event loop, up to a CPU allowance per iteration that all requests
+// share. The rest run in a worker thread one at a time, round-robin across connections. Each
+// request has a limit on decompressed bytes and a deadline, which all of its tasks share. See
+// docs/decisions/0025-batches-are-validated.md.
 
 import { present } from '@klamm/base'
 import { type Clock, type Logger, NextTurn } from '@klamm/base/env'
@@ -14,7 +15,7 @@ import {
 } from './record-tasks.ts'
 import type { RecordWorker } from './record-worker.ts'
 
-/** The remaining time and decompression allowance of one request. */
+/** The deadline of one request, and the number of bytes that it may still decompress. */
 export interface RequestBudget {
   readonly connectionId: number
   readonly deadlineMs: number
@@ -27,7 +28,7 @@ export class RecordWork implements AsyncDisposable {
   readonly #worker: RecordWorker
   readonly #refill: NextTurn
   #inlineBytes: number = inlineRecordBytes.perIteration
-  /** Waiting jobs by connection, in the order in which the connections get their turn. */
+  /** The waiting tasks of each connection. The connections are served round-robin in map order. */
   readonly #queues = new Map<number, (() => Promise<void>)[]>()
   #draining: Promise<void> | undefined
   #isStopped = false
@@ -41,7 +42,10 @@ export class RecordWork implements AsyncDisposable {
     })
   }
 
-  /** Creates a request's budget. `extraBytes` raises it in proportion to the request's size. */
+  /**
+   * Creates a request's budget. The caller passes `extraBytes` to allow a larger request to
+   * decompress more bytes.
+   */
   budget(connectionId: number, extraBytes: number): RequestBudget {
     return {
       connectionId,
@@ -50,15 +54,19 @@ export class RecordWork implements AsyncDisposable {
     }
   }
 
-  /** False once this event loop iteration has used up its allowance; see `nextIteration`. */
+  /** False once this event loop iteration has used up its CPU allowance; see `nextIteration`. */
   get mayRunInline(): boolean {
     return this.#inlineBytes >= inlineRecordBytes.perTask
   }
 
-  /** Charges other work, such as reading a batch, to this event loop iteration's allowance. */
+  /**
+   * Charges the CPU cost of other work, such as reading a batch, to the allowance of this event
+   * loop iteration.
+   */
   spendInline(costBytes: number): void {
     this.#inlineBytes -= costBytes
-    // Refill only below a threshold, so that light traffic does not set a timer in every iteration.
+    // Schedule a reset of the allowance only once it has fallen below a threshold, so that light
+    // traffic does not set a timer in every event loop iteration.
     if (this.#inlineBytes < inlineRecordBytes.refillBelow) this.#refill.schedule()
   }
 
@@ -126,10 +134,11 @@ export class RecordWork implements AsyncDisposable {
     try {
       const { outcome, decompressedBytes } = await this.#worker.run(task)
       budget.remainingBytes -= decompressedBytes
-      return present(outcome, 'the record worker returned no outcome for a task')
+      return present(outcome, 'the record worker returned no result for a task')
     } catch (error) {
-      if (!this.#isStopped) this.#log.error('the record worker failed', { error })
-      return retryLater('the record worker of the broker failed')
+      if (!this.#isStopped)
+        this.#log.error('the worker thread that reads record batches failed', { error })
+      return retryLater("the broker's worker thread failed to read the records")
     }
   }
 
@@ -142,7 +151,10 @@ export class RecordWork implements AsyncDisposable {
   }
 }
 
-/** The batch is not at fault, so the error is one that every client retries. */
+/**
+ * Creates the result for a task that failed although its batch may be valid. It uses an error code
+ * that every client retries.
+ */
 export function retryLater(reason: string): TaskFailure {
   return { error: 'REQUEST_TIMED_OUT', message: `${reason}; retry`, recordErrors: [] }
 }

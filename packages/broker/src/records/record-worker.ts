@@ -1,4 +1,4 @@
-// Runs record tasks that are too expensive for the event loop.
+// Runs the tasks of record-tasks.ts that are too expensive for the event loop.
 
 import type { Clock } from '@klamm/base/env'
 import { siblingUrl } from '@klamm/base/node'
@@ -14,7 +14,8 @@ export class PooledRecordWorker implements RecordWorker {
   readonly #thread = new WorkerThread(siblingUrl('record-tasks', import.meta.url))
 
   run<T extends RecordTask>(task: T): Promise<TaskResult<T>> {
-    // Copy the batch: posting a view to the thread would copy the whole underlying request buffer.
+    // Copy the batch first: it is a view into the request buffer, and posting a view to the thread
+    // would copy that whole buffer.
     const batch = new Uint8Array(task.batch)
     return this.#thread.run('runRecordTask', { ...task, batch }, [batch.buffer])
   }

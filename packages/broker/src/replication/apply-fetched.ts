@@ -1,4 +1,4 @@
-// Applies the follower state machine's decision about a fetch response to the log.
+// Carries out, on the log, the action that the follower state machine chose for a fetch response.
 
 import { unreachable } from '@klamm/base'
 import { readBatches } from '@klamm/protocol'

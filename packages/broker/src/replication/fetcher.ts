@@ -57,7 +57,10 @@ const fullPauseMs = 1_000
 const behindPauseMs = 20
 /** See FetchPlannerOptions. */
 const busyWaitMs = 100
-/** Limits how long opening a fetch session blocks the event loop of the follower or the leader. */
+/**
+ * The maximum number of partitions that one request adds to the fetch session. This limits how long
+ * opening a session blocks the event loop of the follower or the leader.
+ */
 const maxAddedPerRequest = 2_000
 
 const fetchVersion = 17
@@ -148,15 +151,18 @@ export class Fetcher implements AsyncDisposable {
   #releaseInFlight(): void {
     if (!this.#mayBeParked) return
     this.#mayBeParked = false
-    this.#scope.spawn('releasing a parked fetch', signal => this.#release(signal))
+    this.#scope.spawn('ending a fetch wait early', signal => this.#release(signal))
   }
 
-  /** Sends an empty, sessionless fetch, which makes the leader respond; see ParkedFetches. */
+  /**
+   * Sends an empty fetch without a session, which makes the leader respond immediately to the fetch
+   * that is waiting for data; see `ParkedFetches`.
+   */
   async #release(signal: AbortSignal): Promise<void> {
     const { clock, channel } = this.#options
     const nothing = { sessionId: 0, sessionEpoch: -1, partitions: [], forgotten: [] }
     try {
-      using deadline = new Deadline(clock, answerTimeoutMs, 'releasing a parked fetch', signal)
+      using deadline = new Deadline(clock, answerTimeoutMs, 'ending a fetch wait early', signal)
       const body = this.#request(nothing, 0)
       await channel.request(Fetch, fetchVersion, body, deadline.signal)
     } catch (error) {
@@ -205,7 +211,7 @@ export class Fetcher implements AsyncDisposable {
       response = await channel.request(Fetch, fetchVersion, body, deadline.signal)
     } catch (error) {
       if (signal.aborted) return
-      // An unreachable leader is normal. Any other error is rethrown to the task scope's owner.
+      // An unreachable leader is normal. Any other error is rethrown and reaches `onFailure`.
       if (!isPeersFault(error)) throw error
       log.debug('fetch from a leader failed', { leader: channel.brokerId, error })
       this.#planner.failed(clock.monotonicMs())
@@ -223,8 +229,8 @@ export class Fetcher implements AsyncDisposable {
   #request(request: Omit<SessionFetchRequest, 'hasMore'>, maxWaitMs: number) {
     const { brokerId, brokerEpoch, hasDiskSpace } = this.#options
     const { maxBytes, partitionMaxBytes } = this.#options.fetchLimits
-    // A fetch without a broker epoch would keep this replica out of the ISR until the fetch's max
-    // wait has passed.
+    // The leader does not admit a follower to the ISR without its broker epoch. So a fetch without
+    // one would keep this replica out of the ISR until that fetch's `maxWaitMs` has passed.
     assert(brokerEpoch() >= 0, 'cannot fetch from a leader: this broker has no broker epoch')
     const asked = Map.groupBy(request.partitions, ({ topicId }) => topicId)
     const forgotten = Map.groupBy(request.forgotten, ({ topicId }) => topicId)
@@ -234,7 +240,8 @@ export class Fetcher implements AsyncDisposable {
       replicaState: { replicaId: brokerId, replicaEpoch: brokerEpoch() },
       maxWaitMs,
       minBytes: 1,
-      // If the disk is full, the leader still sends one batch, which `#apply` discards.
+      // If the disk is full, request as little as possible. The leader still sends one batch, which
+      // `#apply` discards.
       maxBytes: hasDiskSpace() ? maxBytes : diskFullFetchBytes,
       isolationLevel: 0,
       sessionId: request.sessionId,
@@ -336,7 +343,8 @@ export class Fetcher implements AsyncDisposable {
     const { clock } = this.#options
     const nowMs = clock.monotonicMs()
     this.#planner.delayed(partition, nowMs)
-    // After the backoff, ask the leader to answer the in-flight fetch. Set one timer per response.
+    // After the backoff, ask the leader to respond to the in-flight fetch early, so that the next
+    // request can include this partition. One timer serves all partitions of the same response.
     if (nowMs === this.#lastRecallMs) return
     this.#lastRecallMs = nowMs
     const timer = clock.setTimer(backoffMs, () => {

@@ -148,8 +148,8 @@ test('the records of an entry keep their order', () => {
 })
 
 test('a record of an unknown type or version is refused loudly', () => {
-  expect(() => fromPlain([99, 0])).toThrow('must be known: 99')
-  expect(() => fromPlain(['2', 0, 'id', 't'])).toThrow('must be known')
+  expect(() => fromPlain([99, 0])).toThrow('unknown metadata record type: 99')
+  expect(() => fromPlain(['2', 0, 'id', 't'])).toThrow('unknown metadata record type')
   expect(() => fromPlain([2, 1, 'id', 't'])).toThrow('topic version 1')
   expect(() => fromPlain({})).toThrow('must be a list')
   expect(() => batchFromPlain([[2, 0, 'id', 't'], null])).toThrow('must be a list')
@@ -164,8 +164,8 @@ test('a record with a wrong field is refused loudly, whichever field it is', () 
       wrong[index] = { nobody: 'expects this' } as unknown as Plain
       expect(() => fromPlain(wrong)).toThrow()
     }
-    expect(() => fromPlain([...values, 1])).toThrow('have all its fields')
-    if (values.length > 2) expect(() => fromPlain(values.slice(0, -1))).toThrow('all its fields')
+    expect(() => fromPlain([...values, 1])).toThrow('wrong number of fields')
+    if (values.length > 2) expect(() => fromPlain(values.slice(0, -1))).toThrow('number of fields')
   }
 })
 

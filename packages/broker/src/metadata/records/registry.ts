@@ -36,7 +36,10 @@ export type { Plain } from './plain.ts'
 type Kind = MetadataRecord['kind']
 type RecordOf<K extends Kind> = Extract<MetadataRecord, { readonly kind: K }>
 
-/** The layout of one record type: `[code, version, ...fields]`, with fields in table order. */
+/**
+ * The layout of one record type: `[code, version, ...fields]`, with the fields in the order in
+ * which `fields` lists them.
+ */
 interface RecordTable<R> {
   /** The type id of the equivalent Kafka record, if there is one. */
   readonly code: number
@@ -174,7 +177,7 @@ const tables: { readonly [K in Kind]: RecordTable<RecordOf<K>> } = {
       logDirs: listOf(text),
     },
   },
-  // Kafka has no such record; the code is far outside Kafka's range.
+  // Kafka has no such record, so the code is far outside the range of Kafka's record type ids.
   decoyKey: { code: 10_000, version: 0, fields: { key: text } },
 }
 
@@ -185,7 +188,7 @@ interface AnyField {
   readonly codec: PlainCodec<unknown>
 }
 
-/** A type-erased record table, used to read and write any record. */
+/** A `RecordTable` without its type parameter, used to read and write records of any type. */
 interface AnyTable {
   readonly kind: Kind
   readonly code: number
@@ -208,9 +211,9 @@ for (const [kind, { code, version, fields }] of Object.entries(tables)) {
   byCode.set(code, table)
 }
 
-/** `[code, version, ...fields]`. */
+/** Encodes a record as the array `[code, version, ...fields]`. */
 export function toPlain(record: MetadataRecord): Plain {
-  const { code, version, fields } = present(byKind.get(record.kind), 'unknown record kind')
+  const { code, version, fields } = present(byKind.get(record.kind), 'unknown metadata record kind')
   const values: Readonly<Record<string, unknown>> = { ...record }
   const plain: Plain[] = [code, version]
   for (const { name, where, codec } of fields) plain.push(codec.write(values[name], where))
@@ -225,26 +228,26 @@ export function fromPlain(value: unknown): MetadataRecord {
   assert(Array.isArray(value), 'a metadata record must be a list')
   const [code, version, ...values]: readonly unknown[] = value
   const table = typeof code === 'number' ? byCode.get(code) : undefined
-  assert(table !== undefined, 'the type of a metadata record must be known', () => `${code}`)
+  assert(table !== undefined, 'unknown metadata record type', () => `${code}`)
   const { kind, fields } = table
-  assert(version === table.version, 'the metadata record version must be known', () => {
+  assert(version === table.version, 'unsupported metadata record version', () => {
     return `${kind} version ${version}`
   })
-  assert(values.length === fields.length, 'a metadata record must have all its fields', () => kind)
+  assert(values.length === fields.length, 'wrong number of fields in a metadata record', () => kind)
   const read: { [name: string]: unknown } = {}
   fields.forEach(({ name, where, codec }, index) => {
     read[name] = codec.read(values[index], where)
   })
-  // The cast is safe: every field was checked by the codec table of this record type.
+  // The cast is safe: every field was validated by the codec that this record type defines for it.
   return { kind, ...read } as MetadataRecord
 }
 
-/** The records of one raft entry, in plain form. */
+/** Encodes the records of one Raft entry as plain values (see `toPlain`). */
 export function batchToPlain(records: readonly MetadataRecord[]): Plain {
   return records.map(toPlain)
 }
 
-/** Throws InvariantError, see `fromPlain`. */
+/** Decodes the records of one Raft entry. Throws InvariantError like `fromPlain`. */
 export function batchFromPlain(value: unknown): readonly MetadataRecord[] {
   assert(Array.isArray(value), 'a metadata log entry must be a list of records')
   return value.map(fromPlain)

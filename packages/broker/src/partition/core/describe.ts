@@ -1,5 +1,5 @@
-// One-line text forms of the state machines and their outputs, for test scripts, logs and the
-// console.
+// Formats the partition state machines and their outputs as one line of text each, for test
+// scripts, logs and the console.
 
 import type { EpochCache } from '../../log/core/epoch-cache.ts'
 import type { ProducerEntry } from '../../log/core/producer-record.ts'
@@ -9,7 +9,7 @@ import type { LeaderEffect, ReplicaFetchResult } from './leader-types.ts'
 import type { FollowerAction, FollowerEffect, PartitionFollower } from './partition-follower.ts'
 import type { PartitionLeader } from './partition-leader.ts'
 
-/** `epoch@startOffset`, oldest first. */
+/** Formats each entry of the leader epoch cache as `epoch@startOffset`, oldest first. */
 export function describeEpochs(epochs: EpochCache): string {
   const entries = epochs.entries.map(({ epoch, startOffset }) => `${epoch}@${startOffset}`)
   return entries.length === 0 ? 'no epochs' : entries.join(' ')

@@ -3,7 +3,10 @@
 import { assert } from '@klamm/base'
 import type { IdleFetch } from './idle-fetch.ts'
 
-/** The lag allowed for a follower with a full disk, in ms: space may be freed shortly. */
+/**
+ * How long a follower with a full disk may lag before it is removed from the ISR, in ms. It is not
+ * removed immediately, because disk space may be freed shortly.
+ */
 const diskFullLagMs = 5_000
 
 /** A fetch from a follower whose log matches the leader's up to the fetch offset. */
@@ -32,7 +35,7 @@ export class FollowerProgress {
   #lastCaughtUpMs: number
   #hasDiskSpace = true
   #idleFetch: IdleFetch | undefined
-  /** The high watermark in the last response; see `PartitionLeader.highWatermarkSent`. */
+  /** The high watermark last sent to this follower; see `PartitionLeader.highWatermarkSent`. */
   lastSentHighWatermark = -1
   /**
    * Set if consumers were redirected to this follower, which then needs each new high watermark
@@ -40,7 +43,10 @@ export class FollowerProgress {
    */
   hasConsumers = false
 
-  /** For an ISR member, `caughtUpMs` is the time at which it is assumed to have been caught up. */
+  /**
+   * `caughtUpMs` is the time at which a follower in the ISR is assumed to have been caught up. It
+   * is undefined for a follower outside the ISR.
+   */
   constructor(brokerId: number, caughtUpMs: number | undefined) {
     this.brokerId = brokerId
     this.#lastCaughtUpMs = caughtUpMs ?? Number.NEGATIVE_INFINITY
@@ -100,15 +106,18 @@ export class FollowerProgress {
   }
 
   /**
-   * The follower has all records, and its session skips this partition. Until `endIdle`, every
-   * request of that session counts as a repetition of the last fetch.
+   * Called when the follower has all records and its fetch session starts to skip this partition.
+   * Until `endIdle`, every request of that session counts as a repetition of the last fetch.
    */
   beginIdle(fetch: IdleFetch): void {
     this.endIdle()
     this.#idleFetch = fetch
   }
 
-  /** Must be called when the leader's log grows, before the session's next request arrives. */
+  /**
+   * Ends the idle state that `beginIdle` started. Must be called when the leader's log grows,
+   * before the next request of the follower's fetch session arrives.
+   */
   endIdle(): void {
     if (this.#idleFetch === undefined) return
     this.#lastFetchMs = this.lastFetchMs

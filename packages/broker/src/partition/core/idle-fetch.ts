@@ -1,8 +1,9 @@
-// A partition that a fetch session skips, because another fetch of it would return nothing new.
+// Types for idle partitions, which a fetch session skips because fetching them again would return
+// nothing new.
 
 /**
- * The activity of a fetch session. When the session skips a replica as idle, the replica uses this
- * record to account for the fetches that skipped it.
+ * The activity of a fetch session. While the session skips a replica as idle, the replica reads
+ * these values to keep its follower fetch times and fetch counts up to date.
  */
 export interface SessionActivity {
   /** When the last incremental request arrived; -Infinity before the first. */
@@ -10,7 +11,7 @@ export interface SessionActivity {
   readonly responseCount: number
 }
 
-/** One idle partition of one session. */
+/** A partition that a fetch session is skipping because the partition is idle. */
 export interface IdleFetch {
   readonly session: SessionActivity
   /**
@@ -20,7 +21,7 @@ export interface IdleFetch {
   wake(hasNews: boolean): void
 }
 
-/** A replica that a fetch session skips as idle, and that wakes the session when it changes. */
+/** A replica that a fetch session skips as idle. When the replica changes, it wakes the session. */
 export interface IdleWatcher {
   /** Call when the session reads or drops the partition without being woken by the replica. */
   remove(fetch: IdleFetch): void

@@ -13,7 +13,10 @@ export interface PartitionState {
   readonly isr: readonly number[]
 }
 
-/** An AlterPartition to send. Report the result via `isrCommitted` or `isrProposalFailed`. */
+/**
+ * A proposed ISR change, which the caller must send to the controller as an AlterPartition request.
+ * Report the result via `isrCommitted` or `isrProposalFailed` of `PartitionLeader`.
+ */
 export interface IsrProposal {
   readonly kind: 'proposeIsr'
   readonly isr: readonly IsrMember[]
@@ -41,8 +44,8 @@ const maxRetryDelayMs = 1000
 
 /**
  * Errors that prove that the controller did not apply the proposal, although the proposal was based
- * on the controller's current partition state. Only after these errors may the leader stop counting
- * the members that the proposal would add.
+ * on the controller's current partition state. Only after these errors may the leader drop the
+ * members that the proposal would add from the maximal ISR.
  */
 const withdrawing: ReadonlySet<ProposalError> = new Set([
   'INELIGIBLE_REPLICA',
@@ -52,7 +55,7 @@ const withdrawing: ReadonlySet<ProposalError> = new Set([
 /**
  * Errors that mean that the controller's partition state differs from the one that the proposal was
  * based on. The controller's state may be the result of this very proposal, committed by an attempt
- * whose response was lost. The next metadata update resolves this.
+ * whose response was lost. The next metadata update shows whether it was.
  */
 const superseding: ReadonlySet<ProposalError> = new Set([
   'UNKNOWN_TOPIC_OR_PARTITION',
@@ -93,14 +96,15 @@ export class IsrState {
     assert(this.#pending === undefined, 'only one ISR proposal may be pending')
     assert(
       proposal.partitionEpoch === this.#committed.partitionEpoch,
-      'a proposal must be based on the committed state',
+      'an ISR proposal must be based on the committed partition epoch',
     )
     this.#pending = proposal
     this.#derive()
   }
 
   /**
-   * Returns true if the response belongs to the pending proposal and is now the committed state.
+   * Applies the controller's response to an accepted proposal. Returns true if the response belongs
+   * to the pending proposal and has become the committed state.
    */
   answered(answer: CommittedIsr, proposal: IsrProposal): boolean {
     if (proposal !== this.#pending) return false

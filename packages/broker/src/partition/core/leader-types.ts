@@ -11,8 +11,9 @@ export interface LeaderOptions {
   readonly brokerEpoch: number
   readonly partition: PartitionState
   /**
-   * The brokers eligible for the ISR, with their broker epochs: registered, not fenced, not
-   * shutting down (KIP-841, KIP-903). Shared by all partitions; replaced when the metadata changes.
+   * Maps the id of each broker that is eligible for the ISR to its broker epoch. A broker is
+   * eligible if it is registered, not fenced and not shutting down (KIP-841, KIP-903). All
+   * partitions share the map, which is replaced when the metadata changes.
    */
   readonly eligibleBrokers: ReadonlyMap<number, number>
   readonly minInsyncReplicas: number
@@ -26,7 +27,7 @@ export interface LeaderOptions {
   readonly nowMs: number
 }
 
-/** Actions for the driver to perform, in order. */
+/** Actions that the caller of the state machine must perform, in order. */
 export type LeaderEffect =
   | { readonly kind: 'highWatermarkAdvanced'; readonly highWatermark: number }
   /** An earlier leader deleted the records before this offset, so this replica may delete them. */
@@ -47,7 +48,10 @@ export interface ReplicaFetch {
   readonly nowMs: number
 }
 
-/** The result of a follower's fetch: read from its offset, a diverging epoch, or an error. */
+/**
+ * How to respond to a follower's fetch: with the records from its fetch offset, with a diverging
+ * epoch, or with an error.
+ */
 export type ReplicaFetchResult =
   | { readonly kind: 'read' }
   | { readonly kind: 'diverging'; readonly end: EpochEnd }

@@ -16,8 +16,9 @@ export interface FollowerOptions {
    */
   readonly epochs: EpochCache
   /**
-   * An unclean election may have lost committed records. If true, the follower truncates records
-   * that the leader lacks, even below its own high watermark. If false, it fails instead.
+   * Whether the loss of committed records is tolerated, as it must be after an unclean election. If
+   * true, the follower truncates records that the leader lacks, even below its own high watermark.
+   * If false, the follower fails instead.
    */
   readonly lossIsAccepted: boolean
   /** The first offset of the oldest transaction that is open in the log; undefined if none is. */
@@ -41,7 +42,7 @@ export interface FetchedPartition {
   /** -1 if absent. */
   readonly logStartOffset: number
   readonly divergingEpoch: EpochEnd | undefined
-  /** The batches in order: their headers only; the driver has checked their CRCs. */
+  /** The headers of the fetched batches, in order. The caller has already checked their CRCs. */
   readonly batches: readonly ReplicatedBatch[]
 }
 
@@ -53,15 +54,17 @@ export interface ReplicatedBatch {
 }
 
 /**
- * How the driver applies a response:
+ * What the caller must do to apply a fetch response:
  *
- * - `append` the first `batchCount` batches, then call `appended` and, once flushed, `durable`;
- * - `truncate` the log durably to `toOffset`, then call `truncated`;
- * - `restart`: delete the whole log, start it at `logStartOffset`, then call `restarted`;
- * - `append` with `restartAt`: restart at the first batch's base offset, then append (its records
- *   before the leader's log start offset stay invisible);
- * - `idle`: nothing to do, fetch again; `ignored`: the response belongs to an outdated fetch;
- * - `retry`: fetch again after the backoff; `fail`: stop following, an operator must intervene.
+ * - `append`: append the first `batchCount` batches and call `appended`. Once they are flushed,
+ *   call `durable`. If `restartAt` is set, first restart the log at that offset, which is the first
+ *   batch's base offset. That batch's records before the leader's log start offset stay invisible.
+ * - `truncate`: truncate the log durably to `toOffset`, then call `truncated`.
+ * - `restart`: delete the whole log, start a new one at `logStartOffset`, then call `restarted`.
+ * - `idle`: there is nothing to apply; fetch again.
+ * - `ignored`: do nothing, because the response belongs to an outdated fetch.
+ * - `retry`: fetch again after the backoff.
+ * - `fail`: stop following the leader; an operator must intervene.
  */
 export type FollowerAction =
   | { readonly kind: 'append'; readonly batchCount: number; readonly restartAt: number | undefined }
@@ -74,7 +77,7 @@ export type FollowerAction =
 
 export type FollowerState = 'fetching' | 'appending' | 'truncating' | 'failed'
 
-/** Actions for the driver to perform, in order. */
+/** Actions that the caller of the state machine must perform, in order. */
 export type FollowerEffect =
   | { readonly kind: 'highWatermarkAdvanced'; readonly highWatermark: number }
   /** Records before this offset may be deleted, because the leader deleted them. */
@@ -141,7 +144,7 @@ export class PartitionFollower {
     return this.#logEndOffset
   }
 
-  /** Returns and clears the effects since the last call. */
+  /** Returns and clears the effects that have accumulated since the last call. */
   takeEffects(): readonly FollowerEffect[] {
     const effects = this.#effects
     this.#effects = []
@@ -193,7 +196,10 @@ export class PartitionFollower {
 
   durable(durableEndOffset: number): void {
     assert(durableEndOffset >= this.#durableEndOffset, 'the durable end offset must not decrease')
-    assert(durableEndOffset <= this.#logEndOffset, 'the durable end must not pass the log end')
+    assert(
+      durableEndOffset <= this.#logEndOffset,
+      'the durable end offset must not exceed the log end offset',
+    )
     this.#durableEndOffset = durableEndOffset
     if (this.#state === 'appending' && durableEndOffset === this.#logEndOffset) {
       this.#state = 'fetching'
@@ -274,10 +280,10 @@ export class PartitionFollower {
   }
 
   /**
-   * Whether the leader may have compacted away the marker of a transaction that is still open in
-   * this log. A leader keeps its markers while a replica is out of sync, but this replica may have
-   * fetched the transaction's records from another leader, or may have lost the marker with the
-   * tail of its log.
+   * Whether the leader may have compacted away the commit or abort marker of a transaction that is
+   * still open in this log. A leader does not remove markers while a replica is out of sync, but
+   * this replica may have fetched the transaction's records from another leader, or may have lost
+   * the marker with the tail of its log.
    */
   #mayMissMarker(): boolean {
     if (!this.#lossIsAccepted) return false
@@ -334,7 +340,10 @@ export class PartitionFollower {
     return { kind: 'fail', reason }
   }
 
-  /** This log is a prefix of the leader's: adopt the leader's offsets, capped at our own. */
+  /**
+   * Adopts the leader's high watermark, up to the local durable end offset, and the leader's log
+   * start offset, up to the local high watermark. This log must be a prefix of the leader's.
+   */
   #adopt(): void {
     const highWatermark = Math.min(this.#leaderHighWatermark, this.#durableEndOffset)
     if (highWatermark > this.#highWatermark) {

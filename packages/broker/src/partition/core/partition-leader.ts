@@ -1,5 +1,5 @@
 // The leader of one partition during one leader epoch: tracks follower progress, the high watermark
-// and the ISR. It only decides; the driver appends, flushes and calls the controller.
+// and the ISR. It does no I/O; its caller appends, flushes and sends requests to the controller.
 
 import { assert } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -26,13 +26,14 @@ import { checkLogOffsets } from './watermarks.ts'
 const read: ReplicaFetchResult = { kind: 'read' }
 
 /**
- * Invariants: logStartOffset <= highWatermark <= durableEndOffset <= logEndOffset; the high
- * watermark never decreases, never passes the durable end of a member of the maximal ISR, and does
- * not advance while the ISR is below min.insync.replicas (KIP-966); one proposal at a time.
+ * Invariants: logStartOffset <= highWatermark <= durableEndOffset <= logEndOffset. The high
+ * watermark never decreases, never exceeds the durable end offset of a member of the maximal ISR,
+ * and does not advance while the ISR is below min.insync.replicas (KIP-966). At most one ISR
+ * proposal is pending at a time.
  *
- * Only one incarnation of a broker may lead in an epoch. After a restart the driver must not create
- * a leader for an epoch that the broker led before: it may have lost unflushed records that
- * followers have, and new records would reuse their offsets in the same epoch.
+ * Only one incarnation of a broker may lead in an epoch. After a restart, the caller must not
+ * create a leader for an epoch that the broker led before: the broker may have lost unflushed
+ * records that followers have, and new records would reuse their offsets in the same epoch.
  */
 export class PartitionLeader {
   readonly brokerId: number
@@ -92,7 +93,8 @@ export class PartitionLeader {
   }
 
   /**
-   * The committed and proposed ISR members, including this broker. They bound the high watermark.
+   * The committed and proposed ISR members, including this broker. The high watermark advances only
+   * over records that all of them have.
    */
   get maximalIsr(): readonly number[] {
     return this.#isr.maximal
@@ -119,7 +121,7 @@ export class PartitionLeader {
     return this.#logEndOffset
   }
 
-  /** Returns and clears the effects since the last call. */
+  /** Returns and clears the effects that have accumulated since the last call. */
   takeEffects(): readonly LeaderEffect[] {
     const effects = this.#effects
     this.#effects = []
@@ -149,7 +151,7 @@ export class PartitionLeader {
     return this.#isr.committed.isr.length >= this.effectiveMinIsr
   }
 
-  /** Whether a batch may be appended. Call it before appending. */
+  /** Returns NONE if a batch may be appended, otherwise the error. Call it before appending. */
   appendError(acks: number): 'NONE' | 'NOT_ENOUGH_REPLICAS' {
     return acks === -1 && !this.minIsrSatisfied ? 'NOT_ENOUGH_REPLICAS' : 'NONE'
   }
@@ -160,21 +162,27 @@ export class PartitionLeader {
     return this.minIsrSatisfied ? 'NONE' : 'NOT_ENOUGH_REPLICAS_AFTER_APPEND'
   }
 
-  /** Records up to `logEndOffset` are in the log, visible to followers, maybe not flushed. */
+  /**
+   * Call after appending. The records up to `logEndOffset` are visible to followers, but may not be
+   * flushed yet.
+   */
   appended(logEndOffset: number): void {
     assert(logEndOffset >= this.#logEndOffset, "a leader's log must not shrink")
     this.#logEndOffset = logEndOffset
   }
 
-  /** Records up to `durableEndOffset` would survive a power cut. */
+  /** Call after flushing: the records up to `durableEndOffset` would survive a power failure. */
   durable(durableEndOffset: number): void {
     assert(durableEndOffset >= this.#durableEndOffset, 'the durable end offset must not decrease')
-    assert(durableEndOffset <= this.#logEndOffset, 'the durable end must not pass the log end')
+    assert(
+      durableEndOffset <= this.#logEndOffset,
+      'the durable end offset must not exceed the log end offset',
+    )
     this.#durableEndOffset = durableEndOffset
     this.#advanceHighWatermark()
   }
 
-  /** Retention or DeleteRecords moved the start of the log. */
+  /** Call when retention or DeleteRecords has advanced the log start offset. */
   logStartAdvanced(logStartOffset: number): void {
     assert(logStartOffset >= this.#logStartOffset, 'the log start offset must not decrease')
     assert(logStartOffset <= this.#highWatermark, 'only committed records may be deleted')
@@ -187,8 +195,9 @@ export class PartitionLeader {
   }
 
   /**
-   * Handles a follower's fetch. If its log matches this one up to `fetchOffset`, it durably holds
-   * all earlier records, which may advance the high watermark and expand the ISR.
+   * Handles a follower's fetch. If the follower's log matches this log up to `fetchOffset`, the
+   * follower durably holds all earlier records, which may advance the high watermark and expand the
+   * ISR.
    */
   followerFetched(fetch: ReplicaFetch): ReplicaFetchResult {
     this.#observeTime(fetch.nowMs)
@@ -210,7 +219,8 @@ export class PartitionLeader {
     })
     // A follower with a full disk keeps fetching but makes no progress.
     if (fetch.hasDiskSpace === false) this.#maybeShrinkIsr()
-    // Propose first: a joining replica bounds the high watermark from now on (KIP-497).
+    // Propose the ISR expansion before advancing the high watermark, because the high watermark
+    // must wait for a joining replica as soon as it is proposed (KIP-497).
     this.#maybeExpandIsr()
     this.#advanceHighWatermark()
     this.#adoptLogStart(fetch.logStartOffset)
@@ -240,14 +250,14 @@ export class PartitionLeader {
     )
   }
 
-  /** Whether to complete this follower's parked fetch so that it learns the new high watermark. */
+  /** Whether to complete this follower's waiting fetch so that it learns the new high watermark. */
   followerLacksHighWatermark(replicaId: number): boolean {
     const follower = this.#followers.get(replicaId)
     if (follower === undefined || !follower.hasConsumers) return false
     return follower.lastSentHighWatermark < this.#highWatermark
   }
 
-  /** Consumers read from this follower from now on (KIP-392). */
+  /** Records that consumers have been redirected to read from this follower (KIP-392). */
   consumersSentTo(replicaId: number): void {
     const follower = this.#followers.get(replicaId)
     if (follower === undefined) return
@@ -280,16 +290,16 @@ export class PartitionLeader {
     return low
   }
 
-  /** The controller committed `proposal`, or found nothing to change. */
+  /** Call when the controller has committed `proposal`, or found nothing to change. */
   isrCommitted(answer: CommittedIsr, proposal: IsrProposal): void {
     if (this.#isr.answered(answer, proposal)) this.#changed()
   }
 
   /**
-   * The controller rejected the proposal, or the outcome is unknown. Ignored if the proposal is no
-   * longer pending. Proposals may reach the controller late, twice or after their retries. The
-   * controller accepts at most one proposal per partition epoch, and none in an epoch in which it
-   * rejected a member. So a rejection proves that no attempt has taken effect or ever will.
+   * Call when the controller rejected the proposal or did not respond. Ignored if the proposal is
+   * no longer pending. A proposal may reach the controller late, twice or after its own retry. But
+   * the controller accepts at most one proposal per partition epoch, and none in an epoch in which
+   * it rejected a member. So a rejection proves that no attempt has taken effect or ever will.
    */
   isrProposalFailed(error: ProposalError, proposal: IsrProposal): void {
     const next = this.#isr.refused(error, proposal)
@@ -300,7 +310,10 @@ export class PartitionLeader {
 
   /** Applies a newer partition state from the metadata, in the same leader epoch. */
   controllerUpdate(partition: PartitionState): void {
-    assert(partition.leaderEpoch === this.leaderEpoch, 'controllerUpdate() in another leader epoch')
+    assert(
+      partition.leaderEpoch === this.leaderEpoch,
+      'controllerUpdate() must not change the leader epoch',
+    )
     const { isr } = this.#isr.committed
     if (!this.#isr.updated(partition)) return
     for (const id of isr) if (!partition.isr.includes(id)) this.#followers.get(id)?.removedFromIsr()
@@ -350,7 +363,7 @@ export class PartitionLeader {
     this.#maybeExpandIsr()
   }
 
-  /** Keeps the progress of replicas that remain assigned. */
+  /** Rebuilds `#followers` from the assignment. Remaining replicas keep their progress. */
   #assignFollowers(): void {
     const { replicas, isr } = this.#isr.committed
     const followers = new Map<number, FollowerProgress>()
@@ -378,18 +391,18 @@ export class PartitionLeader {
     return undefined
   }
 
-  /** Whether the follower fetches with its current, eligible broker epoch (KIP-903). */
+  /** Whether the follower is eligible for the ISR and fetches with its current epoch (KIP-903). */
   #isEligible(follower: FollowerProgress): boolean {
     const registered = this.#eligibleBrokers.get(follower.brokerId)
     return registered !== undefined && registered === follower.brokerEpoch
   }
 
   /**
-   * A follower may join once it has fetched in this epoch at or above both the high watermark and
-   * the epoch's start offset. Only then does it hold all records that earlier leaders may have
-   * committed, which this leader may not yet know to be committed. The follower must also have
-   * deleted the records that this leader has deleted: an ISR member can be elected at any moment,
-   * and would serve those records.
+   * A follower may join the ISR once it has fetched in this epoch at or above both the high
+   * watermark and the epoch's start offset. Only then does it hold all records that earlier leaders
+   * may have committed, which this leader may not yet know to be committed. The follower must also
+   * have deleted the records that this leader has deleted: an ISR member can be elected at any
+   * moment, and would serve those records.
    */
   #mayJoin(follower: FollowerProgress): boolean {
     return (
@@ -404,8 +417,8 @@ export class PartitionLeader {
   }
 
   /**
-   * Whether the follower may join the ISR without free disk space: the ISR is too small without it,
-   * and it already has all records.
+   * Whether the follower may join the ISR even though its disk is full. It may if the ISR is below
+   * min.insync.replicas and the follower already has all records.
    */
   #isMissed(follower: FollowerProgress): boolean {
     return !this.minIsrSatisfied && follower.logEndOffset >= this.#logEndOffset

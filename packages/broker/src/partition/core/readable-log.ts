@@ -1,4 +1,4 @@
-// A partition as its readers see it.
+// The state of a partition that is needed to serve reads.
 
 /** The state of one partition's log on this broker, leader or follower (KIP-392). */
 export interface ReadableLog {
@@ -14,7 +14,8 @@ export interface ReadableLog {
 const consumerReturnsMs = 5_000
 
 /**
- * Whether a partition is likely to be read soon. `unreadMs`: time since the last consumer fetch.
+ * Whether a consumer is likely to read the partition soon. `parkedFetches` is the number of
+ * consumer fetches waiting for records, and `unreadMs` is the time since the last consumer fetch.
  */
 export function expectsConsumers(parkedFetches: number, unreadMs: number): boolean {
   return parkedFetches > 0 || unreadMs < consumerReturnsMs

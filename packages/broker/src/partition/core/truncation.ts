@@ -24,8 +24,8 @@ export function epochEndOnLeader(log: LeaderLog, epoch: number): EpochEnd | unde
   if (known !== undefined) return known
   // The requested epoch is newer than all records in this log but older than this leader's epoch,
   // so this log has no records of the requested epoch (KIP-279). If the requester has such records,
-  // they start at our log end offset. A log whose records were all deleted has no epochs: the
-  // requester's epochs ended at or before this offset.
+  // they start at our log end offset. If all records of this log were deleted, it has no latest
+  // epoch. Then return the requested epoch, which ended at or before our log end offset.
   return { leaderEpoch: epochs.latestEpoch ?? epoch, endOffset: logEndOffset }
 }
 
@@ -58,9 +58,9 @@ export function divergence(
 }
 
 /**
- * The offset that the follower truncates to, given the end of an epoch in the leader's log. This
- * may take several rounds: a follower that lacks that epoch truncates to the end of an earlier
- * epoch, and sends that earlier epoch in its next fetch.
+ * The offset that the follower truncates to, given the end of an epoch in the leader's log. Finding
+ * where the logs diverge may take several fetches: a follower that lacks that epoch truncates to
+ * the end of an earlier epoch, and sends that earlier epoch in its next fetch.
  */
 export function truncationOffset(
   epochs: EpochCache,

@@ -4,7 +4,7 @@ import { assert } from '@klamm/base'
 
 /**
  * Always true: logStartOffset <= lastStableOffset <= highWatermark <= durableEndOffset <=
- * logEndOffset. All are exclusive ends but `logStartOffset`.
+ * logEndOffset. All except `logStartOffset` are exclusive end offsets.
  *
  * ```
  *   deleted | stable | open transactions | not on all in-sync replicas | not flushed here |
@@ -34,13 +34,25 @@ export function checkLogOffsets(offsets: LogOffsets): void {
   assert(logStartOffset >= 0, 'the log start offset must not be negative', detail)
   assert(logStartOffset <= highWatermark, 'only committed records may be deleted', detail)
   assert(highWatermark <= durableEndOffset, 'committed records must be durable locally', detail)
-  assert(durableEndOffset <= logEndOffset, 'the durable end must not pass the log end', detail)
+  assert(
+    durableEndOffset <= logEndOffset,
+    'the durable end offset must not exceed the log end offset',
+    detail,
+  )
 }
 
 export function checkWatermarks(watermarks: Watermarks): void {
   checkLogOffsets(watermarks)
   const { logStartOffset, lastStableOffset, highWatermark } = watermarks
   const detail = () => `${logStartOffset} ${lastStableOffset} ${highWatermark}`
-  assert(logStartOffset <= lastStableOffset, 'the LSO must not be below the log start', detail)
-  assert(lastStableOffset <= highWatermark, 'the LSO must not pass the high watermark', detail)
+  assert(
+    logStartOffset <= lastStableOffset,
+    'the last stable offset must not be below the log start offset',
+    detail,
+  )
+  assert(
+    lastStableOffset <= highWatermark,
+    'the last stable offset must not exceed the high watermark',
+    detail,
+  )
 }

@@ -1,5 +1,5 @@
 // Validates the header of a produced batch before offsets are assigned, and selects the rules for
-// its records. The driver checks the CRC and the records.
+// validating its records. The caller checks the CRC and the records.
 
 import {
   type BatchHeader,
@@ -15,8 +15,8 @@ import type { ErrorName } from '@klamm/protocol/errors'
 
 /**
  * A batch whose max timestamp is older than this many ms is validated even if validation is turned
- * off. Some producers do not set the max timestamp, and retention and timestamp lookups depend on
- * it.
+ * off. Such a timestamp may mean that the producer did not set the field. Validation then computes
+ * it, because retention and timestamp lookups depend on it.
  */
 const trustedAgeMs = 3_600_000
 
@@ -25,12 +25,12 @@ export interface AppendRules {
   /** max.message.bytes: the size limit for a whole client batch. */
   readonly maxMessageBytes: number
   readonly messageTimestampType: 'CreateTime' | 'LogAppendTime'
-  /** message.timestamp.before.max.ms: how far in the past, in ms. */
+  /** message.timestamp.before.max.ms: how far in the past a record's timestamp may be. */
   readonly messageTimestampBeforeMaxMs: number
-  /** message.timestamp.after.max.ms: how far in the future, in ms. */
+  /** message.timestamp.after.max.ms: how far in the future a record's timestamp may be. */
   readonly messageTimestampAfterMaxMs: number
   readonly compressionType: 'producer' | 'uncompressed' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
-  /** cleanup.policy includes compact: every record needs a key. */
+  /** Whether cleanup.policy includes compact, in which case every record must have a key. */
   readonly isCompacted: boolean
   /** record.validation.enable */
   readonly validatesRecords: boolean
@@ -41,8 +41,9 @@ export interface AppendRules {
 export interface AppendContext {
   readonly rules: AppendRules
   /**
-   * A coordinator may write control batches and transactional batches without sequences, and may
-   * exceed max.message.bytes: otherwise a large group could neither form nor be deleted.
+   * Who wrote the batch. A coordinator may write control batches, and transactional batches without
+   * sequence numbers. It may also exceed max.message.bytes, because otherwise a large consumer
+   * group could be neither formed nor deleted.
    */
   readonly origin: 'client' | 'coordinator'
   readonly wallMs: number
@@ -113,7 +114,10 @@ function problemWithShape(header: BatchHeader): RejectedAppend | undefined {
   return undefined
 }
 
-/** Checked even with validation off: otherwise a few bytes could exhaust a partition's offsets. */
+/**
+ * Checks that the batch is large enough for its record count, even if validation is turned off.
+ * Otherwise tiny batches that claim huge record counts could exhaust a partition's offsets.
+ */
 function problemWithCount(header: BatchHeader): RejectedAppend | undefined {
   const { recordCount, sizeInBytes } = header
   if (recordCount <= maxRecordCountOf(header)) return undefined

@@ -1,6 +1,6 @@
 // Plans a follower's fetches from one leader: which partitions are fetched, which back off after an
-// error, and when the next request leaves. One request is in flight at a time. No step visits the
-// partitions that have not changed.
+// error, and when the next request is sent. One request is in flight at a time. No operation
+// iterates over the partitions that have not changed.
 
 import { assert, Heap } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -83,12 +83,18 @@ export class FetchPlanner {
     return this.#entries.size
   }
 
-  /** The number of partitions that the last request fetched, explicitly or through its session. */
+  /**
+   * The number of partitions that the last request fetched, including those that it did not list
+   * because they were already in the fetch session.
+   */
   get sentCount(): number {
     return this.#session.sentCount
   }
 
-  /** Whether the last request fetched this partition, explicitly or through its session. */
+  /**
+   * Whether the last request fetched this partition, either by listing it or because it was already
+   * in the fetch session.
+   */
   wasSent({ key }: FollowedPartition): boolean {
     return this.#session.sent(key) !== undefined
   }
@@ -97,7 +103,7 @@ export class FetchPlanner {
     return this.#entries.get(partition.key)?.state
   }
 
-  /** Starts following the partition in this leader epoch. Fetching begins after `ready`. */
+  /** Starts following the partition in this leader epoch. It is fetched once `ready` is called. */
   add(partition: FollowedPartition, leaderEpoch: number, nowMs: number): void {
     this.remove(partition)
     const entry: Entry = {

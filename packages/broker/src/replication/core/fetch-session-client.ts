@@ -8,7 +8,10 @@ import type { FollowerFetch } from '../../partition/core/partition-follower.ts'
 export interface FollowedPartition {
   readonly topicId: string
   readonly partitionIndex: number
-  /** Topic id and partition index as one map key. Built once: a new string is slow to look up. */
+  /**
+   * The topic id and partition index as one map key. It is built once and reused, because a map
+   * lookup with a newly built string is slow.
+   */
   readonly key: string
 }
 
@@ -40,13 +43,19 @@ export class FetchSessionClient {
   #sessionEpoch = initialEpoch
   /** The leader answered a full request without creating a session. */
   #isDeclined = false
-  /** The partitions that the last request fetched, explicitly or through its session. */
+  /**
+   * The partitions that the last request fetched, including those that it did not list because they
+   * were already in the fetch session.
+   */
   readonly #sent = new Map<string, PlannedFetch>()
-  /** Oldest change first. */
+  /** The added or changed partitions that have not been sent yet, oldest change first. */
   readonly #changed = new Map<string, PlannedFetch>()
   readonly #dropped = new Map<string, FollowedPartition>()
 
-  /** A request adds at most `maxAdded` partitions, unless the leader declines sessions. */
+  /**
+   * A request adds at most `maxAdded` partitions to the session. The limit does not apply while the
+   * leader declines to create a session.
+   */
   constructor(maxAdded: number) {
     this.#maxAdded = maxAdded
   }
