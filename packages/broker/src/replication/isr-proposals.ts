@@ -22,7 +22,10 @@ export interface IsrProposalsOptions {
   readonly onFailure: (error: unknown) => void
 }
 
-/** After this timeout the outcome is unknown, and the leader state machine decides what to do. */
+/**
+ * If an AlterPartition request gets no response within this time, it is unknown whether the
+ * controller applied it, and the leader state machine decides what to do.
+ */
 const timeoutMs = 10_000
 const version = 3
 

@@ -10,19 +10,25 @@ import type { ReplicaId } from '../partition/replica-id.ts'
 
 export interface LossReportsOptions {
   readonly brokerId: number
-  /** -1 before this broker is registered. */
+  /** Returns this broker's epoch, or -1 if the broker is not registered yet. */
   readonly brokerEpoch: () => number
   readonly clock: Clock
   readonly log: Logger
   readonly controller: ControllerChannel
-  /** Whether this broker has learned of every leadership that it lost before this call. */
+  /**
+   * Resolves to true if this broker's metadata includes every change, made before this call, that
+   * took a partition's leadership away from this broker.
+   */
   readonly isUpToDate: (signal: AbortSignal) => Promise<boolean>
   readonly onFailure: (error: unknown) => void
 }
 
 /** The timeout of one attempt, in ms. */
 const requestTimeoutMs = 5_000
-/** The backoff after a rejection; the broker may have to register first. */
+/**
+ * The retry backoff, in ms. The controller may reject a report because this broker has not
+ * registered yet.
+ */
 const retryMs = 100
 
 export class LossReports implements AsyncDisposable {
@@ -44,9 +50,10 @@ export class LossReports implements AsyncDisposable {
       while (!(await this.#isKnown(replicas, signal))) {
         await this.#options.clock.sleep(retryMs, signal)
       }
-      // This broker may have been elected while the report was in flight. If the broker saw the
-      // election but not yet the report's effect, it would lead with an empty log, and its
-      // followers would truncate their logs.
+      // This broker may have been elected leader of a lost replica's partition while the report was
+      // in flight. Wait for its metadata to catch up: if it saw the election but not yet the
+      // report's effect, it would lead with an empty log, and its followers would truncate their
+      // logs.
       while (!(await this.#options.isUpToDate(signal))) {
         await this.#options.clock.sleep(retryMs, signal)
       }
@@ -88,7 +95,10 @@ export class LossReports implements AsyncDisposable {
   }
 }
 
-/** The loss was recorded, or the partition no longer exists. */
+/**
+ * Whether the error code means that no retry is needed: the controller recorded the lost replica,
+ * or the partition no longer exists.
+ */
 function endsReport(errorCode: number): boolean {
   return (
     errorCode === errorCodes.NONE ||

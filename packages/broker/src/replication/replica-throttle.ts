@@ -10,7 +10,10 @@ import { brokerLayers, type MetadataChanges, type MetadataImage } from '../metad
 import type { MetadataPublisher } from '../metadata/publisher.ts'
 import { TokenBucket } from '../quota/token-bucket.ts'
 
-/** The side of replication that a throttle applies to. Each has a rate and a replica list. */
+/**
+ * The side of replication that a throttle applies to. Each side has its own rate limit and its own
+ * list of throttled replicas.
+ */
 export type CopyRole = 'leader' | 'follower'
 
 export interface ReplicaThrottleOptions {

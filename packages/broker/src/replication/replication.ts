@@ -17,7 +17,10 @@ export interface ReplicationOptions {
   readonly clock: Clock
   readonly log: Logger
   readonly controller: ControllerChannel
-  /** Whether this broker has learned of every leadership that it lost before this call. */
+  /**
+   * Resolves to true if this broker's metadata includes every change, made before this call, that
+   * took a partition's leadership away from this broker.
+   */
   readonly isUpToDate: (signal: AbortSignal) => Promise<boolean>
   readonly peers: PeerChannels
   /** Whether the disk has space for replicated records. */
@@ -38,7 +41,10 @@ type PartitionCallbacks = Pick<
 >
 
 export class Replication implements AsyncDisposable {
-  /** `leader` throttles fetches from other brokers, `follower` this broker's own fetches. */
+  /**
+   * `leader` throttles the fetches that other brokers send to this broker; `follower` throttles the
+   * fetches that this broker sends.
+   */
   readonly throttles: { readonly leader: ReplicaThrottle; readonly follower: ReplicaThrottle }
   readonly forPartitions: PartitionCallbacks
   readonly #parts = new AsyncDisposableStack()

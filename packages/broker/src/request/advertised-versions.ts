@@ -3,7 +3,7 @@
 import type { ApiVersionsResponse } from '@klamm/protocol'
 import type { Handler } from './handler.ts'
 
-/** A response without feature information. */
+/** Builds an ApiVersions response that lists no supported or finalized features. */
 export function apiVersionsAnswer(
   errorCode: number,
   apiKeys: ApiVersionsResponse['apiKeys'],

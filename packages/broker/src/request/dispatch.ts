@@ -48,16 +48,19 @@ export interface DispatchOptions<Services> {
   readonly log: Logger
   /** Returns a client's permissions, by principal and address. */
   readonly accessOf: (sender: Sender) => Access
-  /** Returns a client's quota account; undefined if it has no quota. */
+  /** Returns the object that tracks a client's quota usage; undefined if it has no quota. */
   readonly accountOf: (user: Principal, clientId: string | null) => ClientAccount | undefined
-  /** Called for each attempted mutation while ACLs are enforced, for the audit log. */
+  /**
+   * Records an audit event. Called for each request that tries to change state, while ACLs are
+   * enforced.
+   */
   readonly onChange: (
     schema: ApiSchema,
     context: RequestContext,
     items: AuditEvent['items'],
   ) => void
   readonly intercept?: Intercept | undefined
-  /** A private one-way message between brokers. */
+  /** Receives a Raft message from another broker. These messages get no response. */
   readonly onPeerMessage: (frame: Uint8Array) => void
   /** Called when a bug is detected, after which the broker's state cannot be trusted. */
   readonly onBug: (error: unknown) => void
@@ -80,7 +83,7 @@ export class Dispatch<Services> {
     for (const handler of options.handlers) this.#byKey.set(handler.schema.key, handler)
   }
 
-  /** Answers one frame; a rejection means that the connection must be closed. */
+  /** Handles one request frame. If the promise rejects, the connection must be closed. */
   answer(connection: Connection, frame: Uint8Array): Promise<ResponseChunks> {
     if (connection.listener === 'peer' && apiKeyOf(frame) === raftMessageKey) {
       this.#options.onPeerMessage(frame)

@@ -11,7 +11,10 @@ export type Failure =
   | { readonly kind: 'closeConnection' }
   | { readonly kind: 'crash'; readonly bug: unknown }
 
-/** What to do about a request that failed. */
+/**
+ * Decides whether a failed request gets an error response, closes its connection or stops the
+ * broker.
+ */
 export function classify(error: unknown, signal: AbortSignal): Failure {
   if (error instanceof KafkaError) return { kind: 'answer', errorName: error.errorName }
   if (error instanceof InvariantError) return { kind: 'crash', bug: error }
@@ -22,8 +25,9 @@ export function classify(error: unknown, signal: AbortSignal): Failure {
 }
 
 /**
- * Maps REQUEST_TIMED_OUT (outcome unknown) to NOT_CONTROLLER if the controller request is
- * idempotent, so that the client retries.
+ * Returns the error to send to the client. REQUEST_TIMED_OUT means that the controller may or may
+ * not have applied the request. If the request is idempotent, that error is replaced by
+ * NOT_CONTROLLER, so that the client retries.
  */
 export function clientErrorName(
   { runsOn, isRepeatable }: Handler<never>,
@@ -33,7 +37,10 @@ export function clientErrorName(
   return isUnknown && isRepeatable ? 'NOT_CONTROLLER' : errorName
 }
 
-/** Minimum interval between log lines about one API, in ms: clients retry failed requests. */
+/**
+ * The minimum interval between log lines about one API, in ms. Clients retry failed requests, which
+ * would otherwise flood the log file.
+ */
 const pauseMs = 10_000
 
 export class RequestFailures {

@@ -1,5 +1,6 @@
 // The one place that enforces the required ACLs in acl-table.ts. Passes only the authorized items
-// of a request to the handler, adds errors for the denied items, and filters the response.
+// of a request (its topics or groups, for example) to the handler, adds errors for the denied
+// items, and filters the response.
 
 import {
   type ApiSchema,

@@ -30,7 +30,7 @@ export interface RequestContext {
   readonly requestBytes: number
   /** The client's permissions. The ACLs that acl-table.ts requires are already checked. */
   readonly access: Access
-  /** Undefined: the client has no quota. */
+  /** Tracks the client's quota usage. Undefined if the client has no quota. */
   readonly account: ClientAccount | undefined
   /** Aborted when the connection closes or the broker stops. */
   readonly signal: AbortSignal
@@ -52,13 +52,16 @@ export interface Handler<Needs, S extends ServedSchema = ServedSchema> {
   readonly schema: S
   /** The supported version range, which ApiVersions advertises. */
   readonly versions: readonly [number, number]
-  /** `controller`: forwarded to the active controller when that is another broker. */
+  /**
+   * If `controller`, the request is forwarded to the active controller, unless this broker is the
+   * active controller.
+   */
   readonly runsOn: 'broker' | 'controller'
   /**
    * For controller APIs: whether running the request twice has the same effect and response as
-   * running it once. If false, a request with an unknown outcome is not retried
-   * (TOPIC_ALREADY_EXISTS could stem from the first attempt), and the client gets
-   * REQUEST_TIMED_OUT.
+   * running it once. If false, a request that may already have been applied is not retried, and the
+   * client gets REQUEST_TIMED_OUT. A retry could fail because of the first attempt, for example
+   * with TOPIC_ALREADY_EXISTS.
    */
   readonly isRepeatable: boolean
   /** `peer`: inter-broker only; neither advertised nor accepted on client listeners. */
@@ -93,8 +96,8 @@ interface Definition<Needs, S extends ServedSchema> {
 }
 
 /**
- * Defines a handler. Defaults: `runsOn: 'broker'`, `allowedCallers:
- * 'anyone'`, `isRepeatable: true`.
+ * Defines a handler. By default, `runsOn` is 'broker', `allowedCallers` is 'anyone' and
+ * `isRepeatable` is true.
  */
 export function handler<Needs, S extends ServedSchema>(
   definition: Definition<Needs, S>,

@@ -7,7 +7,10 @@ export interface Interception {
   readonly error?: ErrorName | undefined
   /** Delays the response or the disconnect, in ms. */
   readonly delayMs?: number | undefined
-  /** Closes the connection before the request runs, or instead of sending its response. */
+  /**
+   * Closes the connection. `request`: before the request runs. `answer`: after the request has run,
+   * instead of sending the response.
+   */
   readonly loses?: 'request' | 'answer' | undefined
 }
 

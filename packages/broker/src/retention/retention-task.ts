@@ -97,7 +97,8 @@ export function deleteRecords(partition: Partition, requested: number): Deletion
   if (leader === undefined) return { error: 'NOT_LEADER_OR_FOLLOWER' }
   // A compact-only topic guarantees that the last record of every key is kept.
   if (config.isCompacted && !config.isDeleted) return { error: 'POLICY_VIOLATION' }
-  // A new leader may not know yet how much is committed (KIP-207).
+  // A new leader's high watermark may lag behind (KIP-207), so any record before the start of its
+  // leader epoch may already be committed.
   const maybeCommitted = Math.max(highWatermark, leader.leaderEpochStartOffset)
   const offset = requested === committedOffset ? maybeCommitted : requested
   if (offset < 0 || offset > maybeCommitted) return { error: 'OFFSET_OUT_OF_RANGE' }

@@ -1,5 +1,5 @@
-// Computes the ticks of cron patterns with croner (decision 50). No clock is read: a result depends
-// only on the arguments and on the runtime's time zone data.
+// Computes the ticks (scheduled run times) of cron patterns with the croner package (decision 50).
+// No clock is read: a result depends only on the arguments and on the runtime's time zone data.
 
 import type { CronSchedule } from '@klamm/protocol'
 import { Cron } from 'croner'
@@ -9,7 +9,10 @@ export type TickAfter = (ms: number) => number | undefined
 
 const maxPatternLength = 200
 
-/** Returns a message for the producer if the pattern or the time zone is invalid. */
+/**
+ * Parses a cron schedule into a function that computes its ticks. Returns an error message for the
+ * producer instead if the pattern or the time zone is invalid.
+ */
 export function ticksOf({ pattern, timeZone }: CronSchedule): TickAfter | string {
   const expected = 'header klamm.cron must be a cron pattern such as "0 8 * * 1-5"'
   const got = JSON.stringify(pattern.slice(0, maxPatternLength))
@@ -37,7 +40,10 @@ function tickAfter(cron: Cron, ms: number): number | undefined {
   }
 }
 
-/** Validated time zone names, in lower case so that the set cannot outgrow the tz database. */
+/**
+ * The time zone names validated so far. They are stored in lower case, so that different
+ * capitalizations of the same name cannot make the set grow.
+ */
 const knownZones = new Set<string>()
 
 function isTimeZone(timeZone: string): boolean {

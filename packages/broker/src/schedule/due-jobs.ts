@@ -40,7 +40,10 @@ export interface MoveServices {
   readonly producer: Pick<InternalProducer, 'produce'>
   /** Allocates a producer id. Rejects with KafkaError if none is available now. */
   readonly newProducerId: (signal: AbortSignal) => Promise<number>
-  /** The total size of the move records whose jobs are being produced to their targets. */
+  /**
+   * The total size of the move records (records that hold due jobs) whose jobs are currently being
+   * produced to their target topics.
+   */
   readonly inFlight: { bytes: number }
 }
 
@@ -80,16 +83,22 @@ interface OpenMove extends Destination {
   readonly startedMs: number
   /** Whether the target topic rejected these jobs. If so, later jobs do not wait for them. */
   isRefused: boolean
-  /** One scope per move, because Node 20 warns about a signal with more than ten listeners. */
+  /**
+   * Each write to a target partition has its own scope, and thus its own AbortSignal, because Node
+   * 20 warns about a signal with more than ten listeners.
+   */
   readonly scope: TaskScope
 }
 
 export class DueJobs implements AsyncDisposable {
-  /** The number of jobs that reached their target. */
+  /** The number of jobs that were written to their target topic. */
   movedCount = 0
   readonly #options: DueJobsOptions
   readonly #scope: TaskScope
-  /** The writes to target partitions that are unfinished, by the offset of their move record. */
+  /**
+   * The unfinished writes to target partitions, keyed by the offset of the move record that holds
+   * the jobs being written.
+   */
   readonly #open = new Map<number, OpenMove>()
   /**
    * The producer id for new writes to the target topic. It is used in this leader epoch only, so
@@ -168,7 +177,8 @@ export class DueJobs implements AsyncDisposable {
     const records = plan.replacements.concat(ended.map(({ record }) => tombstone(record.key)))
     const isAppended = records.length > 0 && this.#appendMoves(records, plan)
     const work = due.length + ended.length + (maxReadBytesPerRound - budget.readBytes) / 4_096
-    // Without a pause, every produced batch would cause the skipped jobs to be read again.
+    // Jobs were skipped because their target partition is unavailable. Pause briefly, or every
+    // batch produced to this partition would cause those jobs to be read again.
     if (plan.hasSkipped) this.#skippedUntilMs = clock.monotonicMs() + pauseMs / 10
     if (!isAppended && plan.blocked.length === 0) return { ...this.#paused(pauseMs), work }
     wake()
@@ -233,10 +243,14 @@ export class DueJobs implements AsyncDisposable {
     })
   }
 
-  /** Tries once to produce a move record's jobs. Returns true if the record is now deleted. */
+  /**
+   * Makes one attempt to produce the jobs held in a move record to their target partition. Returns
+   * true if the move record has been deleted as a result.
+   */
   async #attempt(entry: ListedEntry, open: OpenMove, signal: AbortSignal): Promise<boolean> {
     const { partition, inFlight, targets } = this.#options
-    // An uncommitted move record may be truncated; the next leader would then move its jobs again.
+    // Wait until the move record is committed. An uncommitted record may be truncated, and the next
+    // leader would then write the same jobs to the target topic a second time.
     const committed = await whenCommitted(partition, entry.offset + 1, signal)
     signal.throwIfAborted()
     if (committed !== 'NONE' || inFlight.bytes >= maxInFlightBytes) return false
@@ -319,7 +333,10 @@ export class DueJobs implements AsyncDisposable {
   }
 }
 
-/** Appends the leader's own records as one batch. Returns false if the partition rejects it. */
+/**
+ * Appends records that the leader itself generated, as one batch. Returns false if the partition
+ * rejects the batch.
+ */
 export function appendOwnRecords(
   partition: Partition,
   records: readonly NewRecord[],

@@ -47,7 +47,10 @@ export class IndexStore implements AsyncDisposable {
     return this.#isDiscarded || this.#deleted.size > 0
   }
 
-  /** Throws StorageError if the data is corrupt, as do later reads of the table. */
+  /**
+   * Returns the index table for a log, creating the table if needed. Throws StorageError if the
+   * stored data is corrupt, and so do later reads of the table.
+   */
   table(logId: string): IndexTable {
     this.#load()
     const prefix = this.#tables.get(logId) ?? this.#create(logId)
@@ -178,7 +181,10 @@ function verified(key: string, stored: Uint8Array): string {
   throw new StorageError('corrupt', `a value in ${environmentName} has a wrong checksum`)
 }
 
-/** FNV-1a. For values of this size it is several times faster than a call to native code. */
+/**
+ * Computes an FNV-1a hash. For values as small as index entries, this is several times faster than
+ * a call to native code.
+ */
 function checksum(key: string, value: string): string {
   let hash = 0x811c9dc5
   for (const text of [key, value]) {

@@ -12,8 +12,9 @@ import { batchAt, batchesFrom, readCostOf, visitRecords } from './log-reads.ts'
 import { idOf, indexedRecordOf } from './schedule-records.ts'
 
 /**
- * The limits on index changes in memory. Each job causes two changes. While being stored, each
- * change may take a page of 4 KiB, which the process does not return to the OS.
+ * The limits on the number of index changes held in memory. Each job causes two changes. While the
+ * changes are being written to the store, each may use a 4 KiB page of memory, which the process
+ * does not return to the OS.
  */
 const maxChanges = { perBroker: 30_000, perPartition: 15_000, reservedPerPartition: 100 }
 /** Reading this many bytes counts as much work as indexing one record. */
@@ -23,7 +24,10 @@ const checkpointKey = 's'
 interface Checkpoint {
   /** The offset of the first record that the index does not reflect. */
   readonly nextOffset: number
-  /** The end of the last batch that has changed the index; may be above `nextOffset`. */
+  /**
+   * The end offset of the last batch that changed the index. It is above `nextOffset` if that batch
+   * is only partly indexed.
+   */
   readonly seenEndOffset: number
   /** The leader epoch of the last batch that has changed the index. */
   readonly epoch: number
@@ -36,7 +40,10 @@ interface Sealed extends Pick<Checkpoint, 'nextOffset' | 'seenEndOffset'> {
   isBeingStored: boolean
 }
 
-/** Methods throw StorageError or IndexMismatchError if the stored index is damaged. */
+/**
+ * Updates the schedule index from the log. Methods throw StorageError or IndexMismatchError if the
+ * stored index is corrupt.
+ */
 export class LogIndexer {
   readonly #partition: Partition
   readonly #store: IndexStore
@@ -56,7 +63,8 @@ export class LogIndexer {
     this.#store = store
     this.#count = count
     this.#open()
-    // Rebuild if compaction has passed the index: it may have removed unindexed tombstones.
+    // Rebuild the index if the log was compacted beyond the last indexed offset, because compaction
+    // may have removed tombstones that were never indexed.
     const isCompacted = partition.log.cleanEndOffset > this.#nextOffset
     if (!this.#resume() || isCompacted) this.#rebuild()
   }
@@ -89,8 +97,8 @@ export class LogIndexer {
   allowance(wanted: number): number {
     const { size } = this.#table
     if (size < maxChanges.perPartition && this.#count.total < maxChanges.perBroker) return wanted
-    // Each partition has a reserved allowance, so that other partitions cannot block it, even if
-    // their changes are never committed.
+    // Each partition may always hold a small number of changes in memory, so that other partitions
+    // cannot block it by using up the broker's limit with changes that are never committed.
     return Math.min(wanted, Math.max(0, maxChanges.reservedPerPartition - size))
   }
 
@@ -127,7 +135,7 @@ export class LogIndexer {
   }
 
   stored(): void {
-    // The index may have been rebuilt meanwhile.
+    // The index may have been rebuilt while the changes were being written to the store.
     if (this.#sealed?.isBeingStored !== true) return
     this.#storedOffset = this.#sealed.nextOffset
     this.#sealed = undefined

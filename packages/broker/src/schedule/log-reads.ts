@@ -129,7 +129,8 @@ export function readEntries(
 
 /**
  * Reads the records at the given offsets, with one set of offsets per batch. Skips the remaining
- * batches after `maxBatchHeaders` headers, because a small compressed batch can hold that many.
+ * batches once `maxBatchHeaders` record headers have been decoded. This limit is needed in addition
+ * to the byte budget, because even a small compressed batch can hold that many headers.
  */
 function readRecordsAt(partition: Partition, offsetsByBatch: Iterable<ReadonlySet<number>>) {
   const records = new Map<number, KeyedRecord>()
@@ -152,7 +153,7 @@ function readRecordsAt(partition: Partition, offsetsByBatch: Iterable<ReadonlySe
   return { records, skipped }
 }
 
-/** The record of one entry. */
+/** Reads the record that an index entry refers to. */
 export function readEntry(partition: Partition, entry: ListedEntry): KeyedRecord {
   const [read] = readEntries(partition, [entry], { readBytes: 1, recordBytes: 1 })
   if (read === undefined) throw mismatchAt(entry.offset)
@@ -160,5 +161,5 @@ export function readEntry(partition: Partition, entry: ListedEntry): KeyedRecord
 }
 
 function mismatchAt(offset: number): IndexMismatchError {
-  return new IndexMismatchError(`the log does not have the indexed record at offset ${offset}`)
+  return new IndexMismatchError(`the schedule index does not match the log at offset ${offset}`)
 }

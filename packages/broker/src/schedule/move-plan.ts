@@ -74,7 +74,8 @@ export class MovePlan {
       return true
     }
     const { schedule, job, target, tickAfter } = due
-    // Earlier jobs were too costly to read. Only a job without an order key may overtake them.
+    // Earlier jobs were skipped because the read budget was used up. A job with a key must not
+    // overtake them, because jobs with the same key must stay in order.
     if (read.isAhead && job.key !== null) return true
     const move = this.#moveFor(target, schedule.priority, job)
     if (move === undefined) {
@@ -137,7 +138,8 @@ export function dueJobOf({ record }: ReadEntry, targets: Targets) {
   assert(typeof schedule !== 'string', 'a job in the schedule index has invalid headers')
   const job = movedJobOf(record, schedule)
   const target = targets[schedule.priority]
-  // This broker's time zone data may be older than that of the leader that accepted the schedule.
+  // Parsing can fail even though the schedule was validated when it was produced: this broker's
+  // time zone data may be older than that of the leader that accepted the schedule.
   const tickAfter = schedule.cron && ticksOf(schedule.cron)
   if (typeof tickAfter === 'string') return tickAfter
   return refusalOf(target, job) ?? { schedule, job, target, tickAfter }

@@ -1,5 +1,5 @@
-// Checks a batch that a client produces to a schedule topic, and rewrites it for the log: without
-// the records that have no effect, and with the first tick of each cron schedule.
+// Checks a batch that a client produces to a schedule topic, and rewrites it for the log: records
+// that have no effect are dropped, and each cron schedule is stamped with its first run time.
 
 import { Buffer } from 'node:buffer'
 import {
@@ -35,7 +35,10 @@ import {
 } from './schedule-records.ts'
 import { sizeRefusalOf, type Targets } from './targets.ts'
 
-/** These batches are decompressed and checked on the event loop, so they have their own limits. */
+/**
+ * Batches produced to a schedule topic are decompressed and checked on the event loop, so they have
+ * their own limits.
+ */
 const batchLimits = { records: 100_000, openedBytes: 16 * 1024 * 1024, cronSchedules: 1_000 }
 const maxRecordErrors = 100
 
@@ -51,8 +54,9 @@ export interface AcceptedBatch {
   readonly error: 'NONE'
   readonly batch: Uint8Array
   /**
-   * The keys of already moved jobs whose deduplication window this batch ends. The batch's
-   * tombstones for these keys were dropped, so the caller must append its own.
+   * The ids of jobs that were already moved to their target topic and whose deduplication window
+   * this batch cancels. The batch's tombstones for these ids were dropped, so the caller must
+   * append replacement tombstones.
    */
   readonly endedWindows: readonly Uint8Array[]
 }
@@ -174,9 +178,9 @@ class BatchCheck {
   }
 
   /**
-   * Returns the pending tick of an existing schedule with the same tick times. Applications write
-   * their cron schedules again at every start, and the new record must neither skip an overdue tick
-   * nor repeat a tick.
+   * If a cron schedule with the same id, pattern and time zone exists, returns the time of its next
+   * tick. Applications write their cron schedules again at every start, and the new record must
+   * neither skip an overdue tick nor repeat a tick.
    */
   #pendingTick(id: string, { pattern, timeZone }: CronSchedule): number | undefined {
     const { index, partition } = this.#context

@@ -1,9 +1,11 @@
 // The records of a schedule topic. Producers write jobs and tombstones. The leader adds:
 //
-// - a move record, with the key `__klamm.move.<priority>.<partition>.<producer id>`, whose value is
-//   a record batch of due jobs for that partition of the target, with its producer id and sequence;
-// - in place of a moved job, an empty value with the header `__klamm.dedup.until`;
-// - in place of a cron schedule, a copy with the next tick, and `__klamm.missed` while catching up.
+// - a move record, with the key `__klamm.move.<priority>.<partition>.<producer id>`. Its value is
+//   the record batch of due jobs to produce to that target partition, including the sequence.
+// - a record with an empty value and the header `__klamm.dedup.until`, which replaces a moved job
+//   whose id is still being deduplicated.
+// - a copy of a cron schedule with its next run time, which replaces the schedule after each run.
+//   While missed runs are being enqueued, the header `__klamm.missed` counts them.
 
 import { Buffer } from 'node:buffer'
 import { createHash } from 'node:crypto'
@@ -50,7 +52,10 @@ const dedupUntilHeader = `${reservedSchedulePrefix}dedup.until`
 const missedCountHeader = `${reservedSchedulePrefix}missed`
 const moveKey = /^__klamm\.move\.(high|normal|low)\.(\d{1,9})\.\d{1,16}$/
 
-/** Headers removed when a job moves, so that a copy of the job is not deduplicated or repeated. */
+/**
+ * The headers that are removed when a job is moved to its target topic. Otherwise a copy of the job
+ * that is scheduled again would be deduplicated, or would repeat as a cron schedule.
+ */
 const scheduleOnlyHeaders: ReadonlySet<string> = new Set([
   jobHeaders.key,
   jobHeaders.cron,
@@ -69,8 +74,8 @@ export function idOf(key: Uint8Array): string {
 }
 
 /**
- * The maximum number of record headers in one batch of a schedule topic. Even a small compressed
- * batch can hold many more headers than this.
+ * The maximum number of record headers in one batch of a schedule topic. A size limit alone is not
+ * enough, because even a small compressed batch can hold many more headers than this.
  */
 export const maxBatchHeaders = 1_000_000
 
@@ -156,7 +161,7 @@ export function moveRecord(move: Move): NewRecord {
   }
 }
 
-/** Parses the destination from `id`, the index id of a move record. */
+/** Parses the target priority and partition from `id`, the key of a move record in the index. */
 export function destinationOf(id: string): Destination {
   const [, priority, partition] = moveKey.exec(id) ?? []
   return { priority: priority as JobPriority, partition: Number(partition) }

@@ -1,5 +1,5 @@
 // One replica of a schedule topic's partition. The replica keeps its index up to date. While it is
-// the leader, it also checks produced batches and moves due jobs.
+// the leader, it also checks produced batches and moves due jobs to their target topic.
 
 import { Notifier } from '@klamm/base/env'
 import { type BatchHeader, readBatchHeader } from '@klamm/protocol'
@@ -26,7 +26,10 @@ export interface ScheduleReplicaOptions extends MoveServices {
 
 /** The maximum number of records that one call of `step` indexes. */
 export const recordsPerStep = 2_500
-/** How long a request waits for the index before it gets a retriable error. */
+/**
+ * How long a request waits for the schedule index to catch up with the log before the request fails
+ * with a retriable error.
+ */
 const maxIndexWaitMs = 10_000
 
 export const indexIsBehind = 'the schedule index has not reached the end of the log yet; retry'
@@ -89,7 +92,8 @@ export class ScheduleReplica implements ScheduleHooks {
     }
     wake()
     this.#guarded(() => this.indexer.advance(recordsPerStep))
-    // A damaged index closes this replica. Resolve, so that the caller waits for the new replica.
+    // If the index was found to be corrupt, this replica was closed and replaced. Resolve
+    // immediately, so that the caller goes on to wait for the replacement.
     if (this.#isClosed) return Promise.resolve()
     return this.indexer.isCurrent ? undefined : this.#progress.wait(leftMs)
   }
@@ -107,14 +111,16 @@ export class ScheduleReplica implements ScheduleHooks {
   }
 
   /**
-   * Returns the indexes of the records that were dropped from a batch. The indexes are derived from
-   * the log, so that a retry of the batch gets the same result on any leader.
+   * Returns the positions, within the batch at `baseOffset`, of the records that the leader
+   * dropped. The positions are derived from the log, so that a retry of the batch gets the same
+   * result on any leader.
    */
   droppedFrom(baseOffset: number): number[] {
     const { partition } = this
     const info = batchAt(partition, baseOffset)
     if (info?.baseOffset !== baseOffset || info.recordCount > info.lastOffsetDelta) return []
-    // Records that compaction removed look the same as dropped ones.
+    // Report nothing for a compacted batch: records removed by compaction cannot be distinguished
+    // from records that the leader dropped.
     if (baseOffset < partition.log.cleanEndOffset) return []
     const [batch] = this.#guarded(() => batchesFrom(partition, baseOffset, 0)) ?? []
     if (batch === undefined) return []
@@ -139,7 +145,10 @@ export class ScheduleReplica implements ScheduleHooks {
     return this.#guarded(() => use({ partition, index: indexer.index, targets }))
   }
 
-  /** Undefined unless this replica is the leader. The index may be behind the log. */
+  /**
+   * Returns the partition's job statistics, or undefined unless this replica is the leader. The
+   * statistics come from the index, which may lag behind the log.
+   */
   report(): ScheduleReport | undefined {
     const { partition, indexer } = this
     if (partition.leader === undefined) return undefined

@@ -52,13 +52,16 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
   readonly #services: MoveServices
   readonly #store: IndexStore
   readonly #scope: TaskScope
-  /** By log id. */
+  /** The replicas of schedule partitions, keyed by log id. */
   readonly #replicas = new Map<string, ScheduleReplica>()
-  /** By queue name, for the current metadata. */
+  /** The target topics according to the current metadata, cached by queue name. */
   readonly #targets = new Map<string, Targets>()
   readonly #runnable = new Set<ScheduleReplica>()
   readonly #nextTurn: NextTurn
-  /** The wall time at which each replica's next job is due. No time is before `#earliestMs`. */
+  /**
+   * The wall time at which each replica's next job is due. `#earliestMs` is a lower bound of these
+   * times.
+   */
   readonly #dueMs = new Map<ScheduleReplica, number>()
   #earliestMs = Number.POSITIVE_INFINITY
   #timer: Timer | undefined
@@ -172,7 +175,10 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
     this.#nextTurn.schedule()
   }
 
-  /** Steps the replicas in turn, and yields to the event loop after a bounded amount of work. */
+  /**
+   * Calls `step` on each runnable replica, and yields to the event loop after a bounded amount of
+   * work.
+   */
   #run(): void {
     let work = 0
     for (const replica of [...this.#runnable]) {

@@ -19,12 +19,15 @@ export interface Principal extends UserNames {
 /** The principal on listeners without authentication, named as in Kafka. */
 export const anonymous: Principal = { type: 'User', name: 'ANONYMOUS' }
 
-/** The process that runs the cluster. It has all permissions, and no user can have this type. */
+/**
+ * The principal of the process that runs the cluster. It has all permissions, and no user can have
+ * the principal type `Owner`.
+ */
 export const owner: Principal = { type: 'Owner', name: 'CLUSTER' }
 
 /**
- * A broker of this cluster, connected through the private inter-broker network. No client can have
- * this type.
+ * The principal of a broker of this cluster, connected through the private inter-broker network. No
+ * client can have the principal type `Broker`.
  */
 export const brokerPrincipal: Principal = { type: 'Broker', name: 'CLUSTER' }
 

@@ -84,7 +84,10 @@ export class BrokerListeners implements AsyncDisposable {
     })
   }
 
-  /** Fails with NetworkError `addressInUse`. Disposing closes any listeners already opened. */
+  /**
+   * Opens all listeners. Rejects with the NetworkError `addressInUse` if a port is taken; disposing
+   * of this object then closes the listeners that were already opened.
+   */
   async open(answer: ConnectionOptions['answer']): Promise<void> {
     const { env, brokerId, layers, clientRequestBytes: limitBytes } = this.#options
     const { clock, log } = env

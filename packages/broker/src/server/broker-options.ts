@@ -33,7 +33,7 @@ export interface ListenerOptions extends TokenChecks {
 export interface BrokerOptions extends StoresOptions {
   /** Kafka's broker.rack. */
   readonly zone: string
-  /** Brokers to ask for the quorum leader. Default: the initial voters. */
+  /** The brokers to contact in order to discover the quorum leader. Default: the initial voters. */
   readonly contacts?: readonly number[]
   /**
    * The client listeners. Clients that did not connect through an advertised listener are given the
@@ -46,14 +46,17 @@ export interface BrokerOptions extends StoresOptions {
    */
   readonly inProcessNetwork?: Network | undefined
   /**
-   * Identifies one run of the process. All brokers that the process starts have the same run id,
-   * even after a broker restart. If a group member joined through `inProcessNetwork` under another
-   * run id, the member's process has exited.
+   * Identifies the hosting process from its start to its exit. All brokers that the process starts
+   * have the same run id, even after a broker restart. If a group member joined through
+   * `inProcessNetwork` under another run id, the member's process has exited.
    */
   readonly runId?: string | undefined
   /** The initial users of a new cluster. */
   readonly firstUsers?: readonly UserCredential[]
-  /** The address for brokers on other hosts. Omitted if `peer` addresses are sufficient. */
+  /**
+   * The address at which brokers on other hosts reach this broker. Omitted if brokers can reach
+   * each other by broker id alone (addresses of kind `peer`).
+   */
   readonly peerEndpoint?: { readonly host: string; readonly port: number } | undefined
   /** Client requests slower than this are logged, in ms. Default: none are logged. */
   readonly slowRequestMs?: number | undefined
@@ -71,7 +74,10 @@ export interface BrokerOptions extends StoresOptions {
   readonly onFailure: (error: unknown) => void
 }
 
-/** The few configs needed to construct the components, with Kafka's names and defaults. */
+/**
+ * The few broker configs that are needed to construct the components. They are read from the Kafka
+ * configs of the same meaning, and have Kafka's defaults.
+ */
 export interface BrokerTimes {
   readonly heartbeatIntervalMs: number
   readonly sessionTimeoutMs: number
@@ -79,7 +85,10 @@ export interface BrokerTimes {
   readonly isBalancing: boolean
   /** Bytes of metadata changes after which a snapshot is taken and the metadata log is trimmed. */
   readonly snapshotAfterBytes: number
-  /** The window for quota rates. It counts only complete samples, not the current one. */
+  /**
+   * The window over which quota rates are measured: `quota.window.num` samples, excluding the
+   * current, incomplete sample.
+   */
   readonly quotaWindowSeconds: number
   readonly mutationWindowSeconds: number
   readonly replicationWindowSeconds: number

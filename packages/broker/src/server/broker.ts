@@ -23,8 +23,9 @@ const leaderlessMs = 3_000
 const controllerCheckMs = 200
 
 /**
- * Starts a broker; it serves requests once `ready` resolves. Rejects with NetworkError
- * `addressInUse`, or StorageError `foreign` or `corrupt`, after closing all that it opened.
+ * Starts a broker, which serves requests once `ready` resolves. On failure, closes everything
+ * opened so far and rejects with a NetworkError (code `addressInUse`) or a StorageError (code
+ * `foreign` or `corrupt`).
  */
 export async function openBroker(env: Env, options: BrokerOptions): Promise<Broker> {
   let broker: Broker | undefined
@@ -81,7 +82,7 @@ export class Broker implements AsyncDisposable {
     return this.#parts.partitions
   }
 
-  /** For the simulator's checks. */
+  /** Exposed so that the simulation tests can check the fetch session cache. */
   get fetchSessions(): BrokerParts['fetchSessions'] {
     return this.#parts.fetchSessions
   }

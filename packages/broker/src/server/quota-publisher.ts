@@ -65,7 +65,10 @@ export class QuotaPublisher implements MetadataPublisher {
     this.#clients.limitAll(this.#total, this.#clock.monotonicMs())
   }
 
-  /** Undefined if no quota is set. Overlong client ids are treated as the empty id. */
+  /**
+   * Returns the object that tracks a client's quota usage; undefined if no quota is set. A client
+   * id longer than `maxClientIdLength` is treated as the empty id.
+   */
   accountOf(user: string, clientId: string | null, alias?: string): ClientAccount | undefined {
     if (!this.#clients.isNeeded) return undefined
     const name = clientId === null || clientId.length > maxClientIdLength ? '' : clientId

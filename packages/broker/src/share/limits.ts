@@ -10,9 +10,10 @@ export const maxSharePartitions = 20_000
 export const sharePartitionIdleMs = 60_000
 
 /**
- * The limit on unfinished records in all share partitions, at up to 200 bytes each; error texts
- * count according to their length. Above the limit, each share partition may have only
- * `smallWindow` unfinished records, and error texts are truncated to `shortErrorLength`.
+ * The limit on unfinished (in-flight) records in all share partitions. Each uses up to 200 bytes of
+ * memory, and an error text counts as additional records in proportion to its length. Above the
+ * limit, each share partition may have only `smallWindow` unfinished records, and error texts are
+ * truncated to `shortErrorLength`.
  */
 export const maxUnfinishedRecords = 250_000
 export const smallWindow = 100
@@ -24,7 +25,10 @@ export const shortErrorLength = 100
  */
 export const maxLeaseRenewalWaitMs = 1_000
 
-/** Total partitions in a broker's share sessions; a few hundred bytes each. */
+/**
+ * The maximum number of partitions in all of a broker's share sessions. Each uses a few hundred
+ * bytes of memory.
+ */
 export const maxShareSessionPartitions = 500_000
 
 /** Longest group id and member id of a share session, in characters. */

@@ -23,14 +23,15 @@ export class OpenedBatch {
   readonly #headerBytes: Uint8Array
   readonly #body: Uint8Array
   readonly #offsetDeltas: Int32Array
-  /** Where each record starts in the body, and then the body's end. */
+  /** The byte position of each record in `#body`, followed by the position of the body's end. */
   readonly #positions: Uint32Array
 
   /** Throws RecordsError if the batch is unreadable, or decompresses to more than `maxBytes`. */
   constructor(batch: Uint8Array, maxBytes: number) {
     const header = readBatchHeader(batch)
     const opened = openedBytes(batch, header, maxBytes)
-    // Copied, because a view would keep the whole request or read buffer in memory.
+    // Copy an uncompressed body, because a subarray would keep the whole request or read buffer in
+    // memory.
     const body = compressionOf(header) === 'none' ? new Uint8Array(opened) : opened
     const cursor = new RecordCursor(body, header, batch)
     this.#header = header
@@ -99,7 +100,7 @@ export class OpenedBatch {
   }
 }
 
-/** Why a batch could not be opened within `maxBytes`. */
+/** Why a batch could not be decompressed and parsed with the size limit `maxBytes`. */
 export interface UnreadableBatch {
   readonly problem: string
   readonly maxBytes: number

@@ -1,5 +1,5 @@
 // Copies the failed records of one share partition to its dead letter topic or its back-off topic.
-// A record stays unfinished until its copy is committed, with no time limit (decision 45).
+// A record stays in flight until its copy is committed, however long that takes (decision 45).
 
 import { Backoff, murmur2, partitionOfHash } from '@klamm/base'
 import { LogThrottle } from '@klamm/base/env'
@@ -21,7 +21,7 @@ import type { ShareGroup } from './share-group.ts'
 import { ShareLogReader } from './share-log-reader.ts'
 
 export interface CopierOptions {
-  /** The state of the records to copy. */
+  /** Selects the records that this copier handles: those in this delivery state. */
   readonly rangeState: 'deadLettering' | 'rescheduling'
   readonly group: ShareGroup
   readonly partition: Partition
@@ -116,7 +116,8 @@ export class RecordCopier {
         bytes += ('problem' in record ? 0 : record.sizeInBytes) + (range.error?.length ?? 0)
       }
     }
-    // A read that finds corruption takes the replica offline; another replica has the records.
+    // If a read above found corruption, this replica is now offline. Copy nothing in that case,
+    // because another replica has the intact records.
     const isOnline = this.#options.state() === state
     return isOnline && records.length > 0 ? { state, records, signal } : undefined
   }
@@ -201,7 +202,7 @@ export class RecordCopier {
     return this.#context.image().topics.byName(topic)?.partitions.length ?? 1
   }
 
-  /** Kafka's conditions for a dead letter topic. */
+  /** Checks Kafka's requirements for a dead letter topic. Returns the reason if one is not met. */
   #deadLetterTopicProblem(topic: string): string | undefined {
     const { layers, topicsOnDemand } = this.#context
     const { deadLetterTopicPrefix: prefix, createsDeadLetterTopics } = shareBrokerConfig(layers())
@@ -216,8 +217,8 @@ export class RecordCopier {
   }
 
   /**
-   * The priority that a job in the back-off topic `topic` needs in order to be delivered back to
-   * this partition's topic; undefined if no priority leads back to that topic.
+   * A job's priority selects its target topic. Returns the priority that routes a job from the
+   * back-off topic `topic` back to this partition's topic; undefined if no priority does.
    */
   #priorityIn(topic: string) {
     const target = this.#configOf(topic)?.scheduleTarget

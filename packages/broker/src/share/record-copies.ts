@@ -28,7 +28,9 @@ export interface FailedRecord {
 
 const contextPrefix = '__dlq.errors.'
 
-/** How long after a copy's due time the back-off topic still recognizes duplicates of the copy. */
+/**
+ * How long the back-off topic keeps deduplicating a copied record after the record's retry is due.
+ */
 const repeatWindowMs = 24 * 3_600_000
 
 /** The headers that a copy in a back-off topic must not inherit. */
@@ -92,9 +94,9 @@ export function omissionOf({ content }: FailedRecord, form: DeadLetterContent): 
 }
 
 /**
- * Returns undefined if the record cannot be scheduled. The job's key identifies the original
- * record, so the back-off topic drops the duplicate if a new partition leader copies the record
- * again.
+ * Builds the job that schedules a failed record's retry through the back-off topic; undefined if
+ * the record cannot be scheduled. The job's key identifies the original record, so the back-off
+ * topic drops the duplicate if a new partition leader copies the record again.
  */
 export function backoffJob(
   failed: FailedRecord,
@@ -103,7 +105,8 @@ export function backoffJob(
   wallMs: number,
 ): (NewRecord & { readonly key: Uint8Array }) | undefined {
   const { content, topicId, partition, offset } = failed
-  // In a schedule topic, a null value cancels a job.
+  // A record with a null value cannot be scheduled: in a schedule topic, a null value cancels a
+  // job.
   if (typeof content === 'string' || content.value === null) return undefined
   const headers = [
     ...content.headers.filter(({ key }) => !scheduleHeaders.has(key)),

@@ -24,7 +24,10 @@ export interface ShareFetchLimits {
 /** A session, with the state that its fetches keep between requests. */
 export interface Member {
   readonly session: ShareSession
-  /** For each partition of the session: the load or write that must complete before it is read. */
+  /**
+   * For each partition of the session: the `StateStore` request (a load or a write of the share
+   * state) that must complete before this member may acquire records from the partition.
+   */
   readonly syncs: WeakMap<TopicPartition, { readonly of: SharePartition; readonly number: number }>
   /** Counts fetches to rotate the partition order, so that each partition gets to be first. */
   fetchCount: number
@@ -83,7 +86,10 @@ export class ShareFetch {
   #deadlineMs: number
   #timer: { readonly atMs: number; readonly timer: Timer } | undefined
   #cancelMemoryWait: (() => void) | undefined
-  /** The deadline for the renewal of delivery leases, set by the fetch's first attempt. */
+  /**
+   * The time until which this fetch waits for the leader to renew its `DeliveryLease`s. Set by the
+   * fetch's first attempt to acquire records.
+   */
   #renewalDeadlineMs: number | undefined
   #isDone = false
 
@@ -225,7 +231,8 @@ export class ShareFetch {
         retryMs = Math.min(retryMs, limit.limiter.nextMs(limit.rate.windowMs))
         continue
       }
-      // Lower-priority topics must wait until this partition's records can be delivered.
+      // If this partition's lease must be renewed first, stop here, so that lower-priority topics
+      // do not overtake it.
       if (share.group.priorities !== undefined && share.renewLeaseIfNeeded(nowMs) !== undefined)
         break
       const result = share.acquire(member.session.memberId, {

@@ -11,7 +11,7 @@ type Options = Pick<ShareOptions, 'brokerId' | 'image' | 'layers'>
 
 export interface RateLimit {
   readonly limiter: RateLimiter
-  /** This broker's part of the group's rate. */
+  /** The portion of the group's rate limit that applies to this broker. */
   readonly rate: Rate
 }
 
@@ -23,7 +23,10 @@ export function configOfGroup(groupId: string, { image, layers }: Options): Shar
 export class ShareGroup {
   readonly id: string
   readonly #options: Options
-  /** By topic name. All priority topics share the limiter of the first priority topic. */
+  /**
+   * The rate limiters, keyed by topic name. The topics in `klamm.priority.topics` all share the
+   * limiter of the first topic in that list.
+   */
   readonly #limiters = new Map<string, RateLimiter>()
   readonly #rates = new Map<string, Rate>()
   #image: MetadataImage

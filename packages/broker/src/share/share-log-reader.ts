@@ -1,5 +1,6 @@
-// Read access to a partition's log for a share partition, valid until the caller next yields to the
-// event loop. Provides the index, single records, and the batches of a ShareFetch response.
+// Gives a share partition read access to the partition's log: to the batch index, to single
+// records, and to the batches for a ShareFetch response. A reader is valid only until the caller
+// next yields to the event loop.
 
 import {
   crc32c,
@@ -116,7 +117,8 @@ export class ShareLogReader implements ShareLog {
 
   #open(batch: LogBatch, maxBytes: number): OpenedBatch | UnreadableBatch {
     const { key: logKey, log } = this.#partition
-    // The offset alone is not a key: truncation and compaction can put another batch there.
+    // The offset alone is not enough as a cache key, because truncation and compaction can put a
+    // different batch at the same offset.
     const key = `${logKey} ${log.truncationCount} ${batch.baseOffset} ${batch.crc}`
     const cached = this.#cache.get(key)
     if (cached instanceof OpenedBatch || (cached && cached.maxBytes >= maxBytes)) return cached

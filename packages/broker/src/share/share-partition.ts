@@ -1,6 +1,7 @@
 // The share partition of one group in a partition that this broker leads, for one leader epoch.
-// This class drives `SharePartitionState`: it reads the log, runs timers, wakes parked fetches in
-// the order of their arrival, and deletes the finished records of a queue.
+// This class drives `SharePartitionState`: it reads the log, runs timers and wakes waiting fetches
+// in the order of their arrival. If the group is the topic's `klamm.queue.group`, it also deletes
+// the records that the group has finished.
 
 import { totalBytes } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
@@ -30,10 +31,15 @@ export interface DeliveredRecords {
   readonly sizeInBytes: number
 }
 
-/** Finished records are deleted at most this often, since each deletion is a commit. */
+/**
+ * Finished records are deleted at most this often, since each deletion requires a storage commit.
+ */
 const deletionIntervalMs = 1_000
 
-/** How often to retry the load while a member is fetching and the coordinator has no state. */
+/**
+ * How often to retry loading the share state while a member is fetching and the share coordinator
+ * has no state for this partition yet.
+ */
 const reloadIntervalMs = 500
 
 export class SharePartition {
@@ -52,11 +58,11 @@ export class SharePartition {
   #reloadMs = 0
   #deletionMs = 0
   /**
-   * The result of `store.sync()` for the write that must confirm the start offset before any
-   * records are deleted.
+   * The request number that `store.sync()` returned for the write that confirms the start offset.
+   * No records are deleted until that write has completed.
    */
   #deletionSync: number | undefined
-  /** This share partition's part of `ShareContext.memory`. */
+  /** This share partition's contribution to `ShareContext.memory.unfinishedRecords`. */
   #unfinishedRecords = 0
   /** Whether the last acquisition found nothing, so that other parked fetches need not try. */
   #isExhausted = false
@@ -97,7 +103,7 @@ export class SharePartition {
     return this.partition.config.queueGroup === this.group.id
   }
 
-  /** Whether a member waits for records or holds some. */
+  /** Whether any member is waiting for records or holds acquired records. */
   get isInUse(): boolean {
     const ranges = this.store.state?.ranges ?? []
     return this.parked.size > 0 || ranges.some(range => range.state === 'acquired')
@@ -133,7 +139,8 @@ export class SharePartition {
     this.#usedMs = inputs.nowMs
     this.#isExhausted = true
     if (state === undefined) this.#reload(inputs.nowMs)
-    // Deliver nothing while writes fail, because nothing can be acknowledged then.
+    // Deliver nothing while writes to the share coordinator are failing, because acknowledgements
+    // could not be stored.
     if (state === undefined || this.store.isFailing) return undefined
     if (!this.store.mayDeliver(inputs.nowMs)) {
       void this.renewLeaseIfNeeded(inputs.nowMs)
@@ -149,8 +156,9 @@ export class SharePartition {
     if (acquired.length === 0) return undefined
     this.#countMemory()
     const chunks = inputs.log.chunks(plan.batches)
-    // If acquired offsets arrived without data, the client would report them as gaps, and the
-    // records would then count as finished.
+    // Reading the log may have found corruption and closed this share partition, leaving `chunks`
+    // incomplete. Send nothing then: the client would report acquired offsets without data as gaps,
+    // and those records would count as finished.
     if (this.#isClosed) return undefined
     const sizeInBytes = totalBytes(chunks)
     this.partition.consumed('NONE', sizeInBytes, inputs.nowMs)
@@ -180,7 +188,10 @@ export class SharePartition {
     if (this.store.state?.release(member, this.#inputs()) === true) this.changed()
   }
 
-  /** If the group has no state here yet, all records count as waiting. */
+  /**
+   * Counts the records by delivery state. If the group has no stored state for this partition yet,
+   * all records count as waiting.
+   */
   counts(): ShareCounts {
     const inputs = this.#inputs()
     const { nowMs, log } = inputs
@@ -203,8 +214,8 @@ export class SharePartition {
   }
 
   /**
-   * Drops the locks without counting a delivery attempt. Waiting fetches look up the partition
-   * again.
+   * Unloads this share partition. Acquisition locks are dropped without counting a delivery
+   * attempt, and waiting fetches are woken so that they look up the partition again.
    */
   close(): void {
     if (this.#isClosed) return

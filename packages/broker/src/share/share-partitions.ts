@@ -64,7 +64,7 @@ export class SharePartitions implements MetadataPublisher, AsyncDisposable {
     if (isNew && this.#size >= maxSharePartitions) {
       this.#warnings.log(() => {
         const about = { group: groupId, topic: partition.topicName, limit: maxSharePartitions }
-        this.context.log.warn('cannot load a share partition: the broker is at its limit', about)
+        this.context.log.warn('cannot load a share partition: too many are already loaded', about)
       })
       return undefined
     }
@@ -92,7 +92,10 @@ export class SharePartitions implements MetadataPublisher, AsyncDisposable {
     if (entry?.partitions.size === 0) this.#groups.delete(group.id)
   }
 
-  /** Ends the member's locks in all partitions, also those that have left its session. */
+  /**
+   * Releases the member's acquisition locks in all partitions, including partitions that are no
+   * longer in its session.
+   */
   release(groupId: string, memberId: string): void {
     for (const each of this.#groups.get(groupId)?.partitions.values() ?? []) each.release(memberId)
   }

@@ -38,7 +38,7 @@ export interface AcknowledgedPartition extends TopicPartition {
   readonly acknowledgementBatches: readonly AcknowledgementBatch[]
 }
 
-/** A ShareFetch request, or without `fetch` a ShareAcknowledge request. */
+/** A ShareFetch request or, if `fetch` is undefined, a ShareAcknowledge request. */
 export interface ShareRequest extends PartitionAccess {
   readonly groupId: string
   readonly memberId: string
@@ -71,7 +71,10 @@ interface ConnectedMember extends Member {
 
 const success: PartitionError = { error: 'NONE' }
 
-/** The maximum number of spans of finished offsets in the description of a share partition. */
+/**
+ * The maximum number of finished offset ranges that DescribeSharePartitions returns for one share
+ * partition.
+ */
 const maxFinishedSpans = 1_000
 
 export class ShareService {
@@ -143,8 +146,8 @@ export class ShareService {
   #begin(request: ShareRequest): ConnectedMember | ShareError {
     const { context } = this.#partitions
     const { groupId, memberId, epoch, partitions, fetch, signal } = request
-    // A starting broker may not know the feature level yet. It leads no partition, so clients get a
-    // retriable error instead.
+    // Skip the feature check on a starting broker, which may not know the feature level yet. Such a
+    // broker leads no partitions, so clients get a retriable error instead.
     if (request.hasCaughtUp && !shareGroupsEnabled(context.image())) {
       const message = 'share groups need the feature share.version; run `klamm cluster upgrade`'
       return { error: 'UNSUPPORTED_VERSION', message }

@@ -1,6 +1,6 @@
-// Loads the state of one share partition from the share coordinator and keeps it stored. One
-// request is in flight at a time, and all changes made meanwhile share the next write. Each write
-// also renews the leader's lease to deliver records.
+// Loads the state of one share partition from the share coordinator, and writes changes back to it.
+// One request is in flight at a time, and all changes made meanwhile are batched into the next
+// write. Each write also renews the leader's lease to deliver records.
 
 import { Backoff } from '@klamm/base'
 import { type ErrorName, KafkaError } from '@klamm/protocol'
@@ -36,7 +36,10 @@ export class StateStore {
    */
   #renewal: PromiseWithResolvers<void> | undefined
   #storedStartOffset = 0
-  /** Loads and writes are numbered from 1. */
+  /**
+   * The request numbers of the last load or write that was started, completed and requested.
+   * Requests are numbered from 1.
+   */
   #started = 0
   #completed = 0
   #requested = 0
@@ -60,7 +63,7 @@ export class StateStore {
     return this.#loaded?.state
   }
 
-  /** All records below this offset are durably finished. */
+  /** The start offset that the share coordinator has stored. All records below it are finished. */
   get storedStartOffset(): number {
     return this.#storedStartOffset
   }
@@ -79,7 +82,10 @@ export class StateStore {
     return this.#isClosed
   }
 
-  /** Whether no other leader can be using the state (SHR-6). */
+  /**
+   * Whether this leader may deliver records, which requires that no other leader can be using the
+   * share state (SHR-6).
+   */
   mayDeliver(nowMs: number): boolean {
     return this.#lease.isValid(nowMs) || !this.#options.needsLease()
   }
@@ -188,7 +194,9 @@ export class StateStore {
     }
   }
 
-  /** Returns how long to wait before the next request, in ms. */
+  /**
+   * Handles the result of a load or write. Returns how long to wait before the next request, in ms.
+   */
   #settle(error: ErrorName): number {
     const hasNoState = error === 'UNKNOWN_TOPIC_OR_PARTITION'
     if (error === 'NONE' || (hasNoState && this.#loaded === undefined)) {

@@ -7,7 +7,7 @@ import { type MetaStore, openMetaStore } from './meta-store.ts'
 import { openRaftState, type RaftState } from './raft/raft-state.ts'
 import { openSegmentStore, type SegmentStore, type StoreSizes } from './segments/segment-store.ts'
 
-/** Keys in the meta store. */
+/** The meta store key of the broker epoch at the last clean shutdown. */
 const lastBrokerEpoch = 'lastBrokerEpoch'
 /** The key of the segment store's `endSequence` (its end position) at the last clean shutdown. */
 const cleanEndSequence = 'cleanEndSequence'
@@ -33,7 +33,7 @@ export interface StoresOptions {
   readonly mayFormat?: boolean
   /** The initial voters of the metadata quorum. Later changes are in the metadata log. */
   readonly voters: readonly VoterId[]
-  /** For simulations. */
+  /** Overrides the size limits of the segment store, for simulation tests. */
   readonly storeSizes?: StoreSizes | undefined
 }
 
@@ -71,9 +71,9 @@ export class BrokerStores implements AsyncDisposable {
   }
 
   /**
-   * Rejects with StorageError `foreign`, `inUse` or `corrupt` (the directory's identity is
-   * unreadable, or no other broker can supply lost metadata). `onFailure` is called when a write
-   * fails.
+   * Opens all stores. Rejects with a StorageError whose code is `foreign`, `inUse` or `corrupt`.
+   * `corrupt` means that the directory's identity is unreadable, or that metadata was lost and no
+   * other broker can supply it. `onFailure` is called when a write fails.
    */
   static async open(
     env: Env,
@@ -116,13 +116,17 @@ export class BrokerStores implements AsyncDisposable {
   }
 
   /**
-   * Makes closing the stores record a clean shutdown under this broker epoch, as the last write.
+   * Requests that, when the stores are closed, their last write records a clean shutdown with this
+   * broker epoch.
    */
   closeCleanly(brokerEpoch: number): void {
     if (brokerEpoch >= 0 && this.#mayBeClean) this.#cleanEpoch = brokerEpoch
   }
 
-  /** Prevents the clean shutdown marker: after a failure, acknowledged records may be missing. */
+  /**
+   * Prevents the clean shutdown marker from being written. Call after a failure, because
+   * acknowledged records may then be missing.
+   */
   notClean(): void {
     this.#mayBeClean = false
     this.#cleanEpoch = undefined

@@ -24,7 +24,7 @@ export interface AgingLog {
 }
 
 export interface AgingBatch {
-  /** Inclusive. */
+  /** The offset of the last record in the batch. */
   readonly lastOffset: number
   /** The batch's timestamp as stored in the batch index; see append-time.ts. */
   readonly maxTimestamp: number
@@ -40,7 +40,10 @@ export interface AgingBatch {
 export function retainedFrom(log: AgingLog, limits: RetentionLimits, wallMs: number): number {
   const { retentionMs, retentionBytes } = limits
   let offset = log.logStartOffset
-  /** Bytes above the limit; negative if deleting the batch would go below retention.bytes. */
+  /**
+   * The log's size in bytes above retention.bytes. Negative if deleting the current batch would
+   * shrink the log below that limit.
+   */
   let excessBytes = retentionBytes < 0 ? -1 : log.sizeBytes - retentionBytes
   let mayBeOld = retentionMs >= 0
   const isOpenedLongAgo = wallMs - log.openedMs > retentionMs

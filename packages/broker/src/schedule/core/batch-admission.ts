@@ -1,5 +1,6 @@
-// Decides which records of a produced batch have no effect: duplicates, and tombstones that find no
-// job to cancel. The leader drops those records and reports them to the producer.
+// Decides which records of a batch produced to a schedule topic have no effect: duplicate jobs, and
+// tombstones that have no job to cancel. The leader drops those records and reports them to the
+// producer.
 
 import { type Entry, isWaiting } from './schedule-index.ts'
 
@@ -31,8 +32,9 @@ export class BatchAdmission {
   }
 
   /**
-   * Returns what a tombstone for this id cancels. `job`: a job, even one in an open transaction.
-   * `window`: the deduplication window of a job that has already moved to its target topic.
+   * Returns what a tombstone for this job id cancels. `job`: a pending job, or a job in an open
+   * transaction. `window`: the deduplication window of a job that has already been moved to its
+   * target topic.
    */
   cancel(id: string): 'job' | 'window' | 'nothing' {
     const state = this.#stateOf(id)

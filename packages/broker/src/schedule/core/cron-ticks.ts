@@ -1,4 +1,5 @@
-// Decides whether a due tick of a cron schedule is enqueued, and which tick follows it.
+// Decides whether a cron schedule enqueues a job for a tick (a scheduled run time) that is due, and
+// which tick comes next.
 
 /** A tick counts as missed if it is overdue by more than this, or if the next tick is due too. */
 export const maxTickDelayMs = 60_000
@@ -9,7 +10,7 @@ export const maxMissedTicks = 1_000
 export interface DueTick {
   readonly tickMs: number
   readonly policy: 'skip' | 'once' | 'all'
-  /** How many missed ticks were enqueued directly before this one. */
+  /** The number of consecutive missed ticks that were enqueued immediately before this tick. */
   readonly missedCount: number
 }
 
@@ -27,7 +28,8 @@ export function decideTick(
 ): TickDecision {
   const tick = (ms: number | undefined, count: number): DueTick | undefined =>
     ms === undefined ? undefined : { tickMs: ms, policy, missedCount: count }
-  // Compute the next tick from this tick, not from now, so that a late timer loses no tick.
+  // Compute the next tick from this tick's time rather than from the current time, so that no tick
+  // is skipped when the timer fires late.
   const followingMs = tickAfter(tickMs)
   if (followingMs === undefined || followingMs > wallMs) {
     const isEnqueued = policy !== 'skip' || wallMs - tickMs <= maxTickDelayMs

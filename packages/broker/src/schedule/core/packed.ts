@@ -1,4 +1,4 @@
-// Integers from 0 to 2^53 as strings of seven bytes, which sort like the integers.
+// Encodes integers from 0 to 2^53 as seven-byte strings that sort in numeric order.
 
 export const packedLength = 7
 
@@ -13,7 +13,7 @@ export function pack(...numbers: readonly number[]): string {
   return String.fromCharCode(...bytes)
 }
 
-/** Decodes the integer at position `index` in the sequence that begins at character `start`. */
+/** Decodes the `index`-th of the packed integers that begin at character `start` of `text`. */
 export function unpack(text: string, index: number, start = 0): number {
   const at = start + index * packedLength
   let number = 0

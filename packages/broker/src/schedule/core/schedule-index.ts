@@ -1,17 +1,18 @@
-// The index of one partition of a schedule topic: for each key its latest committed record, and
-// those records in due order. As in compaction, the record with the highest offset wins, so a
-// compacted log gives the same index.
-//
-// Table keys: `i` id → entry; `t` producer, offset → the entry and id of an undecided transactional
-// record; list, due time, offset → id. The key `s` is left to the caller.
+// The index of one partition of a schedule topic. It holds the latest committed record of each key
+// (job id), and lists those records by due time. As in compaction, the record with the highest
+// offset wins, so a compacted log yields the same index. The rows of the underlying table are:
+// - `i` + job id → the index entry
+// - `t` + producer id + offset → the entry and job id of a record in an open transaction
+// - a letter from `listKeys` + due time + offset → the job id
+// - `s`: reserved for the caller
 
 import type { LayeredTable } from './layered-table.ts'
 import { pack, packedLength, unpack } from './packed.ts'
 
 /**
- * - `job`, `cron`: waits for its due time.
- * - `dedup`: the job has moved, and its id stays taken until `dueMs`.
- * - `move`: due jobs that may not have reached their target yet.
+ * - `job`, `cron`: a job or a cron schedule that waits for its due time.
+ * - `dedup`: the job was moved to its target topic; its id is deduplicated until `dueMs`.
+ * - `move`: a record that holds due jobs until they have been written to their target topic.
  * - `none`: a tombstone, or a record that is not valid in a schedule topic.
  */
 const kinds = ['none', 'job', 'cron', 'dedup', 'move'] as const
@@ -22,8 +23,8 @@ export interface IndexedRecord {
   readonly offset: number
   readonly appendedMs: number
   /**
-   * When the job is due. 0 if it is due immediately, so that no clock affects the order of such
-   * jobs.
+   * The time at which the job is due. 0 if the job is due immediately, so that such jobs are
+   * ordered by offset alone, independent of any clock.
    */
   readonly dueMs: number
   /** The end of the deduplication window; 0 if there is none. */
@@ -64,7 +65,10 @@ export class IndexMismatchError extends Error {
   override readonly name = 'IndexMismatchError'
 }
 
-/** An id is at most this long, so that its table key fits the store's limit. */
+/**
+ * The maximum length of a job id in the index, so that the table key stays within the store's key
+ * size limit.
+ */
 export const maxIdLength = 56
 
 const noEntry: Entry = {
@@ -101,7 +105,7 @@ export class ScheduleIndex {
     return this.#counts
   }
 
-  /** An unknown id has an entry of kind `none`. */
+  /** Returns the entry for a job id, or an entry of kind `none` if the id is unknown. */
   get(id: string): Entry {
     const value = this.#table.get(`i${id}`)
     return value === undefined ? noEntry : decode(value)
@@ -149,7 +153,10 @@ export class ScheduleIndex {
     this.#replace(entry.id, entry, entryOf(entry, entry.undecided, isBlocked))
   }
 
-  /** The first entries of a list that are due by `untilMs`, by due time and then by offset. */
+  /**
+   * Returns the first entries of a list that are due at or before `untilMs`, sorted by due time and
+   * then by offset.
+   */
   list(name: ListName, limit: number, untilMs?: number, from?: ListPosition): ListedEntry[] {
     const list = listKeys[name]
     const start = from === undefined ? list : list + pack(from.dueMs, from.offset)

@@ -1,6 +1,6 @@
-// Builds audit events for mutating requests: the sender, the affected resources and the outcome.
-// Config values are never included, since they may be secrets. The content comes from a possibly
-// untrusted client, so its size is bounded.
+// Builds audit events for mutating requests: who sent the request, which resources it affected, and
+// whether each change succeeded. Config values are never included, since they may be secrets. The
+// content comes from a possibly untrusted client, so its size is bounded.
 
 import {
   AddRaftVoter,
@@ -39,7 +39,7 @@ export interface AuditEvent {
   readonly time: number
   /** Id of the broker that handled the request. */
   readonly broker: number
-  /** `User:alice`. */
+  /** The client's principal, for example `User:alice`. */
   readonly user: string
   readonly host: string
   readonly client: string | null
@@ -132,7 +132,10 @@ export function isAudited({ name }: ApiSchema, request: RequestOf<ApiSchema>): b
   return subjects.has(name) && !isTrial
 }
 
-/** `outcome` is the response, or the error with which the whole request failed. */
+/**
+ * Lists the resources that a request tried to change, each with its error. `outcome` is the
+ * response, or the error with which the whole request failed.
+ */
 export function itemsOf(
   { name }: ApiSchema,
   request: RequestOf<ApiSchema>,
@@ -153,8 +156,8 @@ function errorsIn(outcome: ResponseOf<ApiSchema>, count: number): (index: number
 }
 
 /**
- * The error of a result, or else the first error among its partitions. Undefined if the result has
- * no error field.
+ * Returns the error of one entry in a response, or else the first error among the entry's
+ * partitions. Undefined if the entry has no error field.
  */
 function errorIn(answer: unknown): ErrorName | undefined {
   if (typeof answer !== 'object' || answer === null) return undefined

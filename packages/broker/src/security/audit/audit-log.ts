@@ -18,7 +18,10 @@ export interface AuditLogOptions {
   readonly onFailure: (error: unknown) => void
 }
 
-/** Buffer limit in characters of JSON: tens of thousands of events. */
+/**
+ * The size limit of the buffer, in characters of JSON. This is enough for tens of thousands of
+ * events.
+ */
 const maxWaitingCharacters = 8_000_000
 /** The size limit of one batch, far below max.message.bytes. */
 const maxBatchCharacters = 250_000

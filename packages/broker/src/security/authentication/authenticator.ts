@@ -15,7 +15,7 @@ import {
 import { SaslSession, type SaslSessionOptions } from './sasl-session.ts'
 
 export interface LoginsOptions extends ExchangeNeeds {
-  /** By listener name. */
+  /** The token validators of each listener, keyed by listener name. */
   readonly tokenChecks: ReadonlyMap<string, TokenChecks>
   /** The broker's static configs. */
   readonly config: ReadonlyMap<string, string>

@@ -1,5 +1,6 @@
-// SCRAM verifiers for password checks, including decoys for unknown users. To prevent user
-// enumeration (SEC-4), real and decoy verifiers look alike and take equally long to check.
+// Provides the SCRAM verifiers against which passwords are checked. An unknown user gets a fake
+// (decoy) verifier. To prevent user enumeration (SEC-4), real and decoy verifiers look alike and
+// take equally long to check.
 
 import { Buffer } from 'node:buffer'
 import { createHmac } from 'node:crypto'

@@ -49,7 +49,10 @@ export interface ExchangeNeeds extends TokenChecks {
   readonly secrets: Secrets
 }
 
-/** The same nonce size as in Kafka. Encoded in characters that SCRAM messages allow. */
+/**
+ * The same nonce size as in Kafka. The nonce is encoded as base64url, which uses only characters
+ * that SCRAM messages allow.
+ */
 const nonceBytes = 24
 
 const noBytes = new Uint8Array()
@@ -82,7 +85,10 @@ export function plainExchange({ users, secrets }: ExchangeNeeds): Exchange {
   }
 }
 
-/** Fails without an error challenge, which not all clients handle (RFC 7628 section 3.2.3). */
+/**
+ * The OAUTHBEARER exchange. An invalid token fails immediately, without the error challenge of RFC
+ * 7628 section 3.2.3, because not all clients handle that challenge.
+ */
 export function bearerExchange({ checkToken, clock }: ExchangeNeeds): Exchange {
   return async message => {
     const found = await checkToken?.(readBearerMessage(message), clock.wallMs())
@@ -92,7 +98,10 @@ export function bearerExchange({ checkToken, clock }: ExchangeNeeds): Exchange {
   }
 }
 
-/** Amazon MSK's mechanism. AWS's Java client fails if the response is empty or has other fields. */
+/**
+ * The exchange of Amazon MSK's AWS_MSK_IAM mechanism. The response must have exactly the fields
+ * `version` and `request-id`: AWS's Java client fails if it is empty or has other fields.
+ */
 export function iamExchange({ checkIamMessage, clock, secrets }: ExchangeNeeds): Exchange {
   return async message => {
     const found = await checkIamMessage?.(Buffer.from(message).toString(), clock.wallMs())

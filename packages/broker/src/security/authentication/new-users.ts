@@ -7,7 +7,10 @@ import { scramHashes, verifierOf } from '@klamm/protocol'
 import { scramMechanisms, type UserCredential } from '../../metadata/index.ts'
 import { credentialIn } from './credentials.ts'
 
-/** Kafka's maximum, which slows down brute-force attacks on stolen credentials. */
+/**
+ * The highest SCRAM iteration count that Kafka allows. A high count slows down brute-force attacks
+ * on stolen credentials.
+ */
 const iterations = 16_384
 const saltBytes = 16
 
@@ -27,7 +30,10 @@ export async function newUsers(
   return made
 }
 
-/** Random, in base64: see `UsersImage`. */
+/**
+ * Generates a random key, in base64, from which fake salts for unknown users are derived. See
+ * `UsersImage.decoyKey`.
+ */
 export function newDecoyKey(secrets: Secrets): string {
   return Buffer.from(secrets.random(32)).toString('base64')
 }

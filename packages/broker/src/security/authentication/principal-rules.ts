@@ -9,9 +9,9 @@ interface Rule {
   /** The replacement text, in which `$1` stands for the first capture group. */
   readonly replacement: string
   /**
-   * The replacement with backslash escapes resolved, as in Kafka. The user's alias (the name
-   * derived from OpenSSL's form of the subject) is built without this field and keeps the
-   * backslashes.
+   * The replacement with backslash escapes resolved, as in Kafka. It is applied to the subject as
+   * Kafka formats it. The user's alias is derived from the subject as OpenSSL formats it, and uses
+   * `replacement` instead, which keeps the backslashes.
    */
   readonly unescaped: string
   readonly letters: string
@@ -23,7 +23,7 @@ const form = /\s*(?:DEFAULT|RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?))\
 /** One attribute of a subject in OpenSSL's form: its type with the equals sign, and its value. */
 const attribute = /([^=]*=)((?:\\.|[^\\,+])*)/gs
 
-/** An attribute type that rules look for, followed by an equals sign. */
+/** Matches an attribute type that mapping rules commonly search for, followed by an equals sign. */
 const attributeType = /(cn|ou|dc|uid|street|emailAddress|serialNumber|\b(?:c|o|l|st))=/gi
 
 /**
@@ -65,10 +65,10 @@ export class PrincipalRules {
   }
 
   /**
-   * The user for a subject; undefined when no rule matches. Rules may be written for Kafka's or
-   * OpenSSL's form of the subject. Matching stops at the first rule that matches OpenSSL's form:
-   * trying later rules against Kafka's form could also give the client the rights of a catch-all
-   * rule.
+   * Maps a certificate subject to a user; undefined when no rule matches. Kafka and OpenSSL format
+   * a subject differently, and a rule may be written for either format. Matching stops at the first
+   * rule that matches OpenSSL's format: trying later rules against Kafka's format could also give
+   * the client the rights of a catch-all rule.
    */
   userOf({ name: subject, alias: otherForm }: UserNames): UserNames | undefined {
     const masked = otherForm === undefined ? subject : maskValues(otherForm)
@@ -85,8 +85,9 @@ export class PrincipalRules {
 }
 
 /**
+ * Masks the equals sign of anything inside an attribute value that looks like another attribute.
  * Unlike Java, OpenSSL does not escape `=` in a value, so a rule such as `.*CN=([a-z]*).*` would
- * map `CN=bob,OU=CN=admin` to admin.
+ * otherwise map `CN=bob,OU=CN=admin` to admin.
  */
 function maskValues(subject: string): string {
   return subject.replaceAll(

@@ -1,5 +1,5 @@
 // The SASL authentication state of a connection, and the requests allowed in each phase (KIP-43,
-// KIP-152, KIP-368). Independent of the mechanism: the driver reports each outcome.
+// KIP-152, KIP-368). Independent of the mechanism: `SaslSession` reports success or failure.
 //
 //   greeting ──SaslHandshake──▶ exchange ──proven──▶ open ──SaslHandshake──▶ exchange …
 //       └───────────refused────────┴──refused──▶ over ◀───────refused───────────┘
@@ -76,7 +76,10 @@ export class SaslMachine {
     return isSame
   }
 
-  /** Returns false, and fails the session, if the principal differs from the previous one. */
+  /**
+   * Call when the client has authenticated. Returns false, and fails the session, if the client has
+   * reauthenticated as a different principal.
+   */
   authenticated({ principal, validMs }: Authentication, nowMs: number): boolean {
     const before = this.#principal ?? principal
     if (before.type !== principal.type || before.name !== principal.name) {

@@ -18,7 +18,10 @@ export interface AccessControlOptions {
 
 /** Maximum cached clients; each combination of user and address counts as one. */
 const maxRequesters = 10_000
-/** Maximum cached decisions across all clients, which take some tens of MB. */
+/**
+ * The maximum number of cached authorization decisions across all clients. A full cache uses a few
+ * tens of MB.
+ */
 const maxDecisions = 200_000
 
 export class AccessControl implements AccessSource {
@@ -79,8 +82,9 @@ export class AccessControl implements AccessSource {
 }
 
 /**
- * Undefined if authorization is disabled. Creating the first user enables it: an operator who sets
- * up authentication does not intend all clients to have full access.
+ * Returns the ACL policy, or undefined if authorization is disabled. Creating the first user
+ * enables authorization, because an operator who sets up authentication does not intend all clients
+ * to have full access.
  */
 function policyOf({ users }: MetadataImage, layers: BrokerLayers): AclPolicy | undefined {
   if (!users.hasEverHadUsers && !brokerValue('authorizer.class.name', layers)) return undefined

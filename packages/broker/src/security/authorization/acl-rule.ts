@@ -3,7 +3,7 @@
 import type { ApiSchema, ItemOf, RequestOf, ResponseOf } from '@klamm/protocol'
 import type { AclContext, Need } from './required-acls.ts'
 
-/** A request list whose items are authorized individually. */
+/** An array field of a request, such as its topics, whose items are authorized individually. */
 export interface Items {
   readonly asked: string
   /** The name of the corresponding list in the response. */
@@ -30,7 +30,10 @@ export interface AccessRow<S extends ApiSchema = ApiSchema> {
   readonly inside?: string
 }
 
-/** Ensures that `need` accepts the item type of the list. */
+/**
+ * Ensures at compile time that the permission check in `need` accepts the items of the request
+ * field that it is paired with.
+ */
 type ItemsOf<S extends ApiSchema> = {
   [Asked in keyof RequestOf<S>]: {
     readonly asked: Asked

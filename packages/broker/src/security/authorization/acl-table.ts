@@ -84,7 +84,7 @@ export const accessTable = {
   ListOffsets: row(ListOffsets, {
     items: [{ asked: 'topics', answered: 'topics', need: topic('describe') }],
   }),
-  Metadata: { inside: 'Describe Topic; to create it, Create Cluster or Create Topic' },
+  Metadata: { inside: 'Describe Topic; Create Cluster or Create Topic to auto-create a topic' },
   OffsetCommit: row(OffsetCommit, {
     whole: group('read'),
     items: [{ asked: 'topics', answered: 'topics', need: topic('read') }],
@@ -140,7 +140,7 @@ export const accessTable = {
   }),
   AddPartitionsToTxn: row(AddPartitionsToTxn, {
     whole: addsPartitions,
-    inside: 'up to v3 Write Topic',
+    inside: 'Write Topic (up to v3)',
   }),
   AddOffsetsToTxn: row(AddOffsetsToTxn, { whole: transactionalOffsets }),
   EndTxn: row(EndTxn, { whole: transactionalId('write') }),
@@ -159,7 +159,7 @@ export const accessTable = {
     items: [
       { asked: 'resources', answered: 'responses', need: withWrittenTopics(alteredConfigs('all')) },
     ],
-    inside: 'for brokers Alter Cluster',
+    inside: 'Alter Cluster for broker configs',
   }),
   AlterReplicaLogDirs: { whole: cluster('alter') },
   DescribeLogDirs: { whole: cluster('describe') },
@@ -179,7 +179,7 @@ export const accessTable = {
         need: withWrittenTopics(alteredConfigs('some')),
       },
     ],
-    inside: 'for access control configs Alter Cluster',
+    inside: 'Alter Cluster for access control configs',
   }),
   AlterPartitionReassignments: { whole: cluster('alter') },
   ListPartitionReassignments: { whole: cluster('describe') },
@@ -195,7 +195,7 @@ export const accessTable = {
   AlterPartition: brokers,
   UpdateFeatures: { whole: cluster('alter') },
   Envelope: brokers,
-  DescribeCluster: { inside: 'Describe Cluster, for authorized operations' },
+  DescribeCluster: { inside: 'Describe Cluster to list the authorized operations' },
   DescribeProducers: row(DescribeProducers, {
     items: [{ asked: 'topics', answered: 'topics', need: topic('read') }],
   }),

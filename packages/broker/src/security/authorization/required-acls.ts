@@ -1,4 +1,5 @@
-// The permissions that a request, or one of its items, requires.
+// Defines the permissions that a request requires, either as a whole or for each of its items (such
+// as topics or groups).
 
 import { type ErrorName, zeroUuid } from '@klamm/protocol'
 import { groupDefinitions } from '../../config/definitions.ts'
@@ -205,7 +206,7 @@ const writeTopic = topic('write')
  */
 export function withWrittenTopics<T>(configuring: Need<T>): Need<T & ConfiguredResource> {
   return {
-    text: `${configuring.text}; ${writeTopic.text} for a topic that a config names`,
+    text: `${configuring.text}; ${writeTopic.text} for any topic named in a config`,
     refusal(asked, question, request) {
       let refusal = configuring.refusal(asked, question, request)
       for (const { name, value } of asked.configs) {
@@ -249,7 +250,7 @@ export function coordinator<T>(
 
 /** Write access to any topic implies idempotent write (KIP-679). */
 export const producerId: Need<{ readonly transactionalId: string | null }> = {
-  text: 'Write TransactionalId; without one IdempotentWrite Cluster or Write to any Topic',
+  text: 'Write TransactionalId; if there is none, IdempotentWrite Cluster or Write on any Topic',
   refusal({ transactionalId }, { access }) {
     if (transactionalId !== null) {
       const isAllowed = access.may('write', 'transactionalId', transactionalId)
@@ -271,7 +272,7 @@ export function transactionalId(
 
 /** From v4 on, AddPartitionsToTxn is sent by brokers (KIP-890). */
 export const addsPartitions: Need<{ readonly v3AndBelowTransactionalId: string }> = {
-  text: 'Write TransactionalId; from v4 ClusterAction Cluster',
+  text: 'Write TransactionalId (up to v3); ClusterAction Cluster (from v4)',
   refusal({ v3AndBelowTransactionalId }, question, request) {
     const { refusal } =
       question.apiVersion >= 4 ? cluster('clusterAction') : transactionalId('write')
@@ -290,7 +291,10 @@ export function either<T>(first: Need<T>, second: Need<T>): Need<T> {
   }
 }
 
-/** `describeConfigs`, `transactionalId` → `DescribeConfigs TransactionalId`. */
+/**
+ * Formats a permission in Kafka's terms: `describeConfigs` and `topic` become `DescribeConfigs
+ * Topic`.
+ */
 function textOf(operation: AclOperation, type: AclResourceType): string {
   return [operation, type].map(word => word[0]?.toUpperCase() + word.slice(1)).join(' ')
 }

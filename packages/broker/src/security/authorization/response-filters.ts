@@ -21,7 +21,10 @@ export function filterGroups(
   return { ...response, groups }
 }
 
-/** Hides a created topic's counts and configs from a client without DescribeConfigs (KIP-525). */
+/**
+ * Hides a created topic's partition count, replication factor and configs from a client that lacks
+ * the DescribeConfigs permission (KIP-525).
+ */
 export function filterCreated(
   response: CreateTopicsResponse,
   { access }: AclContext,

@@ -12,7 +12,7 @@ import type { BrokerOptions, BrokerTimes } from '../broker-options.ts'
 
 /** Broker state and callbacks that are passed to each of its components. */
 export interface BrokerContext {
-  /** -1 while the broker is not registered. */
+  /** Returns this broker's epoch, or -1 while the broker is not registered. */
   readonly brokerEpoch: () => number
   /** Confirms with the controller that this broker is not fenced; see Registration. */
   readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>
@@ -31,9 +31,9 @@ export interface WiringContext extends BrokerContext {
   /** This broker's current configs. Must not be called while components are being constructed. */
   readonly layers: () => BrokerLayers
   /**
-   * Components that are needed by other components constructed before them. A callback may read
-   * these properties; a constructor may not. Every other dependency is passed as an argument, which
-   * determines the construction order.
+   * Forward references to components that are constructed after some of their users. These
+   * properties may be read in callbacks, but not in constructors. Every other dependency is passed
+   * as an argument, which determines the construction order.
    */
   readonly later: {
     readonly partitions: PartitionManager

@@ -18,7 +18,8 @@ export function createListeners(context: WiringContext): BrokerListeners {
     brokerId,
     listeners,
     inProcessNetwork,
-    // On several hosts, in-process clients reach the other brokers at their peer addresses.
+    // In a cluster that spans several hosts, in-process clients reach the other brokers through
+    // those brokers' inter-broker endpoints.
     inProcessListenerName: options.peerEndpoint && peerListener,
     authenticator: new Authenticator({
       config,

@@ -11,7 +11,7 @@ export type AcknowledgeType = (typeof typeNames)[number]
 
 export interface AcknowledgementBatch {
   readonly firstOffset: number
-  /** Inclusive. */
+  /** The last offset of the acknowledged range, inclusive. */
   readonly lastOffset: number
   readonly acknowledgeTypes: readonly number[]
   readonly klammError: string | null

@@ -22,9 +22,15 @@ export interface PlannedBatch {
 
 export interface PlanStart {
   readonly ranges: readonly RecordRange[]
-  /** The first offset that the share partition has not considered yet. */
+  /**
+   * The offset at which new records begin: the share partition has not yet acquired or skipped any
+   * offset from here on.
+   */
   readonly endOffset: number
-  /** How many more records may be acquired before the limit on unfinished records is reached. */
+  /**
+   * How many new records may be acquired before the limit on in-flight records (`maxRecordLocks`)
+   * is reached.
+   */
   readonly freeWindow: number
   /** Cached results of `ShareLog.keyHash`. Planning adds entries to this map. */
   readonly keyHashes: Map<number, number>
@@ -73,7 +79,10 @@ export class AcquisitionPlan {
     if (unseen.first < unseen.end) this.#visit(recordRange(unseen, 'available'))
   }
 
-  /** Like the other methods that return a boolean, returns false when the plan is complete. */
+  /**
+   * Adds the deliverable records of `range` to the plan. Returns false when planning must stop, as
+   * do the other methods of this class that return a boolean.
+   */
   #visit(range: RecordRange): boolean {
     const { rules, nowMs } = this.#inputs
     if (range.state !== 'available' || range.storage !== 'stored' || range.dueMs > nowMs) {
@@ -184,7 +193,10 @@ export class AcquisitionPlan {
     return !this.isIncomplete
   }
 
-  /** The hash of the record's key; undefined if the record's batch may not be read now. */
+  /**
+   * Returns the hash of the record's key, or undefined if the hash is not cached and the request
+   * has used up its budget for reading batches.
+   */
   #keyHash(offset: number): number | undefined {
     const { keyHashes } = this.#start
     const { log } = this.#inputs

@@ -1,10 +1,10 @@
-// The period in which a partition leader may deliver the records of a share partition (SHR-6).
-// Deliveries are not stored, so without a lease a leader that does not know that it was replaced
-// could deliver records that the new leader has finished (decision 52).
+// The lease during which a partition leader may deliver the records of a share partition (SHR-6).
+// Deliveries are not stored, so without a lease a deposed leader that is unaware of its successor
+// could deliver records that were already acknowledged to the new leader (decision 52).
 //
-// Each write of the state stores a lease duration. The share coordinator accepts the write only
-// before a new leader has loaded the state, and the new leader waits for the stored duration. The
-// old leader counts the duration from the start of its write, so its lease ends first.
+// Each write of the share state stores a lease duration. The share coordinator accepts the write
+// only until a new leader loads the state, and the new leader then waits for the stored duration.
+// The old leader counts the duration from the start of its write, so its lease ends first.
 
 /**
  * Bounds on the lease duration. A longer lease delays each leader change, but a lease must outlast
@@ -20,7 +20,10 @@ export function leaseWaitMs(leaseMs: number): number {
   return Math.ceil(leaseMs * clockRateMargin)
 }
 
-/** Times are monotonic. Only one write may be in flight at a time. */
+/**
+ * Tracks the leader's lease. All times are from the monotonic clock. Only one write of the share
+ * partition's state may be in flight at a time.
+ */
 export class DeliveryLease {
   #durationMs = durationLimitsMs.min
   #endMs = Number.NEGATIVE_INFINITY
@@ -34,7 +37,8 @@ export class DeliveryLease {
   writeStarted(nowMs: number, isNeeded: boolean): number {
     const leaseMs = isNeeded ? this.#durationMs : 0
     this.#write = { startMs: nowMs, leaseMs }
-    // This write may replace a longer stored duration even if the write's response is lost.
+    // Shorten the lease now rather than on success: this write may replace a longer stored duration
+    // even if its response is lost.
     this.#endMs = Math.min(this.#endMs, nowMs + leaseMs)
     return leaseMs
   }
@@ -42,7 +46,8 @@ export class DeliveryLease {
   writeSucceeded(nowMs: number): void {
     const { startMs, leaseMs } = this.#write
     this.#endMs = startMs + leaseMs
-    // At most double the duration, since one write may be slow (as during a coordinator change).
+    // Aim for four times the write latency, but at most double the duration, because a single write
+    // may be unusually slow (for example during a coordinator change).
     const wantedMs = Math.min(4 * Math.ceil(nowMs - startMs), 2 * this.#durationMs)
     this.#durationMs = Math.min(Math.max(wantedMs, durationLimitsMs.min), durationLimitsMs.max)
   }

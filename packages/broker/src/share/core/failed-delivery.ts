@@ -6,7 +6,10 @@ import type { BackoffConfig } from '../../config/share-group-config.ts'
 import { type Failure, never, type RecordRange, recordRange } from './record-ranges.ts'
 import type { ShareInputs } from './share-inputs.ts'
 
-/** If a back-off is longer than this, the record moves to the group's back-off topic, if any. */
+/**
+ * If the retry back-off is longer than this, the record is moved to the group's back-off topic (if
+ * the group has one) instead of waiting in its partition.
+ */
 const longestBackoffInPlaceMs = 60_000
 
 export interface FailedDelivery {

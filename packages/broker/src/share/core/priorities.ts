@@ -3,8 +3,8 @@
 // starves.
 
 /**
- * A skipped topic is read first once higher-priority topics have delivered this many full fetches
- * of records.
+ * A skipped topic is read first once higher-priority topics have delivered this many times a
+ * fetch's `maxRecords`.
  */
 const patience = 10
 
@@ -16,20 +16,22 @@ export class Priorities {
   readonly #passedOver: number[]
   readonly #topics: readonly string[]
 
-  /** Highest priority first. Other topics rank below all of them. */
+  /**
+   * `topics` is ordered from highest to lowest priority. Unlisted topics have the lowest priority.
+   */
   constructor(topics: readonly string[]) {
     this.#topics = topics
     this.#passedOver = Array.from({ length: topics.length + 1 }, () => 0)
   }
 
-  /** A sort key: lower goes first. */
+  /** Returns the topic's sort key for a fetch. Topics with lower keys are read first. */
   position(topic: string, maxRecords: number): number {
     const rank = this.#rank(topic)
     const isOverdue = (this.#passedOver[rank] ?? 0) >= patience * maxRecords
     return isOverdue ? rank - this.#passedOver.length : rank
   }
 
-  /** Call when a fetch has considered `topic`, also if it found no records. */
+  /** Call after a fetch has tried to acquire records from `topic`, even if it found none. */
   considered(topic: string, recordCount: number): void {
     const rank = this.#rank(topic)
     this.#passedOver[rank] = 0

@@ -7,8 +7,8 @@ export interface Rate {
 }
 
 /**
- * Deliveries that are within this fraction of the window of each other share one entry, which
- * bounds memory use.
+ * Deliveries that are close together in time (within this fraction of the rate window) are merged
+ * into one entry, which bounds memory use.
  */
 const resolution = 1 / 200
 
@@ -23,7 +23,10 @@ export function shareOfRate({ max, windowMs }: Rate, led: number, total: number)
 }
 
 export class RateLimiter {
-  /** Oldest first. The records of an entry count as delivered at `lastMs`. */
+  /**
+   * The deliveries within the rate window, oldest first. All records of an entry count as delivered
+   * at `lastMs`.
+   */
   readonly #entries: { readonly firstMs: number; lastMs: number; count: number }[] = []
   #count = 0
 

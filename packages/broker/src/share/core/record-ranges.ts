@@ -1,5 +1,6 @@
-// The unfinished records of a share partition, as a sorted list of offset ranges. Finished records
-// belong to no range, so the list stays short even if the oldest and newest records are far apart.
+// The unfinished records of a share partition (those not yet acknowledged or archived), as a sorted
+// list of offset ranges. Finished records belong to no range, so the list stays short even if the
+// oldest and newest records are far apart.
 
 /**
  * `deadLettering` and `rescheduling` both correspond to Kafka's Archiving state: the records are
@@ -13,7 +14,7 @@ export type Failure = 'released' | 'rejected' | 'expired' | 'disconnected'
 
 export interface Span {
   readonly first: number
-  /** Exclusive. */
+  /** The offset after the last offset of the span. */
   readonly end: number
 }
 
@@ -28,9 +29,15 @@ export interface RecordRange extends Span {
    * Whether the range's state is durable. The range is not acted on until this field is `stored`.
    */
   readonly storage: 'stored' | 'changed' | 'writing'
-  /** How the last delivery failed. Not stored, so undefined after a load. */
+  /**
+   * How the last delivery failed. This field is not persisted, so it is undefined after the state
+   * is loaded from the share coordinator.
+   */
   readonly failure: Failure | undefined
-  /** The worker's error text, while the state is `deadLettering`. */
+  /**
+   * The error text that the consumer sent with its acknowledgement, while the state is
+   * `deadLettering`.
+   */
   readonly error: string | undefined
 }
 
@@ -38,7 +45,7 @@ export const never = Number.NEGATIVE_INFINITY
 
 type Details = Partial<Omit<RecordRange, 'first' | 'end' | 'state'>>
 
-/** All ranges are created here, so that they have one shape in V8. */
+/** All ranges are created here, so that they share one V8 hidden class. */
 export function recordRange(span: Span, state: RangeState, details: Details = {}): RecordRange {
   return {
     first: span.first,

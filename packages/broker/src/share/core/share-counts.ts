@@ -6,12 +6,20 @@ import type { SharePartitionState } from './share-partition-state.ts'
 
 export interface ShareCounts {
   readonly startOffset: number
-  /** The end of the readable log. */
+  /**
+   * The offset up to which the group can read: the high watermark, or the last stable offset for a
+   * read_committed group.
+   */
   readonly endOffset: number
-  /** Records that no member holds and that are not backing off. */
+  /**
+   * The number of records that are neither acquired by a member nor waiting for a retry back-off.
+   */
   readonly waiting: number
   readonly active: number
-  /** Records that back off in this partition, or are being copied to the back-off topic. */
+  /**
+   * The number of records that are waiting in this partition for a retry back-off to end, or are
+   * being copied to the back-off topic.
+   */
   readonly backingOff: number
   readonly deadLettering: number
   /** The max timestamp of the first batch with a waiting record; -1 if there is none. */

@@ -8,7 +8,7 @@ import type { ShareGroupConfig } from '../../config/share-group-config.ts'
 /** The index entry of a batch in the log. */
 export interface LogBatch {
   readonly baseOffset: number
-  /** Inclusive. */
+  /** The last offset of the batch, inclusive. */
   readonly lastOffset: number
   readonly recordCount: number
   readonly sizeInBytes: number

@@ -1,9 +1,11 @@
-// The delivery state of one share group in one partition (KIP-932): which records are locked by
-// whom, wait for another attempt, or are finished. The window limits the number of unfinished
-// records, not their distance, so one slow record does not stall the partition (decision 44).
+// The delivery state of one share group in one partition (KIP-932): which records each member has
+// locked, which wait for another attempt, and which are finished (acknowledged or archived). The
+// in-flight limit applies to the number of unfinished records, not to the offset range that they
+// span, so one slow record does not stall the partition (decision 44).
 //
-// A change takes effect in two steps: the range is `changed`, and can be neither delivered nor
-// acknowledged; once the driver has stored it, it is usable in its new state. Nothing rolls back.
+// A change takes effect in two steps. First the offset range is marked `changed`, and its records
+// can be neither delivered nor acknowledged. Once `SharePartition` has persisted the change, the
+// records are usable in their new state. A change is never rolled back.
 
 import type { ShareState } from '../../coordinator/share/core/share-state.ts'
 import type { Acknowledgement, ShareError } from './acknowledgements.ts'
@@ -23,7 +25,7 @@ import { fromStored, type Moment, toStored } from './stored-ranges.ts'
 
 export interface AcquiredRecords {
   readonly firstOffset: number
-  /** Inclusive. */
+  /** The last acquired offset, inclusive. */
   readonly lastOffset: number
   readonly deliveryCount: number
 }
@@ -63,7 +65,7 @@ export class SharePartitionState {
   #endOffset: number
   #hasChanges: boolean
 
-  /** `events` receives the counts of what happens to the records. */
+  /** The counters in `events` are incremented as records are delivered, accepted and so on. */
   constructor(stored: ShareState, logEndOffset: number, moment: Moment, events = noEvents()) {
     const { ranges, endOffset } = fromStored(stored, logEndOffset, moment)
     this.#ranges = ranges
@@ -133,7 +135,8 @@ export class SharePartitionState {
     const plan = this.#plan(limits, inputs)
     this.#ranges.append(recordRange({ first: this.#endOffset, end: plan.endOffset }, 'available'))
     this.#endOffset = plan.endOffset
-    // A later leader would skip the same offsets, so finish them without waiting for the write.
+    // A later leader would skip the same offsets, so mark them as finished without waiting for the
+    // state to be persisted.
     for (const span of plan.skipped) this.#ranges.update(span, () => [])
     this.#hasChanges ||= plan.skipped.length > 0
     const taken: Span[] = []
@@ -157,7 +160,10 @@ export class SharePartitionState {
     return { plan, acquired }
   }
 
-  /** Applies all acknowledgements, or none and returns the error (SHR-2). */
+  /**
+   * Applies the acknowledgements atomically: if any is invalid, applies none and returns the error
+   * (SHR-2).
+   */
   acknowledge(
     member: string,
     acknowledgements: readonly Acknowledgement[],
@@ -197,7 +203,10 @@ export class SharePartitionState {
     return this.#failWhere(range => range.member === member, 'disconnected', inputs)
   }
 
-  /** Call when `span` has been committed in the dead letter topic or the back-off topic. */
+  /**
+   * Call when the copies of the records in `span` have been committed in the dead letter topic or
+   * the back-off topic.
+   */
   copied(span: Span): void {
     this.#ranges.update(span, range => {
       const isDeadLetter = range.state === 'deadLettering'
@@ -223,7 +232,10 @@ export class SharePartitionState {
     })
   }
 
-  /** Returns the state to store. If the write fails, call this again to get a replacement write. */
+  /**
+   * Returns the state to persist. If the write fails, call this method again to get the state for
+   * the retry.
+   */
   takeWrite(moment: Moment): ShareState {
     this.#hasChanges = false
     this.#ranges.updateWhere(
@@ -233,7 +245,7 @@ export class SharePartitionState {
     return toStored(this.#ranges.list, this.#endOffset, moment)
   }
 
-  /** Call when the result of the last `takeWrite` is committed. */
+  /** Call when the state returned by the last `takeWrite` call has been persisted. */
   stored(): void {
     this.#ranges.updateWhere(
       range => range.storage === 'writing',

@@ -27,7 +27,7 @@ export interface SessionLimits {
 export interface ShareSession {
   readonly groupId: string
   readonly memberId: string
-  /** By `partitionKey`. */
+  /** The partitions of the session, keyed by `partitionKey`. */
   readonly partitions: Map<string, TopicPartition>
   nextEpoch: number
 }

@@ -37,9 +37,9 @@ export function toStored(
 }
 
 /**
- * Offsets between stored ranges were acquired and never finished, so they become available. Offsets
- * from `logEndOffset` on are dropped: they will be assigned to new records, which must be
- * delivered.
+ * Restores the in-memory ranges from the stored state. Offsets between stored ranges were acquired
+ * and never finished, so they become available. Offsets from `logEndOffset` on are dropped: they
+ * will be assigned to new records, which must be delivered.
  */
 export function fromStored(state: ShareState, logEndOffset: number, { nowMs, wallMs }: Moment) {
   const ranges = new RecordRanges()

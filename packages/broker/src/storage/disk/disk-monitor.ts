@@ -63,7 +63,7 @@ export class DiskMonitor implements AsyncDisposable {
     return this.#freeBytes
   }
 
-  /** The number of times the volume was enlarged since the broker started. */
+  /** The number of times that log.dir.max.bytes was raised since the broker started. */
   get expansions(): number {
     return this.#expansions
   }

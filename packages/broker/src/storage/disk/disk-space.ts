@@ -7,10 +7,16 @@ const appenders = ['client', 'follower', 'coordinator'] as const
 
 export type Appender = (typeof appenders)[number]
 
-/** For each source of appends, the fraction of the reserved space that must still be free. */
+/**
+ * For each source of appends, the fraction of the reserved space that must still be free for its
+ * appends to be accepted.
+ */
 const shares: Readonly<Record<Appender, number>> = { client: 1, follower: 0.5, coordinator: 0.25 }
 
-/** Minimum free disk space regardless of the reserve, because a failed commit stops the broker. */
+/**
+ * The disk must always have this much free space, even if the configured reserve is smaller,
+ * because a commit that fails for lack of space stops the broker.
+ */
 const minFreeBytes = 16 * 1024 * 1024
 
 /**
@@ -30,8 +36,8 @@ export class DiskSpace {
 
   /**
    * Updates which sources of appends are rejected, and returns whether that changed. `freeBytes`
-   * and `reserveBytes` refer to the volume, which may be smaller than its disk; `diskFreeBytes`
-   * refers to the disk.
+   * and `reserveBytes` refer to the broker's volume, which log.dir.max.bytes may limit to part of
+   * the disk; `diskFreeBytes` refers to the whole disk.
    */
   update(freeBytes: number, reserveBytes: number, diskFreeBytes = freeBytes): boolean {
     let hasChanged = false

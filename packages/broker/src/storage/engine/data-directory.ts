@@ -1,5 +1,5 @@
 // Manages the files around the LMDB environments of one data directory: the directory lock, the
-// list of environments, and the flush point.
+// list of environments, and the record of how far data has been flushed.
 //
 //   <directory>/.klamm.lock        locked while the directory is open
 //   <directory>/.lock              names the process that has it open
@@ -170,7 +170,10 @@ export class DataDirectory {
     this.#spares.opened(this.environmentPath(name))
   }
 
-  /** Throws StorageError `corrupt` if LMDB must not open an environment: see `damageOf`. */
+  /**
+   * Throws StorageError `corrupt` if the environment's data file is so damaged that LMDB must not
+   * open it; see `damageOf`.
+   */
   check(name: string, isAppendOnly: boolean): void {
     checkFile(name, this.#dataFile(name), isAppendOnly)
   }
@@ -271,7 +274,7 @@ function isIncomplete(directory: string): boolean {
 /** Cached used bytes per environment, valid while the file's mtime is unchanged. */
 type UsageCache = Map<string, { readonly mtimeMs: number; readonly bytes: number }>
 
-/** Bytes free on the device, and bytes in these environments of a directory. */
+/** Returns the free bytes on the device, and the bytes used by the named environments in `path`. */
 export function usageOf(
   path: string,
   names: readonly string[],

@@ -12,8 +12,8 @@ const maxBytes = 16 * 1024
 
 /**
  * After a commit on the event loop, further commits use the thread pool for that commit's duration
- * times this factor. Under load most commits then go to the pool, where they grow while waiting for
- * each other.
+ * times this factor. Under load, most commits therefore run on the pool, where writes that arrive
+ * during one commit are combined into a larger next commit.
  */
 const pauseFactor = 4
 
@@ -33,7 +33,10 @@ const slowMs = 50
 export class DirectCommits {
   readonly #clock: Pick<Clock, 'monotonicMs'>
   #notBeforeMs = Number.NEGATIVE_INFINITY
-  /** Number of operations that are in flight or have failed. */
+  /**
+   * The number of thread pool operations that are in flight or have failed. No commit runs on the
+   * event loop unless this is 0.
+   */
   #inFlight = 0
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
@@ -50,7 +53,8 @@ export class DirectCommits {
     if (startMs < this.#notBeforeMs) return false
     commit()
     const tookMs = this.#clock.monotonicMs() - startMs
-    // The kernel throttles writers on a slow disk, so the pause is quadratic: 100 ms gives 10 s.
+    // A slow commit suggests that the kernel is throttling writes to a slow disk, so the time spent
+    // on the thread pool grows quadratically: a commit of 100 ms causes a pause of 10 s.
     this.#pause(tookMs * Math.max(pauseFactor, tookMs))
     return true
   }

@@ -103,7 +103,7 @@ function inUse(path: string, by: string): StorageError {
 }
 
 function ownerName(owner: Owner | undefined): string {
-  // The holder is a reader, or a broker that has not written `.lock` yet.
+  // The lock is held by `lockForReading`, or by a broker that has not written `.lock` yet.
   if (owner === undefined) return 'another process'
   if ((owner.pidNamespace ?? pidNamespace()) !== pidNamespace()) {
     return `process ${owner.pid} of another container or host`
@@ -118,8 +118,9 @@ function holdsWithoutKernelLock(owner: Owner, currentBoot: string): boolean {
   if (owner.pidNamespace !== undefined || bootId !== currentBoot) return false
   const running = startTicks(pid, threadId)
   if (running !== undefined) return running === ticks
-  // Either the thread has exited, or this platform cannot identify threads. Assume the former,
-  // because brokers that are started in one process each get their own directory.
+  // Either the owning thread has exited, or this platform cannot identify threads. If the owner is
+  // in this process, assume that the thread has exited, because brokers that are started in one
+  // process each get their own directory.
   if (pid === process.pid) return false
   try {
     process.kill(pid, 0)
@@ -147,7 +148,10 @@ function currentThreadId(): number {
   }
 }
 
-/** Field 22 of the thread's stat. Undefined when there is no such thread, or no /proc. */
+/**
+ * Reads the thread's start time, field 22 of its stat file in /proc. Undefined if there is no such
+ * thread, or no /proc.
+ */
 function startTicks(pid: number, threadId: number): string | undefined {
   try {
     const stat = readFileSync(`/proc/${pid}/task/${threadId}/stat`, 'latin1')

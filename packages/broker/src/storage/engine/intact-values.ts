@@ -16,9 +16,9 @@ export interface IntactValue {
 }
 
 /**
- * The longest run of complete commits from the start of a segment, each as its index record and its
- * values. `flushedEdge` is the path of pages from the root to the last leaf (`rightEdge`) when the
- * file was last flushed, if that is known.
+ * Yields a segment's commits from the start, up to the first incomplete one. Each commit is its
+ * index record followed by its values. `flushedEdge`, if known, is the path of pages from the root
+ * to the last leaf (`rightEdge`) at the time the file was last flushed.
  */
 export function* intactCommits(
   pages: LmdbPages,
@@ -116,8 +116,8 @@ class Candidates {
   readonly #ahead: Span[] = []
   #current: Span[] = []
   /**
-   * Overflow pages that hold values. A producer controls their bytes and can make them look like
-   * leaf pages.
+   * Overflow pages that are known to hold values. These are not trusted as leaf pages, because a
+   * producer controls their bytes and can make them look like leaves.
    */
   readonly #valuePages = new Set<number>()
 
