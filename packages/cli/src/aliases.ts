@@ -8,13 +8,19 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 export interface Alias {
   /** The flags in commander's syntax: `-t, --topic <topic>`. */
   readonly flags: string
-  /** The long flag of an option, such as `--from`, or an argument name, such as `topic`. */
+  /**
+   * What the alias stands for: the long flag of an option, such as `--from`, or the name of a
+   * positional argument, such as `topic`.
+   */
   readonly for: string
-  /** The value that the flag stands for when it is given without one. */
+  /** The value to use when the flag is given without a value. */
   readonly value?: string
-  /** Translates the value that was given. */
+  /** Converts the flag's value to the value that the target option or argument expects. */
   readonly map?: (text: string) => string
-  /** Whether two values of the option can be given together; by default only equal ones can. */
+  /**
+   * Whether two values given through different spellings of the option are compatible. By default
+   * they must be equal.
+   */
   readonly agree?: (a: string, b: string) => boolean
 }
 
@@ -39,7 +45,10 @@ function addFlag(
   })
 }
 
-/** A repeated flag keeps its last value; two spellings with different values are a conflict. */
+/**
+ * Adds aliases of an option. If the same flag is repeated, its last value wins; if two different
+ * spellings are given different values, the command fails with a conflict error.
+ */
 function aliasOption(command: Command, target: string, aliases: readonly Alias[]): void {
   assert(command instanceof EventEmitter, 'the commander Command is not an EventEmitter')
   const event = `option:${target.slice(2)}`
@@ -63,7 +72,10 @@ function aliasOption(command: Command, target: string, aliases: readonly Alias[]
   }
 }
 
-/** Commander would check the positional arguments too early, so they are filled and parsed here. */
+/**
+ * Adds flags that stand for positional arguments. Commander would validate the arguments before
+ * these flags could supply them, so the arguments are filled in and parsed here instead.
+ */
 function aliasArguments(command: Command, aliases: readonly Alias[]): void {
   const flagged = new Map<string, string[]>()
   for (const alias of aliases) {
@@ -98,7 +110,7 @@ function aliasArguments(command: Command, aliases: readonly Alias[]): void {
       }
     })
     if (rest.length > 0) {
-      const name = present([...flagged.keys()][0], 'an argument is left over, but no flag was used')
+      const name = present([...flagged.keys()][0], 'extra argument, but no alias flag was used')
       command.error(`error: <${name}> is given both as a flag and as an argument ('${rest[0]}')`)
     }
   })

@@ -63,7 +63,7 @@ export function properties(switches: readonly string[], texts: readonly string[]
 /** The start or end of a partition, or a timestamp in ms since 1970. */
 export type Place = 'earliest' | 'latest' | number
 
-/** Describes the accepted values in help texts. */
+/** Describes the accepted values of a `Place`, for use in help texts. */
 export const places =
   'start (or earliest), end (or latest), a time such as 2026-01-31T12:00, or an age such as 15m'
 
@@ -81,9 +81,9 @@ export function time(text: string, nowMs: number): number {
   const agoMs = durationMs(text)
   if (agoMs !== undefined) return Math.max(0, nowMs - agoMs)
   if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return epochMs(Number(text))
-  // Without a year Date.parse assumes 2001, even for `-5`.
+  // Require a year, because Date.parse otherwise assumes 2001 and accepts even text like `-5`.
   const value = /\d{4}|\d+\/\d+\/\d+/.test(text) ? Date.parse(text) : Number.NaN
-  // Negative timestamps have special meanings in ListOffsets.
+  // Clamp to 0, because negative timestamps have special meanings in ListOffsets.
   if (Number.isFinite(value)) return Math.max(0, value)
   throw new InvalidArgumentError(
     'the value must be a time such as 2026-01-31T12:00, an age such as 15m, ' +
@@ -91,7 +91,10 @@ export function time(text: string, nowMs: number): number {
   )
 }
 
-/** Warns about a number that is probably in another unit: before 1973, or after the year 5000. */
+/**
+ * Returns the timestamp unchanged, and prints a warning if it is probably not in ms: that is, if it
+ * would lie before 1973 or after the year 5000.
+ */
 function epochMs(value: number): number {
   const read = `${value} is interpreted as milliseconds since 1970`
   if (value >= 1e14)

@@ -16,13 +16,19 @@ const providers: ReadonlyMap<string, Provider> = new Map<string, Provider>([
   ['EnvVarConfigProvider', (_path, key) => process.env[key]],
 ])
 
-/** `${provider:path:key}` or `${provider:key}`. */
+/** Matches a config provider reference: `${provider:path:key}` or `${provider:key}`. */
 const reference = /\$\{([^}:$]*):(?:([^}:$]*):)?([^}$]*)\}/g
 
-/** Klamm and librdkafka keys whose values keep a leading or trailing escaped space. */
+/**
+ * The values of these keys are not trimmed, so they keep a leading or trailing escaped space. Klamm
+ * and librdkafka define these keys; Kafka does not.
+ */
 const verbatimKeys = ['sasl.username', 'sasl.password']
 
-/** Returns keys in lower case. Throws ConfigError, whose message never includes a value. */
+/**
+ * Reads the file, and converts its keys to lower case. Throws ConfigError, whose message never
+ * includes a property value.
+ */
 export function readClientProperties(path: string): Properties {
   const pairs = [...readPairs(path)]
   // Kafka reads only lower-case keys, so a lower-case key overrides other spellings of that key.

@@ -1,5 +1,5 @@
-// The TLS and SASL options of a command, from the file that Kafka's own tools take with
-// --command-config. The keys of librdkafka are understood as well.
+// Reads a command's TLS and SASL options from the properties file given with --command-config, as
+// Kafka's own tools do. librdkafka's property names are accepted as well.
 
 import { ConfigError } from '@klamm/base/env'
 import { readTextFile, type TlsConnectOptions } from '@klamm/base/node'
@@ -60,7 +60,7 @@ function sslOf(properties: Properties): TlsConnectOptions {
   const value = (name: string): string | undefined => {
     const key = nameOf(name)
     const given = properties.get(key) || undefined
-    // With `probe`, librdkafka looks for the CAs of the system.
+    // In librdkafka, `ssl.ca.location=probe` means: use the system's CA certificates.
     if (given === undefined || (key === 'ssl.ca.location' && given === 'probe')) return undefined
     return key.endsWith('.location') && !name.endsWith('.location')
       ? readTextFile(given, { fallback: 'latin1' })

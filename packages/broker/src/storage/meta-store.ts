@@ -1,6 +1,6 @@
 // Stores the identity of the data directory, the clean shutdown marker, and a few named values
-// ("facts") that no log holds. The store is one small LMDB environment with a single checksummed
-// value, so no field can be lost on its own.
+// ("facts") that are not stored in any log. The store is one small LMDB environment with a single
+// checksummed value, so it is impossible to lose one field without losing all of them.
 
 import { assert, isUuid, type Random, type Uuid, uuidFrom } from '@klamm/base'
 import { type Environment, type StorageEngine, StorageError } from '@klamm/base/env'
@@ -21,7 +21,7 @@ const metadataName = 'the metadata of the data directory (cluster id, broker id,
 export interface MetaStoreOptions {
   readonly clusterId: Uuid
   readonly brokerId: number
-  /** The id to use if the directory is formatted now. Random by default. */
+  /** The directory id to assign if the directory is empty and gets formatted. Random by default. */
   readonly directoryId?: Uuid
   readonly random: Random
 }
@@ -82,7 +82,7 @@ export async function readMetaStore(engine: StorageEngine): Promise<Meta> {
 }
 
 export class MetaStore {
-  /** Whether the directory has been formatted just now. */
+  /** Whether the directory was empty and was formatted when this store was opened. */
   readonly isNew: boolean
   /**
    * Whether the last shutdown was clean: all data durable and closed. False for a new directory.
@@ -178,7 +178,8 @@ function readMeta(stored: Uint8Array): Meta {
   if (version !== formatVersion) {
     throw new StorageError(
       'foreign',
-      `the data directory has format version ${String(version)}, but this Klamm supports only ${formatVersion}`,
+      `the data directory has format version ${String(version)}, but this Klamm release ` +
+        `supports only version ${formatVersion}`,
     )
   }
   if (

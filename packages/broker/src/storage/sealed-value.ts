@@ -20,7 +20,10 @@ export function seal(key: Uint8Array, value: unknown): Uint8Array {
   return sealed
 }
 
-/** Decodes a sealed value. Throws StorageError `corrupt`, naming `what`, on a checksum mismatch. */
+/**
+ * Decodes a value that was encoded by `seal`. Throws StorageError `corrupt` on a checksum mismatch;
+ * `what` describes the value in the error message.
+ */
 export function unseal(key: Uint8Array, sealed: Uint8Array, what: string): unknown {
   if (sealed.length < checksumBytes) throw damaged(what)
   const view = new DataView(sealed.buffer, sealed.byteOffset)

@@ -63,8 +63,8 @@ function checkWritable(path: string): void {
 }
 
 /**
- * Thread `i` of `n` gets the partitions `i`, `i + n`, ... and its share of the rate and of the
- * other totals.
+ * Splits the load among the threads. Thread `i` of `n` gets the partitions `i`, `i + n`, ... and an
+ * equal share of the rate, of the in-flight limit and of the records to prefill.
  */
 export function threadSettings(
   options: BenchOptions,

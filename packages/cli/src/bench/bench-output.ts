@@ -8,7 +8,7 @@ import type { BenchResult, TimelinePoint } from './totals.ts'
 
 export type RunSettings = ReturnType<typeof describeRun>
 
-/** The settings that took effect; the others are undefined. */
+/** Returns the settings of a run for display. Settings that do not apply to it are undefined. */
 export function describeRun(options: BenchOptions, { partitions, replicas }: Target) {
   const { workload, topic, threads, rate, acks, concurrency } = options
   const isReadOnly = workload === 'consume' && topic !== undefined
@@ -28,7 +28,7 @@ export function describeRun(options: BenchOptions, { partitions, replicas }: Tar
   }
 }
 
-/** The lines of the table, and of the chart's heading. */
+/** The label and text of each summary line, shown in the result table and above the charts. */
 export function summaryOf(run: RunSettings, result: BenchResult): Record<string, string> {
   const { workload, ...settings } = run
   const { latencyMs, errors } = result
@@ -66,7 +66,7 @@ export function printResult(
   }
 }
 
-/** Writes only to a terminal. */
+/** Creates the progress line, which is shown only if stderr is a terminal. */
 export function progressLine(options: BenchOptions) {
   const { stderr } = process
   const write = (text: string): void => {

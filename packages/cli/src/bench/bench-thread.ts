@@ -1,4 +1,5 @@
-// The entry point of a load thread in the Piscina pool. Each has its own clients and connections.
+// The entry point of a load-generating thread in the Piscina pool. Each thread has its own clients
+// and connections.
 
 import type { MessagePort } from 'node:worker_threads'
 import { nodeClock } from '@klamm/base/node'

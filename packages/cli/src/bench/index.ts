@@ -1,4 +1,5 @@
-// The load generator without threads and flags, for the repository's own benchmarks.
+// Exports the load generator, without worker threads or command-line parsing, for use by this
+// repository's own benchmarks.
 
 export { runLoad } from './run-load.ts'
 export type { LoadSettings } from './settings.ts'

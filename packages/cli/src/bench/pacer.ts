@@ -1,6 +1,7 @@
-// Sends records on a fixed schedule and measures each from its intended send time, so that a stall
-// counts against every record that it delays: no coordinated omission. Records that are overdue
-// exist only as a range of sequence numbers, so a slow cluster costs no memory.
+// Sends records on a fixed schedule and measures each record's latency from its intended send time,
+// so that a stall increases the latency of every record that it delays (this avoids coordinated
+// omission). Overdue records are represented only as a range of sequence numbers, so a slow cluster
+// does not increase memory use.
 
 import { type Clock, NextTurn, type Timer } from '@klamm/base/env'
 import { KafkaError } from '@klamm/client'
@@ -29,8 +30,8 @@ const earlyMs = 1
 /** Limits for one `send` call. Larger calls would not reduce the time per record any further. */
 const maxSend = { records: 1_000, bytes: 256 * 1_024 }
 /**
- * If a range has more records than this, it is split into this many groups, and one latency is
- * computed per group instead of per record.
+ * When latencies are recorded for a range of more records than this, the range is split into this
+ * many groups, and one latency is computed per group instead of per record.
  */
 const maxGroups = 10_000
 
@@ -150,7 +151,10 @@ export class Pacer {
     }
   }
 
-  /** Without a rate there is no schedule: a record is measured from when it is sent. */
+  /**
+   * The time at which a record is scheduled to be sent. Without a rate there is no schedule, so
+   * this returns Infinity and the record's latency is measured from its actual send time.
+   */
   #dueMs(sequence: number): number {
     const { rate } = this.#settings
     return rate === undefined ? Number.POSITIVE_INFINITY : this.#startMs + (1_000 * sequence) / rate

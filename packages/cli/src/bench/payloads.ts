@@ -3,12 +3,18 @@
 import { Buffer } from 'node:buffer'
 import { seededRandom } from '@klamm/base'
 
-/** Several times the size of a batch, so that a compression codec finds no repeated values. */
+/**
+ * The size of the buffer that record values are taken from. It is several times the size of a
+ * batch, so that a compression codec finds no repeated values within a batch.
+ */
 const poolBytes = 4 * 2 ** 20
 
 const fields = 'order customer item total paid shipped street city zone price tax note'.split(' ')
 
-/** Returns the value for each sequence number, as a view of one buffer. */
+/**
+ * Returns a function that gives the record value for a sequence number. All values are views of one
+ * shared buffer.
+ */
 export function payloads(recordBytes: number): (sequence: number) => Buffer {
   const random = seededRandom('bench')
   const count = Math.ceil(poolBytes / recordBytes)

@@ -18,7 +18,10 @@ export interface Connected {
   readonly globals: GlobalOptions
 }
 
-/** `signal` ends the run early, with the result so far. Throws Exit if records have failed. */
+/**
+ * Runs the benchmark. Aborting `signal` ends the run early and prints the result so far. Throws
+ * `Exit` if any record failed.
+ */
 export async function runBench(
   options: BenchOptions,
   { kafka, admin, globals }: Connected,

@@ -1,4 +1,5 @@
-// Runs one thread's load through its warm-up, its measurement and the wait for its last records.
+// Generates one thread's load in three phases: warm-up, measurement, and waiting for the records
+// still in flight.
 
 import type { Clock } from '@klamm/base/env'
 import type { Kafka } from '@klamm/client'
@@ -21,7 +22,10 @@ const intervalMs = 1_000
 const interruptedDrainMs = 500
 const drainPollMs = 10
 
-/** Rejects if the load cannot start or a client stops. Errors of single records are counted. */
+/**
+ * Rejects if the load cannot start or a client fails permanently. Errors that affect individual
+ * records are only counted.
+ */
 export async function runLoad(settings: LoadSettings, host: LoadHost): Promise<void> {
   const { kafka, clock } = host
   const failure = new AbortController()

@@ -20,7 +20,7 @@ export interface LoadSettings {
   readonly timeoutMs: number
   readonly acks: 'all' | 1 | 0
   readonly compression: 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
-  /** For `queue`: the jobs that the worker runs at a time. */
+  /** For `queue`: the number of jobs that the worker runs concurrently. */
   readonly concurrency?: number | undefined
   /** For `consume`: the number of records to write before reading starts. */
   readonly fillRecords?: number

@@ -75,7 +75,10 @@ export class Targets {
     return this.#name
   }
 
-  /** A queue per thread, so that a thread's worker gets the jobs that this thread has added. */
+  /**
+   * Creates one queue per thread, so that each thread's worker receives only the jobs that the same
+   * thread added.
+   */
   async #createQueues({ threads, partitions, replicas }: BenchOptions): Promise<string[]> {
     const names = Array.from({ length: threads }, (_, i) => `${this.#name}-${i + 1}`)
     for (const name of names) {

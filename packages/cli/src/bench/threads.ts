@@ -1,4 +1,5 @@
-// Runs each load in a Piscina thread. All start together, and all stop if one fails.
+// Runs each load generator in its own Piscina worker thread. All threads start together, and all
+// stop if one fails.
 
 import { MessageChannel } from 'node:worker_threads'
 import { launchOptions, siblingUrl } from '@klamm/base/node'
@@ -47,7 +48,8 @@ export async function runInThreads(
       else done.reject(new KafkaError(message.error.code, message.error.message))
     })
     const task: ThreadTask = { connection, settings, port }
-    // Wait for both: Piscina's reply uses another port, and may overtake the last messages.
+    // Wait for both the task and the `done` message: Piscina's reply uses another port, and may
+    // overtake the thread's last messages.
     await Promise.all([pool.run(task, { transferList: [port] }), done.promise]).catch(fail)
     own.close()
   })

@@ -1,4 +1,4 @@
-// Combines the intervals of all threads into the result of a run.
+// Combines the per-interval measurements of all threads into the result of a run.
 
 import { decodeFromCompressedBase64, encodeIntoCompressedBase64 } from 'hdr-histogram-js'
 import { latencyMs, newHistogram, type Percentiles, percentilesOf } from './latencies.ts'
@@ -21,7 +21,7 @@ export interface BenchResult {
   readonly seconds: number
   readonly records: number
   readonly recordsPerSecond: number
-  /** Counts the bytes of values, before compression. */
+  /** Throughput in MB/s, counting the bytes of record values before compression. */
   readonly mbPerSecond: number
   readonly latencyMs: Percentiles | undefined
   /**

@@ -14,11 +14,11 @@ export interface LoadContext {
   readonly clock: Clock
   readonly settings: LoadSettings
   readonly meter: Meter
-  /** Closes the clients. */
+  /** Disposing of this stack closes the workload's clients. */
   readonly stack: AsyncDisposableStack
   /** Aborted when the run is interrupted or has failed. */
   readonly signal: AbortSignal
-  /** Ends the run, because a client has stopped. */
+  /** Ends the run with an error. Called when a client has failed permanently. */
   readonly fail: (error: unknown) => void
 }
 
@@ -52,7 +52,8 @@ async function produce(context: LoadContext): Promise<Load> {
 async function consume(context: LoadContext): Promise<Load> {
   const { settings, meter, signal, fail } = context
   if (settings.fillRecords) await fill(context, settings.fillRecords)
-  // Keep the max wait short: a fetch at the end of a partition would delay the next pass.
+  // Keep `maxWaitMs` short: a fetch at the end of a partition waits that long for new records,
+  // which delays the next pass over the partitions.
   const consumer = openConsumer(context, { fromBeginning: true, maxWaitMs: 5 })
   await inTime(context, 'connecting', limit => consumer.connect({ signal: limit }))
   let isRunning = true
@@ -96,7 +97,10 @@ async function fill(context: LoadContext, fillRecords: number): Promise<void> {
   }
 }
 
-/** Measures the time from `send` to a consumer's handler. A record's key identifies it. */
+/**
+ * Measures the time from `producer.send` until a consumer's handler receives the record. Each
+ * record is identified by its key.
+ */
 async function latency(context: LoadContext): Promise<Load> {
   const { clock, settings, meter, fail } = context
   const { name: topic, partitions } = settings
@@ -128,7 +132,10 @@ async function latency(context: LoadContext): Promise<Load> {
   return pacer
 }
 
-/** Measures the time from `add` to the start of an empty handler. A job's name identifies it. */
+/**
+ * Measures the time from adding a job until its (empty) handler starts. Each job is identified by
+ * its name.
+ */
 async function queue(context: LoadContext): Promise<Load> {
   const { kafka, clock, settings, meter, stack, signal, fail } = context
   const jobs = await kafka.queue(settings.name, { create: false, data: bytes(), signal })

@@ -99,7 +99,7 @@ function remove(): Command {
     .action((brokerId: number, options: ThrottleOption, command: Command) =>
       withAdmin(command, async admin => {
         const { brokers } = await admin.describeCluster()
-        // A running broker would register again immediately.
+        // A running broker cannot be unregistered, because it would register again immediately.
         if (brokers.some(broker => broker.brokerId === brokerId))
           throw new ConfigError(`broker ${brokerId} is running: stop it first`)
         await emptied(admin, brokerId, options)
@@ -124,8 +124,9 @@ async function runBroker(path: string | undefined): Promise<void> {
   )
   // Write the compile cache now: Node writes it only on a clean exit, so a crash would lose it.
   flushCompileCache()
-  // Load these modules now (for metrics and `listen`): V8 recompiles modules that are loaded after
-  // its flags change.
+  // Load these modules now (they are needed for metrics and for `listen`), before
+  // `collectAfterStart` changes V8's flags. V8 recompiles modules that are loaded after its flags
+  // change.
   nodeModule('http')
   nodeModule('cluster')
   collectAfterStart()

@@ -12,7 +12,10 @@ import { isHumanReadable, printFields, printRows, printStatus, write } from '../
 /** Interval between health checks with --wait, in ms. */
 const watchMs = 500
 
-/** The minimum timeout for each request of a health check, even at the deadline, in ms. */
+/**
+ * The minimum timeout, in ms, of each request of a health check. It applies even if less time than
+ * this remains before --timeout expires.
+ */
 const minCallMs = 2_000
 
 /** Timeout of the request to the local health endpoint, in ms. */
@@ -120,7 +123,10 @@ async function problems(
   return [...found, ...probed.flat()]
 }
 
-/** Without a quorum no broker is fenced and no ISR shrinks, so the metadata looks healthy. */
+/**
+ * Checks that the metadata quorum responds. This needs its own check, because without a quorum no
+ * broker can be fenced and no ISR can shrink, so the metadata still looks healthy.
+ */
 async function quorumProblems(admin: Admin, limit: AdminCallOptions): Promise<string[]> {
   try {
     await admin.describeQuorum(limit)
@@ -152,8 +158,8 @@ async function brokerProblems(admin: Admin, limit: AdminCallOptions): Promise<st
 }
 
 /**
- * Fetches the reasons why brokers crashed, by broker id, from the health endpoint. Only the
- * supervisor knows these reasons.
+ * Fetches from the health endpoint the reason why each crashed broker failed, by broker id. Only
+ * the supervisor process (`klamm up`) has this information.
  */
 async function crashReasons(clusterId: string, page: string): Promise<Map<number, string>> {
   const late = new AbortController()

@@ -1,4 +1,4 @@
-// klamm console: the web console for any Kafka cluster, until Ctrl-C or SIGTERM.
+// klamm console: serves the web console for any Kafka cluster until Ctrl-C or SIGTERM.
 
 import { ConfigError } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
@@ -35,7 +35,7 @@ export function consoleCommand(): Command {
       'the port to listen on; by default 9480, or a free port if that is in use',
       nonNegativeInteger,
     )
-    .option('--read-only', 'reject every change')
+    .option('--read-only', 'reject every change to the cluster')
     .addOption(
       new Option(
         '--login <mechanism>',

@@ -1,4 +1,4 @@
-// The on-disk storage engine: one LMDB environment per name.
+// The on-disk storage engine. It opens a separate LMDB environment for each database name.
 
 import { assert } from '@klamm/base'
 import {
@@ -27,20 +27,20 @@ export interface LmdbEngineOptions {
   readonly log?: Logger
   /** Overrides the boot id of the operating system; for tests. */
   readonly bootId?: string
-  /** The maximum number of append-only environments whose file is open; for tests. */
+  /** The maximum number of append-only environments with an open file at one time; for tests. */
   readonly maxOpenFiles?: number
-  /** The clock that times commits; for tests. */
+  /** The clock used to measure how long commits take; for tests. */
   readonly clock?: Pick<Clock, 'monotonicMs'>
 }
 
 /**
- * Free space is checked before every commit. A result of at least `plentyBytes` is cached for
- * `plentyLastsMs`, since no disk can write that much in so short a time.
+ * Free disk space is checked before every commit. A result of at least `plentyBytes` is cached for
+ * `plentyLastsMs`, since no disk is fast enough to fill that much space in that time.
  */
 const plentyBytes = 1024 ** 3
 const plentyLastsMs = 10
 
-/** Opens a data directory, which only one engine can have open. */
+/** Opens a storage engine on a data directory. Only one engine at a time can use a directory. */
 export function openLmdbEngine(options: LmdbEngineOptions): StorageEngine {
   return new Engine(options)
 }
@@ -52,9 +52,11 @@ class Engine implements StorageEngine {
   readonly #direct: DirectCommits | undefined
   readonly #files: OpenFiles
   readonly #open = new Map<string, LmdbEnvironment>()
-  /** Closed environments whose files may be reused once they are dropped. */
+  /**
+   * The names of closed environments whose files may be reused after the environment is dropped.
+   */
   readonly #reusable = new Set<string>()
-  /** An environment was closed after a failure, and so without its last flush. */
+  /** True if an environment failed and was therefore closed without a final flush. */
   #hasFailed = false
   #isClosed = false
   readonly #clock: Pick<Clock, 'monotonicMs'>
@@ -105,7 +107,8 @@ class Engine implements StorageEngine {
       files,
       isFlushing,
       beforeFlush: this.durability === 'os' ? () => this.#beforeFlush(name) : undefined,
-      // Only append-only environments commit on the event loop: others may block on uncached pages.
+      // Only append-only environments may commit synchronously on the event loop. A commit to any
+      // other environment could block while it reads pages that are not in the page cache.
       direct: isAppendOnly ? this.#direct : undefined,
       log: this.#log,
       onClosed: () => {
@@ -173,8 +176,8 @@ class Engine implements StorageEngine {
   }
 
   /**
-   * Running out of disk space or file descriptors is not fatal here: the previously recorded
-   * flushed position stays valid.
+   * Handles a failure to record the last flushed position. Running out of disk space or file
+   * descriptors is not fatal here, because the previously recorded position stays valid.
    */
   #skipFlushPoint(error: unknown): void {
     if (!['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE'].includes(systemCode(error) ?? '')) throw error
@@ -184,6 +187,6 @@ class Engine implements StorageEngine {
   }
 
   #ensureOpen(): void {
-    if (this.#isClosed) throw new StorageError('closed', 'the engine is closed')
+    if (this.#isClosed) throw new StorageError('closed', 'the storage engine is closed')
   }
 }

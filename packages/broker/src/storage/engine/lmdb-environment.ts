@@ -1,6 +1,6 @@
 // One LMDB environment. The only file that imports lmdb.
 //
-// Rules for using lmdb-js, each from a measurement or from its source:
+// Rules for using lmdb-js, each derived from a measurement or from its source code:
 // - Set `safeRestore`. Otherwise an unclean start trusts unflushed pages if the boot id is the
 //   same, and loses acknowledged keys if the device lost its cache meanwhile.
 // - Never use `useWritemap` (a full disk causes SIGBUS), `noMetaSync`, `mapAsync` or `getAsync`.
@@ -25,8 +25,9 @@ import type { OpenFiles } from './open-files.ts'
 
 type Database = lmdb.RootDatabase<Uint8Array, Uint8Array>
 
-// On macOS each commit holds a System V semaphore with SEM_UNDO, of which a process may hold ten.
-// Commits run on pool threads and broker threads, so there must be at most ten of those in total.
+// On macOS each running commit holds a System V semaphore with SEM_UNDO, and a process may hold
+// only ten of them. Commits run on libuv pool threads and on broker threads, so a process must have
+// at most ten such threads in total.
 
 const defaultMapBytes = 16 * 1024 * 1024
 
@@ -40,7 +41,8 @@ export function openDatabase(
     keyEncoding: 'binary',
     maxDbs: 1,
     safeRestore: true,
-    // With this off, a commit resolves only after fdatasync, which precedes the meta page write.
+    // With this option off, a commit resolves only after LMDB has called fdatasync, which it does
+    // before it writes the meta page.
     overlappingSync: false,
     noSync: use === 'unflushed',
     readOnly: use === 'readOnly',
@@ -57,7 +59,7 @@ export function openDatabase(
   }
 }
 
-/** Bounds the pages that LMDB holds in memory while it fills a new environment. */
+/** The size limit per transaction when filling a new environment; bounds LMDB's memory use. */
 const transactionBytes = 8 * 1024 * 1024
 
 /** Creates an environment with these values, and closes it. Nothing is flushed. */
@@ -109,11 +111,11 @@ export interface LmdbEnvironmentOptions {
   readonly database: Database
   /** Opens the file again after `suspend`. */
   readonly reopen: () => Database
-  /** If undefined, the environment is never suspended. */
+  /** Closes idle environments to limit open files. If undefined, this one is never suspended. */
   readonly files?: OpenFiles | undefined
   /** Whether every commit is flushed. */
   readonly isFlushing: boolean
-  /** If undefined, all commits run on the thread pool. */
+  /** Runs small commits on the event loop. If undefined, all commits run on the thread pool. */
   readonly direct?: DirectCommits | undefined
   readonly log: Logger
   readonly onClosed: () => void
@@ -129,17 +131,17 @@ export interface LmdbEnvironmentOptions {
 export class LmdbEnvironment implements Environment {
   readonly name: string
   readonly #options: LmdbEnvironmentOptions
-  /** Undefined while suspended. */
+  /** The open database, or undefined while the environment is suspended (its file is closed). */
   #opened: Database | undefined
-  /** Resolves when the files closed by `suspend` are closed. */
+  /** Resolves when every `close` call that `suspend` started has completed. */
   #suspended: Promise<unknown> | undefined
-  /** Commits and flushes in flight. */
+  /** The number of commits and flushes in flight. */
   #busyCount = 0
   /** Resolves when all commits so far have settled. Never rejects. */
   #settled: Promise<void> = Promise.resolve()
   /** Resolves when all calls of `sync` so far have settled. Never rejects. */
   #synced: Promise<void> = Promise.resolve()
-  /** Commits waiting for `beforeFlush`; undefined while commits are not paused. */
+  /** Callbacks that resume the commits paused for `beforeFlush`; undefined if not paused. */
   #paused: (() => void)[] | undefined
   #commitCount = 0
   #flushedCount = 0
@@ -153,7 +155,7 @@ export class LmdbEnvironment implements Environment {
     options.files?.used(this)
     if (options.created === undefined) return
     options.direct?.notBefore(options.created)
-    // If the creation fails, the commits report the failure, since they all wait for it.
+    // If `created` rejects, the commits report the error, since they all wait for it.
     this.#settled = this.#busyUntil(options.created)
   }
 
@@ -179,7 +181,8 @@ export class LmdbEnvironment implements Environment {
     if (database === undefined || isBusy || this.hasFailed) return false
     this.#opened = undefined
     forget(database)
-    // After writes, closing takes a few microtasks. lmdb-js allows reopening the file meanwhile.
+    // If the database was written to, closing it takes a few microtasks. lmdb-js allows the file to
+    // be reopened in the meantime.
     this.#suspended = Promise.allSettled([this.#suspended, database.close()]).then(() => {})
     return true
   }
@@ -194,7 +197,7 @@ export class LmdbEnvironment implements Environment {
     return this.#opened
   }
 
-  /** Never rejects. */
+  /** Marks the environment as busy until `work` settles. The returned promise never rejects. */
   #busyUntil(work: Promise<void>): Promise<void> {
     this.#busyCount += 1
     const done = (): void => {
@@ -276,15 +279,15 @@ export class LmdbEnvironment implements Environment {
         if (next.done === true || !visit(next.value.key, next.value.value)) return
       }
     } finally {
-      // An iterator that is left open keeps its cursor, and that pins pages.
+      // An iterator that is left open holds an LMDB cursor, which prevents pages from being reused.
       entries.return?.()
     }
   }
 
   /**
-   * Preallocates pages by writing and deleting values. LMDB reuses freed pages, so the file stays
-   * writable when the disk is full. Each value takes one page, so already free pages are used
-   * first.
+   * Preallocates pages by writing values and then deleting them. LMDB reuses freed pages, so the
+   * file stays writable when the disk is full. Each value occupies a single page, so LMDB uses the
+   * pages that are already free before it grows the file.
    */
   reserve(bytes: number): void {
     this.#ensureOpen()
@@ -310,7 +313,7 @@ export class LmdbEnvironment implements Environment {
     this.#ensureOpen()
     if (this.#options.isFlushing) await this.#whenSettled()
     else {
-      // Serialize syncs: each pauses commits, and the last flushed position must never decrease.
+      // Run one sync at a time: each pauses commits, and the flushed position must never decrease.
       const synced = this.#synced.then(() => this.#sync())
       this.#synced = this.#busyUntil(synced)
       await synced
@@ -351,8 +354,8 @@ export class LmdbEnvironment implements Environment {
     await this.#settled
     // The environment must not be closed while a pool thread is flushing it.
     await this.#synced
-    // After a failure LMDB may never release its writer lock, so leak the handle: the process is
-    // about to exit.
+    // After a failure LMDB may never release its writer lock, so the database is not closed.
+    // Leaking the handle is harmless because the process is about to exit.
     const database = this.#opened
     if (this.#failure === undefined && database !== undefined) {
       try {
@@ -374,11 +377,11 @@ export class LmdbEnvironment implements Environment {
     } catch (error) {
       throw this.#fail(error)
     }
-    // An earlier commit failed, so reject this commit, which depends on it.
+    // If an earlier commit failed, reject this commit too, because it depends on the earlier one.
     if (this.#failure !== undefined) throw this.#failure
   }
 
-  /** Fails permanently: after a failed write or flush the disk's contents are unknown. */
+  /** Fails the environment permanently: after a write or flush error the disk state is unknown. */
   #fail(error: unknown): StorageError {
     const { path, name, log } = this.#options
     // lmdb-js rejects a second promise with LMDB's own error. Left unhandled, that rejection would
@@ -388,7 +391,7 @@ export class LmdbEnvironment implements Environment {
         log.error('an LMDB commit failed', { environment: name, cause: String(cause) }),
       )
     }
-    // LMDB reports a full disk as an I/O error: a short write.
+    // LMDB reports a full disk as a generic I/O error (a short write), so check the free space.
     const isFull = freeBytes(path) < fullBelowBytes
     this.#failure ??= new StorageError(
       isFull ? 'full' : 'io',
@@ -431,7 +434,10 @@ interface NativeEnvironment {
   sync(done: (error: Error | undefined) => void): void
 }
 
-/** lmdb-js has no public way to force a flush, and only the native `sync` reports errors. */
+/**
+ * Returns the native LMDB environment. lmdb-js has no public way to force a flush, and only the
+ * native `sync` reports errors.
+ */
 function nativeOf(database: Database): NativeEnvironment {
   const native: unknown = Reflect.get(database, 'env')
   assert(isNative(native), 'lmdb-js must expose the native environment as `env`')
@@ -451,14 +457,17 @@ interface Growing {
 }
 
 const addon = Reflect.get(lmdb, 'nativeAddon') as Addon
-/** Keeps the native code's target buffer alive, even if allocating its replacement fails. */
+/**
+ * Protects the buffer that the native code writes into from garbage collection, even if allocating
+ * a replacement buffer fails.
+ */
 const pinnedBuffers: Uint8Array[] = []
 
 /**
- * Reads a value into `target`; returns true if its length matches exactly. For this one call
- * `target` replaces lmdb-js's global read buffer, which saves a copy (decision 20); the native code
- * never writes past its end. Afterwards the original read buffer is restored, or a replacement is
- * allocated if the read did not return the original.
+ * Reads a value into `target`, and returns true if the value is exactly as long as `target`. For
+ * this one call `target` replaces lmdb-js's global read buffer, which saves a copy (decision 20);
+ * the native code never writes past the end of `target`. Afterwards the original read buffer is
+ * restored, or a replacement is allocated if the read did not return the original.
  */
 function copyWhole(database: Database, key: Uint8Array, target: Uint8Array): boolean {
   if (target.length > maxDirectBytes) return false

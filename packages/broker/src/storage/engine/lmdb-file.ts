@@ -1,11 +1,12 @@
-// Inspects the header of an LMDB file without LMDB, which crashes with a signal instead of
-// returning an error when a file is truncated or not an LMDB file.
+// Inspects the header of an LMDB file without using LMDB. If a file is truncated or is not an LMDB
+// file, LMDB crashes the process with a signal instead of returning an error.
 
 import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs'
 import { StorageError } from '@klamm/base/env'
 
 /**
- * Throws StorageError `corrupt`, naming `name`, if the file is missing or LMDB must not open it.
+ * Throws StorageError `corrupt` if the file is missing or is not safe for LMDB to open. `name` is
+ * used in the error message.
  */
 export function checkFile(name: string, file: string, isAppendOnly: boolean): void {
   const damage = existsSync(file) ? damageOf(file, isAppendOnly) : 'is missing'
@@ -13,9 +14,9 @@ export function checkFile(name: string, file: string, isAppendOnly: boolean): vo
 }
 
 /**
- * Returns why LMDB must not open a file, or undefined if the file is safe to open. With
- * `isAppendOnly` no page is ever freed, so the file must contain every page up to the last one in
- * its header.
+ * Returns the reason why LMDB must not open a file, or undefined if the file is safe to open. With
+ * `isAppendOnly` no page is ever freed, so the file must be long enough to contain the last page
+ * that its header records.
  */
 export function damageOf(file: string, isAppendOnly: boolean): string | undefined {
   const { size } = statSync(file)

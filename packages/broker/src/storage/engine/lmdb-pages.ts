@@ -1,13 +1,20 @@
-// Reads the pages of an LMDB file without LMDB, which trusts every page and crashes with a signal
-// on a torn one. Any input is safe here. Results are only well-formed: the caller must verify them
-// with its own checksums. The layout is that of the pinned lmdb-js on a 64-bit machine.
+// Reads the pages of an LMDB file without using LMDB, because LMDB trusts every page and crashes
+// with a signal on a torn one. This reader is safe on any input. Its results are well-formed but
+// not necessarily correct, so the caller must verify them with its own checksums. The page layout
+// is that of the pinned lmdb-js version on a 64-bit machine.
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { type MetaPage, readMetaPage } from './lmdb-file.ts'
 
-/** Page number u64, transaction u64, padding u16, flags u16, bytes of node offsets u16, u16. */
+/**
+ * The page header: page number (u64), transaction id (u64), padding (u16), flags (u16), size of the
+ * node offset array in bytes (u16), and one more u16 that is not read here.
+ */
 const pageHeaderBytes = 24
-/** Size of the value (in a branch: page of the child) u32, flags u16, size of the key u16. */
+/**
+ * The node header: value size, or the child's page number in a branch page (u32); flags (u16); key
+ * size (u16).
+ */
 const nodeHeaderBytes = 8
 const pageFlag = { branch: 1, leaf: 2 }
 /** Node flag: the value is stored in overflow pages. */
@@ -46,9 +53,9 @@ export class LmdbPages implements Disposable {
   }
 
   /**
-   * The pages from the root to the last leaf. The file must be intact, and must not be written to
-   * meanwhile. In an append-only environment these are the only pages in use that later commits
-   * free and reuse.
+   * Returns the pages on the path from the root to the last leaf. The file must be intact, and must
+   * not be written to during the call. In an append-only environment, these are the only pages
+   * currently in use that later commits can free and reuse.
    */
   rightEdge(): Buffer[] {
     const pages: Buffer[] = []
@@ -63,8 +70,8 @@ export class LmdbPages implements Disposable {
   }
 
   /**
-   * The readable leaves of a tree, in key order. `edge` holds the saved pages from the tree's root
-   * to its last leaf.
+   * Yields the readable leaves, in key order, of the tree as it was when `edge` was saved. `edge`
+   * is the result of `rightEdge`: the pages from the tree's root to its last leaf.
    */
   leavesBehind(edge: readonly Buffer[]): Generator<Leaf> {
     const saved = edge.filter(page => page.length === this.pageBytes)
@@ -72,7 +79,10 @@ export class LmdbPages implements Disposable {
     return this.leavesBelow(root, new Map(saved.map(page => [numberOf(page), page])))
   }
 
-  /** The readable leaves of a tree, in order. `saved` pages replace those of the file. */
+  /**
+   * Yields the readable leaves under `root`, in key order. A page in `saved` is used instead of the
+   * file's page with the same number.
+   */
   *leavesBelow(root: number, saved: ReadonlyMap<number, Buffer> = new Map()): Generator<Leaf> {
     const visited = new Set<number>()
     const waiting = [root]

@@ -34,7 +34,7 @@ class LmdbReader implements StorageEngine {
   readonly #files = new OpenFiles()
   readonly #open = new Set<LmdbEnvironment>()
   readonly #salvaged = new Map<string, Salvaged['outcome']>()
-  /** The temporary directory that holds the salvaged copies. */
+  /** The temporary directory that holds the recovered copies of possibly torn environments. */
   readonly #copies: string = ''
 
   constructor(directory: string) {
@@ -56,7 +56,10 @@ class LmdbReader implements StorageEngine {
     return environmentNames(this.#directory).filter(name => this.#salvaged.get(name) !== 'dropped')
   }
 
-  /** Also throws StorageError `corrupt` for a missing environment, as a reader cannot create it. */
+  /**
+   * Unlike the writable engine, this throws StorageError `corrupt` if the environment is missing,
+   * because a reader cannot create it.
+   */
   open(name: string, options: EnvironmentOptions = {}): Environment {
     const path = join(this.#salvaged.has(name) ? this.#copies : this.#directory, name)
     const file = join(path, 'data.mdb')

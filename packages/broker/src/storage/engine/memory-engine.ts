@@ -1,5 +1,6 @@
-// The engine for durability 'memory': sorted arrays, discarded when the engine closes. Engines
-// share nothing and do no disk I/O, so a broker starts almost instantly.
+// The storage engine for durability 'memory'. Data is kept in sorted arrays and is discarded when
+// the engine closes. Instances share no state and do no disk I/O, so a broker starts almost
+// instantly.
 
 import { assert, compareBytes, concatBytes, fillFrom } from '@klamm/base'
 import {
@@ -58,17 +59,17 @@ export class MemoryEngine implements StorageEngine {
   }
 
   #ensureOpen(): void {
-    if (this.#isClosed) throw new StorageError('closed', 'the engine is closed')
+    if (this.#isClosed) throw new StorageError('closed', 'the storage engine is closed')
   }
 }
 
 /**
- * A commit with more puts than this is merged into the contents in one pass, because inserting a
- * single put may move all entries.
+ * A commit with more puts than this is merged into the sorted arrays in one pass, because inserting
+ * the puts one at a time could shift all entries for every put.
  */
 const maxSinglePuts = 16
 
-/** Keys ascending, each with its value at the same index. */
+/** The keys in ascending order. The value of `keys[i]` is `values[i]`. */
 interface Contents {
   readonly keys: Uint8Array[]
   readonly values: Uint8Array[]
@@ -154,7 +155,10 @@ class MemoryEnvironment implements Environment {
     else this.#set(key.slice(), value instanceof Uint8Array ? value.slice() : concatBytes(value))
   }
 
-  /** Moves each entry once, by applying the puts in key order to the end of the contents. */
+  /**
+   * Applies the puts while moving each existing entry at most once: removes the entries after the
+   * first put, then appends those entries and the puts in key order.
+   */
   #merge(puts: readonly Put[]): void {
     const { keys, values } = this.#contents
     const sorted = puts.toSorted((a, b) => compareBytes(a.key, b.key))

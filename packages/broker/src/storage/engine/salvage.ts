@@ -1,6 +1,7 @@
-// Recovers a data directory that had unflushed writes when the machine stopped (decision 26). LMDB
-// never opens a file that may be torn: its intact contents are copied to a new file. The result is
-// an earlier state of the segment store, as if the process had been killed.
+// Recovers a data directory that had unflushed writes when the machine stopped (decision 26). A
+// file that may be torn is never opened with LMDB; instead, its intact contents are copied to a new
+// file. The result is an earlier state of the segment store, as if only the process had been
+// killed.
 
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -13,14 +14,15 @@ import { writeDatabase } from './lmdb-environment.ts'
 import { LmdbPages } from './lmdb-pages.ts'
 import { type FlushPoint, writeMarkerSync } from './unsynced-marker.ts'
 
-/** A complete copy that is about to replace `data.mdb`. */
+/** The name of a complete recovered copy that is about to replace `data.mdb`. */
 const copyFile = 'salvaged.mdb'
 /** The name to which `data.mdb` is renamed if no complete state can be recovered from it. */
 const tornFile = 'torn.mdb'
 
 /**
- * The most segments that can have unflushed writes if no flush point is recorded: sealed segments
- * still being flushed by up to eight pool threads, plus the active segment and the next one.
+ * The maximum number of segments that can have unflushed writes if no flushed position is recorded:
+ * the sealed segments that up to eight pool threads are still flushing, plus the active segment and
+ * the next one.
  */
 const maxUnflushedSegments = 10
 
@@ -28,7 +30,7 @@ export interface Salvaged {
   readonly name: string
   /**
    * - `copied`: the intact contents were copied to a new environment;
-   * - `torn`: a meta or Raft store of which no complete version is left;
+   * - `torn`: no complete version of this meta store or Raft store could be recovered;
    * - `dropped`: a segment that follows lost commits, and so is part of the lost tail.
    */
   readonly outcome: 'copied' | 'torn' | 'dropped'
@@ -45,7 +47,10 @@ export function unflushedAmong(
   return [...others, ...segments.slice(-maxUnflushedSegments)]
 }
 
-/** Replaces environments that may be torn. Safe to repeat after an interruption at any point. */
+/**
+ * Replaces each environment that may be torn with a copy of its intact contents. It is safe to run
+ * this again after an interruption at any point.
+ */
 export function salvage(
   directory: string,
   names: readonly string[],
@@ -71,7 +76,8 @@ export function salvage(
       syncFile(join(scratch, name, 'data.mdb'))
       renameSync(join(scratch, name, 'data.mdb'), join(path, copyFile))
       syncFile(path)
-      // The marker's saved pages (`edge`) belong to the old file: clear them before replacing it.
+      // The `.unsynced` marker file holds saved pages (`edge`) of the old data file. Clear them
+      // before the data file is replaced.
       if (name === flushed?.segment) {
         writeMarkerSync(directory, { bootId: undefined, flushed: { segment: name, edge: [] } })
       }
@@ -79,7 +85,8 @@ export function salvage(
       syncFile(path)
     }
   }
-  // Remove the newest first, so that after an interruption the gap is detected again.
+  // Remove the newest segment first, so that if this is interrupted, the next start still detects
+  // the lost commits that precede the remaining segments.
   for (const name of dropped) {
     renameSync(join(directory, name), join(scratch, `${name}-dropped`))
     syncFile(directory)
@@ -118,7 +125,8 @@ export function* copyIntact(
     if (!isAfterGap) {
       const edge = name === flushed?.segment && !hasCopy ? flushed.edge : []
       const keys = copyCommits(intactCommits(pages, id, edge), join(target, name))
-      // A gap in the ids means that a segment was removed, so all earlier segments were flushed.
+      // Only segments with consecutive ids are checked for missing keys. A gap in the ids means
+      // that a segment was removed, and in that case all earlier segments were flushed.
       isAfterGap = previous?.id === id - 1 && !follows(keys, previous.keys)
       previous = { id, keys }
       // Recovery would treat an empty segment that is not the last one as corrupt.

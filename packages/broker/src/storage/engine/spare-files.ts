@@ -1,4 +1,4 @@
-// Recycles the files of dropped environments for new ones. Their pages are already cached and their
+// Reuses the files of dropped environments for new ones. Their pages are already cached and their
 // disk blocks allocated, and allocating those costs more than the write itself.
 //
 //   <directory>/.spare-1/data.mdb    stale contents
@@ -28,7 +28,10 @@ export const createdMarkerFile = 'born'
 export const spareFile = 'spare'
 const dataFile = 'data.mdb'
 
-/** The most files kept for reuse: the number of segments that deleting a topic may free at once. */
+/**
+ * The maximum number of files kept for reuse. It matches the number of segments that deleting a
+ * topic may free at the same time.
+ */
 const maxSpares = 4
 /** A spare file is kept only while the free disk space is at least this multiple of its size. */
 const leastFreeFiles = 20

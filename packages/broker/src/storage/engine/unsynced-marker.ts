@@ -18,9 +18,15 @@ export interface FlushPoint {
 }
 
 export interface UnsyncedMarker {
-  /** If undefined, the marker counts as written during an unknown earlier boot of the OS. */
+  /**
+   * The boot id of the OS when the marker was written. If it is undefined, the machine is assumed
+   * to have rebooted since then.
+   */
   readonly bootId: string | undefined
-  /** If undefined, as written by Klamm 0.1.0, any environment may have unflushed writes. */
+  /**
+   * The last flushed position. If it is undefined (Klamm 0.1.0 did not record it), any environment
+   * may have unflushed writes.
+   */
   readonly flushed: FlushPoint | undefined
 }
 
@@ -31,7 +37,8 @@ export function readMarker(directory: string): UnsyncedMarker | undefined {
   if (!existsSync(path)) return undefined
   const value = parse(readFileSync(path, 'utf8'))
   const { bootId, suspects, flushed } = isObject(value) ? value : {}
-  // After a reboot, Klamm 0.1.0 listed in `suspects` the environments that it refused to open.
+  // After a reboot, Klamm 0.1.0 used the `suspects` field to list the environments that it refused
+  // to open. A non-empty list therefore means that the machine has rebooted.
   const isEarlier = typeof bootId !== 'string' || (Array.isArray(suspects) && suspects.length > 0)
   return { bootId: isEarlier ? undefined : bootId, flushed: flushPointOf(flushed) }
 }

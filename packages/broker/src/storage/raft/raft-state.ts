@@ -31,7 +31,10 @@ export interface RaftState {
 const lossCount = 'raftLossCount'
 const replicaDirectoryId = 'raftDirectoryId'
 
-/** Rejects with StorageError `corrupt` if the state is lost and no other voter can supply it. */
+/**
+ * Opens this node's Raft state. Rejects with StorageError `corrupt` if the state is lost and there
+ * is no other voter to replicate it from.
+ */
 export async function openRaftState(options: RaftStateOptions): Promise<RaftState> {
   try {
     return await open(options)
@@ -50,8 +53,9 @@ async function rejoinWithNewIdentity(
   log.error('Raft state is missing or corrupt: rejoining the metadata quorum with a new identity', {
     error,
   })
-  // Change the identity first. If the broker crashes between the two writes, the old state is at
-  // worst used under the new identity, which is only an observer.
+  // Store the new identity before the new loss count. If the broker crashes between the two writes,
+  // then at worst the old state is used under the new identity, which is only an observer and
+  // cannot vote.
   await meta.set(replicaDirectoryId, uuidFrom(random))
   await meta.set(lossCount, lossesOf(meta) + 1)
   return await open(options)
@@ -92,7 +96,8 @@ async function formatted(
     throwIfOnlyVoter(options, error)
     const isVoter = voters.some(({ nodeId }) => nodeId === brokerId)
     const fields = { directoryId: meta.directoryId }
-    // A broker that is not an initial voter may join at any time, so this is no sign of loss.
+    // A broker that is not an initial voter may join the cluster at any time, so its new directory
+    // does not indicate that data was lost.
     if (!isVoter) log.info('new data directory: replicating all data from other brokers', fields)
     else log.error('the data directory was empty: restoring all data from other brokers', fields)
   }

@@ -1,5 +1,5 @@
 // This node's Raft log, term and vote, in one environment. Every value has a checksum over its key
-// and contents, and the head specifies which entries must exist, so corruption and loss are
+// and contents, and a head record specifies which entries must exist, so corruption and loss are
 // detected. A node that cannot read its state must not vote (RAFT-16).
 //
 //   h                  head: term, vote, log start, last index, position of the snapshot
@@ -61,7 +61,7 @@ export class RaftStore {
       this.#ensureEmpty()
       return undefined
     }
-    const head = readHead(unseal(headKey, stored, 'the head of the Raft log'))
+    const head = readHead(unseal(headKey, stored, 'the head record of the Raft log'))
     const snapshot = this.#loadSnapshot(head)
     const entries = this.#loadEntries(head)
     this.#head = head
@@ -101,7 +101,7 @@ export class RaftStore {
 
   #ensureEmpty(): void {
     this.#environment.visit(undefined, undefined, () => {
-      throw new StorageError('corrupt', 'the head of the Raft log is missing')
+      throw new StorageError('corrupt', 'the head record of the Raft log is missing')
     })
   }
 
@@ -127,7 +127,10 @@ export class RaftStore {
   }
 }
 
-/** Adds the puts of a write to `puts`, in the order that `Write` requires. Returns the new head. */
+/**
+ * Converts a Raft `Write` to key-value puts and adds them to `puts`, in the order that `Write`
+ * requires. Returns the new head record.
+ */
 function apply(head: Head, write: Write, puts: Put[]): Head {
   const { truncateFrom, snapshot, entries } = write
   let { lastIndex, logStart } = head

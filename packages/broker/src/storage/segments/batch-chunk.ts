@@ -1,7 +1,7 @@
-// The index rows of up to 1024 consecutive batches of a log, one row of numbers per batch: see
-// batch-row.ts. Removed rows may remain before `first`, but the live rows are contiguous. Once the
-// rows are saved to disk as a page (see index-pages.ts), they may be evicted: only a summary stays
-// in memory, and reading a row loads them again.
+// A chunk holds the index rows of up to 1024 consecutive batches of a log, one row of numbers per
+// batch (see batch-row.ts). Rows before `first` have been removed but may still occupy space; the
+// live rows are contiguous. Once the rows are saved to disk as a page (see index-pages.ts), they
+// may be evicted: only a summary stays in memory, and reading a row loads the page again.
 
 import { assert } from '@klamm/base'
 import { isTransactionalBatch, lastSequenceOf } from '@klamm/protocol'
@@ -29,11 +29,11 @@ export interface ChunkSummary {
   readonly lastOffset: number
   readonly maxTimestamp: number
   readonly sizeBytes: number
-  /** Sum of the fingerprints of the batches. */
+  /** The sum of the fingerprints (hashes) of the batches; see `fingerprintOf`. */
   readonly fingerprint: number
 }
 
-/** The saved rows of a chunk, including any that were removed since. */
+/** Describes the on-disk copy of a chunk's rows, which includes rows that were removed later. */
 export interface Page {
   readonly id: number
   readonly rowCount: number
@@ -59,7 +59,7 @@ export class BatchChunk {
   #doubles: Float64Array = noDoubles
   #words: Uint32Array = noWords
   #signed: Int32Array = noSigned
-  /** The batches that are in memory, by row; undefined if there is none. */
+  /** The batches whose bytes are still in memory, indexed by row; undefined if there are none. */
   #appended: (Appended | undefined)[] | undefined
   #appendedCount = 0
   #first = 0
@@ -81,7 +81,10 @@ export class BatchChunk {
     return chunk
   }
 
-  /** Returns a new chunk with the rows of the given chunks. Their in-memory batches move to it. */
+  /**
+   * Returns a new chunk with the rows of the given chunks. The in-memory batches of those chunks
+   * are reattached to the new chunk.
+   */
   static merged(chunks: readonly BatchChunk[]): BatchChunk {
     const merged = new BatchChunk()
     merged.#setRows(new Float64Array(chunks.reduce((sum, { size }) => sum + size, 0) * rowDoubles))
@@ -111,7 +114,10 @@ export class BatchChunk {
     return this.#end - this.#first
   }
 
-  /** Undefined if the rows were never saved. Rows can be added only before the chunk is saved. */
+  /**
+   * The page on disk, or undefined if the chunk was never saved. Rows can be added only before the
+   * chunk is saved.
+   */
   get page(): Page | undefined {
     return this.#page
   }
@@ -177,7 +183,10 @@ export class BatchChunk {
     signed[w + rowWord.baseSequence] = header.marker.coordinatorEpoch
   }
 
-  /** The row must be that of a transactional data batch. Returns whether the flag changed. */
+  /**
+   * Sets or clears the aborted flag, and returns whether the flag changed. The row must belong to a
+   * transactional data batch.
+   */
   setAborted(row: number, isAborted: boolean): boolean {
     const attributes = this.#signedWord(row, rowWord.attributes)
     if (((attributes & rowFlag.aborted) !== 0) === isAborted) return false
@@ -239,7 +248,7 @@ export class BatchChunk {
 
   /** Removes row `end` and all later rows. */
   cutFrom(end: number): void {
-    assert(end >= this.#first && end <= this.#end, 'cannot cut an index chunk outside its rows')
+    assert(end >= this.#first && end <= this.#end, 'row number is outside the index chunk')
     if (end === this.#end) return
     this.#load()
     this.#detach(end, this.#end)
@@ -249,7 +258,7 @@ export class BatchChunk {
 
   /** Removes all rows before `first`. */
   cutBefore(first: number): void {
-    assert(first >= this.#first && first <= this.#end, 'cannot cut an index chunk outside its rows')
+    assert(first >= this.#first && first <= this.#end, 'row number is outside the index chunk')
     if (first === this.#first) return
     this.#load()
     this.#detach(this.#first, first)
@@ -257,12 +266,13 @@ export class BatchChunk {
     this.#first = first
   }
 
-  /** The first row that ends at or after `offset`; `end` when there is none. */
+  /** Returns the first row whose batch ends at or after `offset`, or `end` if there is none. */
   holding(offset: number): number {
     let low = this.#first
     let high = this.#end
     if (this.isEvicted && this.summary.firstLastOffset >= offset) return low
-    // Check the last rows first: most reads are there, and each search step is a CPU cache miss.
+    // Check the last rows first, because most reads are at the end of the log and each step of the
+    // binary search is a CPU cache miss.
     if (high - low > 2 && this.lastOffset(high - 3) < offset) low = high - 2
     while (low < high) {
       const middle = (low + high) >>> 1
@@ -294,7 +304,10 @@ export class BatchChunk {
     return this.#word(row, rowWord.size)
   }
 
-  /** The key of the value that holds the batch; -1 until the batch is part of a commit. */
+  /**
+   * The key under which the batch is stored in its segment; -1 until the batch is added to a
+   * commit.
+   */
   sequence(row: number): number {
     return this.#double(row, rowDouble.sequence)
   }

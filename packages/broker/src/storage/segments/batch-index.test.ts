@@ -15,7 +15,7 @@ test('rows are found over several chunks, and the front can go', () => {
   index.removeBefore(3000)
   expect([index.size, index.baseOffset(index.first)]).toEqual([2000, 6000])
   expect(offsetsOf(index)).toEqual(Array.from({ length: 2000 }, (_, i) => 6000 + i * 2))
-  expect(() => index.baseOffset(0)).toThrow('the batch must be in the index')
+  expect(() => index.baseOffset(0)).toThrow('the batch index has no batch at this position')
   index.removeBefore(index.end)
   expect([index.first, index.end, index.last]).toEqual([0, 0, undefined])
   add(index, 5000)

@@ -1,6 +1,7 @@
-// The batches of one log, in offset order, as a list of chunks of rows. A batch is addressed by a
-// position, which is valid until rows are replaced, merged or removed from the front. Operations on
-// a range use the summaries of whole chunks, and load only the pages at its ends.
+// The index of one log's batches, in offset order. Each batch has a row, and the rows are grouped
+// into chunks. A batch is addressed by its position in the index, which stays valid until rows are
+// replaced, merged or removed from the front. An operation on a range uses the summaries of the
+// chunks that it covers completely, so it loads from disk only the chunks at the ends of the range.
 
 import { assert } from '@klamm/base'
 import { BatchChunk, chunkRows } from './batch-chunk.ts'
@@ -108,7 +109,10 @@ export class BatchIndex {
     return this.#chunk(n).sizeOf(n & rowMask)
   }
 
-  /** The key of the value that holds the batch; -1 until the batch is part of a commit. */
+  /**
+   * The key under which the batch is stored in its segment; -1 until the batch is added to a
+   * commit.
+   */
   sequence(n: number): number {
     return this.#chunk(n).sequence(n & rowMask)
   }
@@ -125,12 +129,12 @@ export class BatchIndex {
     return this.#chunk(n).expected(n & rowMask)
   }
 
-  /** The batch while it is in memory. */
+  /** Returns the batch at position `n` if its bytes are still in memory. */
   appended(n: number): Appended | undefined {
     return this.#chunk(n).appended(n & rowMask)
   }
 
-  /** The batches from `n` on that are in memory. */
+  /** Returns the batches at position `n` or later whose bytes are still in memory. */
   appendedFrom(n: number): Appended[] {
     const chunks = this.#chunks.slice(n >>> rowBits)
     return chunks.flatMap((chunk, i) => chunk.appendedFrom(i === 0 ? n & rowMask : 0))
@@ -174,13 +178,16 @@ export class BatchIndex {
     return sum
   }
 
-  /** The first batch that ends at or after `offset`; `end` when there is none. */
+  /** The position of the first batch that ends at or after `offset`, or `end` if there is none. */
   holding(offset: number): number {
     const at = this.#chunkHolding(offset)
     return at * chunkRows + (this.#chunks[at]?.holding(offset) ?? 0)
   }
 
-  /** The first batch before `to` that is not part of a commit yet; `to` when there is none. */
+  /**
+   * The position of the first batch before position `to` that has not been added to a commit yet,
+   * or `to` if there is none.
+   */
   firstQueued(to: number): number {
     let n = this.first
     while (n < to) {
@@ -191,7 +198,10 @@ export class BatchIndex {
     return to
   }
 
-  /** The first batch from `from` on with a timestamp >= `timestampMs`; `end` if there is none. */
+  /**
+   * The position of the first batch at or after position `from` whose max timestamp is at least
+   * `timestampMs`, or `end` if there is none.
+   */
   firstAtOrAfterTimestamp(from: number, timestampMs: number): number {
     let n = from
     while (n < this.end) {
@@ -204,8 +214,9 @@ export class BatchIndex {
   }
 
   /**
-   * The first batch with the greatest timestamp among those at or after `from` that begin before
-   * `endOffset`; undefined when there is none.
+   * The position of the batch with the greatest timestamp (the first one, if several tie), among
+   * the batches at or after position `from` whose base offset is below `endOffset`. Undefined if
+   * there is none.
    */
   ofMaxTimestamp(from: number, endOffset: number): number | undefined {
     let to = this.holding(endOffset)
@@ -255,7 +266,8 @@ export class BatchIndex {
     if (first !== undefined && (from & rowMask) > first.first) {
       if (fromAt === toAt) {
         inserted.unshift(this.#copied(first, from & rowMask))
-        // Recovery may insert batches without removing any.
+        // Mark the chunk as changed even if the range is empty: recovery may insert batches without
+        // removing any.
         this.#pages?.changed(first, this)
       } else {
         first.cutFrom(from & rowMask)
@@ -269,10 +281,11 @@ export class BatchIndex {
   }
 
   /**
-   * Merges an unsaved chunk with the preceding chunks, as long as each preceding chunk is at most
-   * twice the size of the rows merged so far. A log that gets a few rows per checkpoint therefore
-   * rewrites each row only a few times. Must not be called while any row is still in the commit
-   * queue. Returns the number of rows copied.
+   * Merges an unsaved chunk with the preceding chunks, continuing backwards as long as the
+   * preceding chunk has at most twice as many rows as have been merged so far. As a result, even in
+   * a log that grows by only a few rows per checkpoint, each row is rewritten only a few times.
+   * Must not be called while any row is still in the commit queue. Returns the number of rows
+   * copied.
    */
   mergeIntoPrevious(chunk: BatchChunk, pages: IndexPages): number {
     const chunks = this.#chunks
@@ -303,7 +316,7 @@ export class BatchIndex {
     }
   }
 
-  /** Call before the rows in [from, to) are removed. */
+  /** Marks the batches in [from, to) as no longer live. Call before their rows are removed. */
   #release(from: number, to: number): void {
     const pages = this.#pages
     if (pages === undefined) return
@@ -359,13 +372,16 @@ export class BatchIndex {
     const row = n & rowMask
     assert(
       chunk !== undefined && row >= chunk.first && row < chunk.end,
-      'the batch must be in the index',
+      'the batch index has no batch at this position',
     )
     return chunk
   }
 }
 
-/** Whether the range covers a whole saved chunk. Every row of a saved chunk is part of a commit. */
+/**
+ * Whether the chunk's summary can be used for this range, which is the case if the range covers a
+ * whole saved chunk. A saved chunk contains no batches that are still queued.
+ */
 function isSummarized(chunk: BatchChunk, first: number, end: number): boolean {
   return chunk.page !== undefined && end - first === chunk.size
 }

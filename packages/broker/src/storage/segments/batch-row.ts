@@ -9,7 +9,7 @@
 //         56  baseSequence i32     60 producerEpoch i32  64 attributes i32  68 recordCount i32
 //
 // Numbers are in native byte order, like everything in an LMDB file. The crc is the batch's own: it
-// covers all but the first 21 bytes, which are compared with the row instead.
+// covers all but the batch's first 21 bytes, which are verified against the row's fields instead.
 
 import { constants, int32At } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
@@ -19,7 +19,7 @@ export const rowBytes = 72
 export const rowDoubles = rowBytes / 8
 export const rowWords = rowBytes / 4
 
-/** Indexes into the doubles of a row. */
+/** The indexes of a row's fields when the row is viewed as an array of doubles. */
 export const rowDouble = constants({
   baseOffset: 0,
   maxTimestamp: 1,
@@ -27,7 +27,7 @@ export const rowDouble = constants({
   sequence: 3,
 })
 
-/** Indexes into the 32-bit words of a row. */
+/** The indexes of a row's fields when the row is viewed as an array of 32-bit words. */
 export const rowWord = constants({
   logNumber: 6,
   kind: 7,
@@ -45,9 +45,9 @@ export const rowWord = constants({
 })
 
 /**
- * Flags in the upper half of the attributes word of a transactional batch. Earlier releases stored
- * no transactional batches. A marker has no sequence, so its row has the coordinator epoch in
- * `baseSequence`.
+ * Flags stored in the upper 16 bits of the `attributes` word of a transactional batch's row.
+ * Earlier releases stored no transactional batches, so their rows are unaffected. A transaction
+ * marker has no sequence number, so its row stores the coordinator epoch in `baseSequence`.
  */
 export const rowFlag = constants({
   commitMarker: 1 << 16,
@@ -58,8 +58,9 @@ export const rowFlag = constants({
 const fingerprintModulus = 2 ** 52
 
 /**
- * A hash that identifies a batch within its log. Recovery compares the sum over a log with the
- * recorded sum to verify that exactly the expected batches are present: see recovery.ts.
+ * A hash that identifies a batch within its log. To verify that exactly the expected batches are
+ * present, recovery compares the sum of a log's fingerprints with the sum stored on disk: see
+ * recovery.ts.
  */
 export function fingerprintOf(baseOffset: number, crc: number): number {
   const low = mixed((crc ^ Math.imul(baseOffset, 0x9e3779b1)) + 1)
@@ -100,7 +101,10 @@ export function verifyBatch(bytes: Uint8Array, expected: ExpectedBatch, where: s
   if (crc !== expected.crc || bytes.length !== expected.size) throw corruptBatch(expected, where)
 }
 
-/** Verifies the fields outside the crc of the batch at `at`. Returns the bytes the crc covers. */
+/**
+ * Verifies the header fields that the crc does not cover, for the batch at byte position `at`.
+ * Returns the bytes that the crc does cover.
+ */
 export function checkedPart(
   bytes: Uint8Array,
   at: number,

@@ -1,5 +1,6 @@
-// Builds one commit from queued entries: packs batches into values, encodes the index record, and
-// sets each batch's disk location in its index. No I/O.
+// Builds one storage commit from queued entries: packs the batches into key-value store values,
+// encodes the index record that describes the commit, and stores each batch's disk location in its
+// log's batch index. Does no I/O.
 
 import { assert } from '@klamm/base'
 import type { Put } from '@klamm/base/env'
@@ -157,7 +158,8 @@ export class CommitBuilder {
         recorded.highWatermark = Math.min(recorded.highWatermark, offset)
         recorded.cleanEndOffset = Math.min(recorded.cleanEndOffset, offset)
         recorded.fingerprint = subtractFingerprints(recorded.fingerprint, change.removed)
-        // Use the recorded end, not `offset`: queued batches that were removed are not recorded.
+        // Use the end offset recorded on disk rather than `offset`, because batches that were
+        // removed while still queued were never written.
         writer.truncate(number, recorded.endOffset, recorded.fingerprint)
         break
       }

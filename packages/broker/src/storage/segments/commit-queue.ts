@@ -14,8 +14,8 @@ import { SegmentFlusher } from './segment-flusher.ts'
 import { type Segment, type Segments, segmentName } from './segments.ts'
 
 /**
- * A second concurrent commit starts only if it has reached the maximum size. A smaller commit waits
- * and collects more entries.
+ * While one commit is in flight, a second one starts only if enough data is queued to fill it.
+ * Otherwise the second commit waits and collects more entries.
  */
 const maxCommitsInFlight = 2
 
@@ -41,8 +41,8 @@ export interface CommitQueueOptions {
   readonly segmentBytes: number
   readonly commitBytes: number
   /**
-   * Exceeding this many queued bytes fails an assertion: the caller must apply backpressure well
-   * before.
+   * Queuing more than this many bytes fails an assertion. The caller must apply backpressure well
+   * before this limit is reached.
    */
   readonly maxQueuedBytes: number
   /** The recovered segment to continue writing to, if any. */
@@ -120,7 +120,8 @@ export class CommitQueue {
   }
 
   /**
-   * The number of the last item queued. Removed batches stay on disk until that item is durable.
+   * The number of the last item queued. Batches that have been removed from a log so far must stay
+   * on disk until that item is durable.
    */
   get lastItem(): number {
     return this.#lastItem
@@ -153,7 +154,7 @@ export class CommitQueue {
     return done.promise
   }
 
-  /** Queues a replacement; the promise behaves like that of `change`. */
+  /** Queues a replacement of batches. The returned promise behaves like that of `change`. */
   replace(replacement: Omit<Replacement, 'kind' | 'done'>): Promise<void> {
     const done = newDone()
     this.#waiting(bytesOf(replacement.batches))
@@ -207,7 +208,7 @@ export class CommitQueue {
     if (this.#failure !== undefined) throw this.#failure
   }
 
-  /** Removes the segments whose last live batches were released since the last commit. */
+  /** Removes the segments whose last remaining batches were deleted since the last commit. */
   dropReleased(): void {
     if (this.#active === undefined || this.#failure !== undefined) return
     this.#dropWhenFlushed(false, this.#active)
@@ -262,13 +263,13 @@ export class CommitQueue {
   #commitWaiting(): void {
     const { segmentBytes, commitBytes } = this.#options
     while (this.#failure === undefined && (this.#queue.size > 0 || this.#isSealing)) {
-      // While `whenEmpty` is pending, allow one commit at a time, so its callback gets a turn.
+      // While `whenEmpty` is pending, run one commit at a time, so that its callback can run.
       const isFull = this.#waitingBytes >= commitBytes && this.#onEmpty === undefined
       if (this.#inFlight >= (isFull ? maxCommitsInFlight : 1)) return
       if (this.#mustWait()) return
       const active = this.#active
       if (active === undefined || active.bytes >= segmentBytes || this.#isSealing) {
-        // Keep durability in order: drain this segment's commits before writing to the next one.
+        // Commits must become durable in order, so finish this segment's commits before rolling.
         if (this.#inFlight > 0) return
         this.#roll(active)
         this.#isSealing = false
@@ -294,7 +295,8 @@ export class CommitQueue {
     const { segments, builder, log } = this.#options
     if (sealed !== undefined) {
       segments.sealed(sealed)
-      // If commits are not flushed, this bounds the work of the final flush at a clean shutdown.
+      // Flush the sealed segment now, to bound the work of the final flush at a clean shutdown if
+      // commits are not flushed individually.
       if (this.#flusher === undefined) {
         segments
           .environment(sealed.id)
@@ -389,7 +391,7 @@ export class CommitQueue {
     const [segmentId, item] = [this.#checkpointed, this.#durableItem]
     if (this.#flusher === undefined) segments.dropReleased(segmentId, item)
     else {
-      // A checkpoint means that the previous segment was just sealed.
+      // Only a segment's first commit is a checkpoint, so the previous segment was just sealed.
       const isUrgent = isCheckpoint || segments.hasReleased(segmentId, item)
       this.#flusher.committed(segments.environment(id), { segmentId, item }, isUrgent)
     }
@@ -401,13 +403,13 @@ export class CommitQueue {
     this.#ahead = this.#openNext()
   }
 
-  /** Stops the queue permanently, and reports the error unless it has failed before. */
+  /** Stops the queue permanently, and reports the error unless the queue has already failed. */
   fail(error: unknown): void {
     if (this.#failure !== undefined) return
     const failure =
       error instanceof StorageError
         ? error
-        : new StorageError('io', 'the segment store stopped', { cause: error })
+        : new StorageError('io', 'the segment store stopped after an error', { cause: error })
     this.#failure = failure
     const waiting: Queued[] = []
     for (let item = this.#queue.shift(); item !== undefined; item = this.#queue.shift()) {
@@ -435,7 +437,7 @@ const emptyIndex = new BatchIndex()
 
 function newDone(): PromiseWithResolvers<void> {
   const done = Promise.withResolvers<void>()
-  // The failure is reported once, by `onFailure`.
+  // Avoid an unhandled rejection. The failure is reported once, through `onFailure`.
   done.promise.catch(() => {})
   return done
 }
@@ -483,7 +485,7 @@ function notify(queued: readonly Queued[]): void {
   for (const state of grown) state.notifyDurable()
 }
 
-/** Replacement batches are unlikely to be read soon, so they are evicted immediately. */
+/** Batches written by a replacement are unlikely to be read soon, so evict them immediately. */
 function replaced({ state, batches }: Replacement): void {
   for (const batch of batches) {
     batch.isDurable = true

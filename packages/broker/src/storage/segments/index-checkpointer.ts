@@ -3,7 +3,7 @@
 //
 //   wait until the commit queue is empty → capture → wait until the segments are flushed → commit
 //
-// Nothing waits for a checkpoint, and no segment is kept for one: see load-store.ts.
+// Writes and segment removals never wait for a checkpoint: see load-store.ts.
 
 import { type Put, StorageError, type Timer } from '@klamm/base/env'
 import type { BatchIndex } from './batch-index.ts'
@@ -24,7 +24,10 @@ const checkpointBytes = 256 * 1024 * 1024
  * this fraction of the row count that triggers a checkpoint.
  */
 const closingShare = 1 / 16
-/** Pages of deleted batches to release per step. A step blocks the event loop for a few ms. */
+/**
+ * The number of index pages of deleted batches that one call of `#releaseStep` processes. Each call
+ * blocks the event loop for a few ms.
+ */
 const stepPages = 32
 
 export interface IndexCheckpointerOptions extends SegmentStoreOptions {
@@ -47,8 +50,8 @@ export class IndexCheckpointer implements PagesListener {
   readonly #hasLoss: boolean
   #lastRecord: Uint8Array | undefined
   /**
-   * Index rows since the last checkpoint. The next two fields count commit bytes and batches
-   * covered by snapshots over the same period.
+   * The number of index rows written since the last checkpoint. Over the same period, `#bytes`
+   * counts the bytes committed, and `#snapshotRows` counts the batches covered by new snapshots.
    */
   #rows: number
   #bytes = 0
@@ -106,7 +109,10 @@ export class IndexCheckpointer implements PagesListener {
     else this.#timer = clock.setTimer(1, () => this.#releaseStep())
   }
 
-  /** A change may be half applied, so the store stops before it commits anything else. */
+  /**
+   * Called when the index on disk cannot be read. The change in progress may be only half applied,
+   * so the store is stopped before it commits anything else.
+   */
   onUnreadable(error: unknown): void {
     const { queue, log } = this.#options
     if (error instanceof StorageError && error.code === 'closed') return
@@ -166,7 +172,8 @@ export class IndexCheckpointer implements PagesListener {
     if (this.#isClosed) return
     void this.#unlessFailed(() => {
       pages.releaseDiscarded(stepPages)
-      // Count these pages toward a checkpoint: without one, the next start would load them again.
+      // Count these pages toward the next checkpoint. Until a checkpoint is written, a restart
+      // would have to load them again.
       this.#rows += pages.pageRows
       this.#options.queue.dropReleased()
       if (pages.hasDiscarded) this.onDiscarded()
@@ -191,8 +198,8 @@ export class IndexCheckpointer implements PagesListener {
   }
 
   /**
-   * Returns undefined if the pages of deleted batches have to be released first, or if the disk is
-   * too full.
+   * Collects the writes of a checkpoint. Returns undefined if the index pages of deleted batches
+   * have to be released first, or if the disk is too full.
    */
   #capture(): Captured | undefined {
     const { pages, recovered, file } = this.#store

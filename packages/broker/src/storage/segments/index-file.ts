@@ -2,7 +2,7 @@
 // (decision 53). It is rebuilt from the segments if it is missing or does not match them. Every
 // commit leaves it consistent. A key consists of an entry type and a number:
 //
-//   header      0           the last index record covered, and each segment's batches still in use
+//   header      0           the last index record covered, and each segment's live batch count
 //   log         log number  the log's offsets, headers of deleted batches, and producer snapshot
 //   chunk       page id     the offsets, size and greatest timestamp of a page, and its checksum
 //   page        page id     rows as in memory: see batch-row.ts
@@ -50,7 +50,7 @@ type SavedSegment = readonly [
 
 export interface SavedLog extends RecordedState {
   readonly id: string
-  /** The retained batch headers, as index rows. */
+  /** The headers that are retained for batches below the log start offset, as index rows. */
   readonly retainedHeaders: Uint8Array
   readonly snapshot: LogSnapshot | undefined
 }
@@ -111,7 +111,7 @@ export class IndexFile {
       cause = error
     }
     const message =
-      `page ${id} of the batch index is missing or corrupt. No record is lost: restart the ` +
+      `page ${id} of the batch index is missing or corrupt. No records were lost: restart the ` +
       'broker, which rebuilds the index from the segments'
     throw new StorageError('io', message, { cause })
   }
@@ -161,12 +161,15 @@ export class IndexFile {
   }
 }
 
-/** Without a header, the index is ignored at startup. */
+/**
+ * Returns the put that stores the header, or deletes it if `header` is undefined. An index without
+ * a header is ignored at startup.
+ */
 export function headerPut(header: SavedHeader | undefined): Put {
   return sealedPut(keyOf('header', 0), header)
 }
 
-/** Deletes the entry if `log` is undefined. */
+/** Returns the put that stores a log's entry, or deletes the entry if `log` is undefined. */
 export function logPut(number: number, log: SavedLog | undefined): Put {
   return sealedPut(keyOf('log', number), log)
 }
@@ -181,7 +184,7 @@ export function chunkPut(logNumber: number, { page, first, end, summary }: Saved
   return sealedPut(keyOf('chunk', page.id), numbers)
 }
 
-/** Adds the put of a page to `puts`. */
+/** Adds to `puts` the write that stores `rows` as page `id`. */
 export function pagePut(id: number, rows: Float64Array, puts: Put[]): Page {
   const value = new Uint8Array(rows.buffer)
   puts.push({ key: keyOf('page', id), value })

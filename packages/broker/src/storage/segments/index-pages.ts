@@ -1,6 +1,6 @@
 // Stores the chunks of all batch indexes on disk, one page per chunk, and caches a bounded number
-// of them in memory. Tracks the chunks that changed since they were saved, and reports to the
-// segments which batches are no longer live.
+// of pages in memory. Tracks the chunks that changed since they were saved, and reports to
+// `Segments` which batches are no longer live (no longer part of any log).
 
 import { present } from '@klamm/base'
 import type { Put } from '@klamm/base/env'
@@ -16,15 +16,18 @@ const defaultCacheBytes = 16 * 1024 * 1024
 /** The memory of a cached page besides its rows: an ArrayBuffer and three views. */
 const pageOverheadBytes = 512
 /**
- * Limits the number of rows that one checkpoint copies to merge chunks. Evenly loaded logs all
- * reach their large merges at the same checkpoint; merges beyond the limit are left to a later
- * checkpoint.
+ * Limits the number of rows that one checkpoint copies in order to merge chunks. Without a limit,
+ * logs that grow at the same rate would all do their large merges in the same checkpoint. Merges
+ * beyond the limit are left to a later checkpoint.
  */
 const mergedRows = { least: 262_144, perUnsavedRow: 6 }
 
 /** The callbacks from the index pages to the running segment store. */
 export interface PagesListener {
-  /** The number of the last queued change. Segments are kept until that change is durable. */
+  /**
+   * The number of the last change in the commit queue. A segment whose batches are released now is
+   * not removed until that change is durable.
+   */
   lastItem(): number
   /** Called when removed chunks are waiting for a call of `releaseDiscarded`. */
   onDiscarded(): void
@@ -104,7 +107,7 @@ export class IndexPages implements PageSource {
     this.listener.onRewritten(chunk.size)
   }
 
-  /** Counts the batches of these rows as no longer live. */
+  /** Reports to `Segments` that the batches of these rows are no longer live. */
   release(chunk: BatchChunk, first: number, end: number): void {
     const change = this.listener.lastItem()
     for (let row = first; row < end; row++) {
@@ -114,8 +117,8 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Counts the batches of a removed chunk as no longer live: now if its rows are in memory,
-   * otherwise in `releaseDiscarded`.
+   * Reports the batches of a removed chunk as no longer live. This happens immediately if the
+   * chunk's rows are in memory, and otherwise later, in `releaseDiscarded`.
    */
   discard(chunk: BatchChunk): void {
     if (chunk.isEvicted) {
@@ -128,7 +131,7 @@ export class IndexPages implements PageSource {
     this.free(chunk)
   }
 
-  /** Loads up to `maxPages` removed chunks, and counts their batches as no longer live. */
+  /** Loads up to `maxPages` removed chunks, and reports their batches as no longer live. */
   releaseDiscarded(maxPages = Number.POSITIVE_INFINITY): void {
     for (let i = 0; i < maxPages; i++) {
       const chunk = this.#discarded.shift()
@@ -138,7 +141,7 @@ export class IndexPages implements PageSource {
     }
   }
 
-  /** Forgets a chunk that is no longer in its index. The next save deletes its page. */
+  /** Stops tracking a chunk that was removed from its index. The next save deletes its page. */
   free(chunk: BatchChunk): void {
     this.#uncache(chunk)
     this.#changed.delete(chunk)
@@ -192,11 +195,15 @@ export class IndexPages implements PageSource {
     return this.nextId - 1
   }
 
-  /** Evicts in load order. A page that is in constant use costs one read per cycle of the cache. */
+  /**
+   * Adds a page to the cache, and evicts the pages that were loaded first (FIFO, not LRU). Even a
+   * page in constant use is therefore read again once each time the cache turns over.
+   */
   #cache(chunk: BatchChunk, { rowCount }: Page): void {
     const bytes = rowCount * rowBytes + pageOverheadBytes
     if (this.#cachedBytes + bytes > this.#maxCachedBytes) {
-      // Evict several at once, because each new iterator must skip the map's deleted entries.
+      // Evict several pages in one pass, because each new iterator over a Map must first skip the
+      // entries that were deleted from it.
       for (const oldest of this.#cached.keys()) {
         if (this.#cachedBytes + bytes <= this.#maxCachedBytes * 0.9) break
         this.#uncache(oldest)

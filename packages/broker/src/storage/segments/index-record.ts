@@ -12,19 +12,19 @@
 // Keys and commit numbers are consecutive across segments, so missing records are detected as well
 // as corrupt ones (STO-2).
 //
-// Batch rows are described in batch-row.ts. Other rows store their numbers in the row's doubles:
+// Batch rows are described in batch-row.ts. Other rows store these fields as doubles:
 //
 //   log         start           creates the log; its id is at byte 32
 //   truncate    to, sum         sets the log end offset
 //   start       start, sum      sets the log start offset; `retainedHeader` rows follow
 //   replace     from, to, sum   the `replacement` rows that follow replace all batches in the range
-//   watermark   high watermark, clean end   the offsets up to which it is committed and compacted
+//   watermark   high watermark, clean end   how far the log is committed and compacted
 //   damage                      marks the log as corrupt: it must no longer be served
 //   delete                      permanently deletes the log with this number
 //
 // `sum` is the sum of the fingerprints of all batches in the log after the change. The first record
 // of a segment starts with a checkpoint: the `log`, `state` and `retainedHeader` rows of every log.
-// Earlier segments can therefore be removed whole, in any order.
+// A segment therefore needs no earlier segment, and whole segments can be removed in any order.
 
 import { constants } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
@@ -85,8 +85,8 @@ export const maxLogIdBytes = 39
 const idAt = 32
 
 /**
- * The indexes of a row's 64-bit floats that may hold numbers. Index 3 is omitted, because it holds
- * the log number and row kind.
+ * When a non-batch row is viewed as an array of 64-bit floats, these are the indexes available for
+ * its numeric fields. Index 3 is omitted, because it holds the log number and row kind.
  */
 const numberAt = [0, 1, 2, 4, 5, 6] as const
 
@@ -227,7 +227,10 @@ export class IndexRecord {
   readonly #doubles: Float64Array
   readonly #words: Uint32Array
 
-  /** Throws StorageError `corrupt`, naming `where`. */
+  /**
+   * Throws StorageError `corrupt` if the record is invalid. `where` names the segment in the error
+   * message.
+   */
   constructor(stored: Uint8Array, where: string) {
     if (stored.length < headerBytes || stored.length % 8 !== 0) throw damaged(where)
     // Typed array views require 8-byte alignment.
@@ -268,7 +271,7 @@ export class IndexRecord {
     return this.#word(row, rowWord.logNumber)
   }
 
-  /** One of the six numbers of a non-batch row. */
+  /** Returns one of the six numeric fields of a row that does not describe a batch. */
   number(row: number, which: 0 | 1 | 2 | 3 | 4 | 5): number {
     return this.#doubles[headerDoubles + row * rowDoubles + numberAt[which]] ?? Number.NaN
   }

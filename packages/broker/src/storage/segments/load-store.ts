@@ -1,6 +1,7 @@
-// Loads the logs of a store: from the index checkpoint and the index records after it if they match
-// exactly, and otherwise by replaying all index records. Only that full replay may conclude that
-// data is lost, so the checkpoint affects how long startup takes, but never its result.
+// Loads the logs of a store. If the index checkpoint matches the segments exactly, it is loaded and
+// only the later index records are replayed; otherwise all index records are replayed. Only a full
+// replay may conclude that data is lost, so the checkpoint affects how long startup takes, but
+// never its result.
 
 import { type Put, type StorageEngine, StorageError } from '@klamm/base/env'
 import { BatchChunk } from './batch-chunk.ts'
@@ -20,12 +21,13 @@ import type { SegmentStoreOptions, StoreSizes } from './store-api.ts'
  */
 const leastCheckpointRows = 65_536
 /**
- * A checkpoint has a cost per changed log, so it is delayed until there are this many rows per log.
+ * The cost of a checkpoint grows with the number of changed logs, so a checkpoint is delayed until
+ * there are this many new index rows per log.
  */
 const checkpointRowsPerLog = 16
 /**
- * A replay saves its index rows to disk each time it has read this many times the number of rows
- * that triggers a checkpoint.
+ * During a replay, the index rows are saved to disk each time their number reaches this multiple of
+ * the checkpoint threshold (`checkpointRowsOf`).
  */
 const spillFactor = 4
 /**
@@ -77,8 +79,9 @@ export async function loadStore(engine: StorageEngine, options: LoadOptions): Pr
 }
 
 /**
- * Loads the logs from all index records of a read-only engine, as a rebuild does. The index pages
- * go to the engine that `scratch` returns, which only a large store needs.
+ * Loads the logs by replaying all index records of a read-only engine, as an index rebuild does.
+ * Index pages are written to the engine that `scratch` returns; `scratch` is called only if the
+ * store is large.
  */
 export function inspectStore(
   engine: StorageEngine,
@@ -120,7 +123,10 @@ async function load(
   }
 }
 
-/** Saves the index rows replayed so far. Returns false if the disk is full; they stay in memory. */
+/**
+ * Saves the index rows replayed so far. If the disk is full, returns false and keeps the rows in
+ * memory.
+ */
 async function spill({ pages, file }: Parts): Promise<boolean> {
   pages.releaseDiscarded()
   if (!hasSpaceFor(pages.prepare(), file.freeBytes())) return false

@@ -1,6 +1,7 @@
-// The in-memory state of one incarnation of a log: its offsets, index and durability waiters.
-// Deleting or restarting a log ends the incarnation. The next one gets a new log number, so records
-// about the old incarnation are never applied to it.
+// The in-memory state of one incarnation of a log: its offsets, its batch index, and the callers
+// waiting for offsets to become durable. An incarnation ends when the log is deleted or is
+// restarted empty at a new offset. The next incarnation gets a new log number, so index records
+// about the old incarnation are never applied to the new one.
 
 import { assert } from '@klamm/base'
 import { BatchIndex } from './batch-index.ts'
@@ -88,7 +89,9 @@ export class LogState {
     return Math.max(this.#startOffset, this.#highWatermark)
   }
 
-  /** The last recorded clean end offset; never beyond the log end offset. */
+  /**
+   * The offset up to which the log is compacted, as last recorded; never beyond the log end offset.
+   */
   get cleanEndOffset(): number {
     return this.#cleanEndOffset
   }
@@ -107,7 +110,7 @@ export class LogState {
     return this.#sizeBytes
   }
 
-  /** Number of the change that deleted this incarnation; 0 while it exists. */
+  /** The commit queue number of the change that deleted this incarnation; 0 if not deleted. */
   get deletedBy(): number {
     return this.#deletedBy
   }
@@ -168,8 +171,8 @@ export class LogState {
   }
 
   /**
-   * The index positions of these batches; undefined unless they are unchanged, consecutive and
-   * durable.
+   * Returns the index positions of these batches, or undefined if any of them has changed or is not
+   * durable, or if they are no longer consecutive.
    */
   find(batches: readonly BatchInfo[]): Range | undefined {
     const { index } = this
@@ -179,7 +182,8 @@ export class LogState {
       if (to === index.end) return undefined
       const found = index.expected(to)
       if (found.baseOffset !== baseOffset || found.crc !== crc) return undefined
-      // Check durability: an identical batch may have been appended again after a truncation.
+      // A matching batch is not necessarily durable: the log may have been truncated, and an
+      // identical batch appended again.
       if (index.lastOffset(to) >= this.#durableEndOffset) return undefined
       to = index.next(to)
     }
@@ -193,7 +197,7 @@ export class LogState {
     this.#sizeBytes -= index.bytesIn(from, to)
     for (let n = from; n < to; n = index.next(n)) {
       assert(index.lastOffset(n) < this.#durableEndOffset, 'replaced batches must be durable')
-      assert(index.sequence(n) >= 0, 'the previous replacement must be committed first')
+      assert(index.sequence(n) >= 0, 'cannot replace a batch that is still in the commit queue')
     }
     index.replace(from, to, replacement)
   }
@@ -221,8 +225,8 @@ export class LogState {
     const { index } = this
     for (let n = index.previous(index.holding(offset)); n !== undefined; n = index.previous(n)) {
       const appended = index.appended(n)
-      // Batches are evicted in order. Cached batches after a compacted range are left for the tail
-      // cache to evict.
+      // Batches are evicted oldest first, so stop at the first one that is not in memory.
+      // Compaction can leave earlier batches in memory; the tail cache evicts those later.
       if (appended === undefined) return
       if (appended.isDurable) appended.leaveMemory()
     }
@@ -250,7 +254,10 @@ export class LogState {
     return true
   }
 
-  /** Called when a new start is durable. Returns whether the durable start offset advanced. */
+  /**
+   * Called when a new log start offset is durable. Returns whether the durable start offset
+   * advanced.
+   */
   startBecameDurable(offset: number): boolean {
     if (offset <= this.#durableStartOffset) return false
     this.#durableStartOffset = offset

@@ -22,7 +22,7 @@ export interface RecordedLog extends RecordedState {
 export class LogTable {
   /** Numbers of the logs that were created, changed or deleted since the last index checkpoint. */
   readonly changed = new Set<number>()
-  /** Greater than the number of every log that was recorded. */
+  /** The next log number to assign; greater than every log number recorded so far. */
   nextNumber = 1
   readonly #logs = new Map<number, RecordedLog>()
 
@@ -69,7 +69,7 @@ export class LogTable {
     return this.#logs.values()
   }
 
-  /** Rows that `writeCheckpoint` will write. */
+  /** The number of rows that `writeCheckpoint` will write. */
   get checkpointRows(): number {
     let rows = this.#logs.size * 2
     for (const { retainedHeaders } of this.#logs.values()) rows += retainedHeaders.size

@@ -4,7 +4,10 @@ import type { BatchChunk } from './batch-chunk.ts'
 import type { BatchIndex } from './batch-index.ts'
 import type { LogState } from './log-state.ts'
 
-/** A batch held in memory: always until it is durable, then for as long as the cache retains it. */
+/**
+ * A batch held in memory. It always stays in memory until it is durable, and after that for as long
+ * as the tail cache retains it.
+ */
 export class Appended {
   readonly kind = 'batch'
   readonly state: LogState
@@ -14,18 +17,19 @@ export class Appended {
   /** Exclusive. */
   readonly endOffset: number
   /**
-   * A view of the request buffer the batch arrived in (which it keeps alive), or of the block it
-   * was packed into. Empty after eviction.
+   * The batch's bytes: a view of the request buffer in which the batch arrived (the view keeps that
+   * buffer alive), or of the block into which it was packed with other batches. Empty after
+   * eviction.
    */
   bytes: Uint8Array
   readonly sizeInBytes: number
   isDurable = false
   /**
-   * Number of the change that truncated the batch or deleted its log, after which the row is unused
-   * or belongs to another batch. 0 while the batch is in the log.
+   * The commit queue number of the change that truncated this batch away or deleted its log, or 0
+   * while the batch is in the log. After that change, `row` is unused or belongs to another batch.
    */
   undoneBy = 0
-  /** The index of the commit's value that holds this batch; set while the commit is built. */
+  /** Which of the commit's values holds this batch; set while the commit is built. */
   valueIndex = 0
   offsetInValue = 0
 
@@ -45,9 +49,9 @@ export class Appended {
   }
 
   /**
-   * Evicts the batch; later reads go to its segment. The bytes must be released here, because the
-   * old arrays of queues that have grown still refer to this object, and V8 treats those arrays as
-   * live until a full GC.
+   * Evicts the batch; later reads go to its segment. The bytes must be released explicitly. When a
+   * queue's array grows, the old backing array still refers to this object, and V8 treats that old
+   * array as live until a full GC.
    */
   leaveMemory(): void {
     this.chunk.forget(this.row, this)
@@ -78,7 +82,10 @@ export interface Change {
    * (`watermark`).
    */
   readonly offset: number
-  /** For `truncate` and `start`: sum of the fingerprints of removed batches already recorded. */
+  /**
+   * For `truncate` and `start`: the sum of the fingerprints of the removed batches, counting only
+   * those that were already added to a commit.
+   */
   readonly removed: number
   /** For `watermark`: the offset up to which the log is compacted. */
   readonly cleanEndOffset: number

@@ -17,18 +17,24 @@ export interface ReclaimOptions {
 /** Interval between checks for reclaimable space, in ms. */
 const roundPauseMs = 10_000
 const urgentPauseMs = 1_000
-/** The store is quiet if less than this was appended per ms since the last check: 100 kB/s. */
+/**
+ * The store counts as quiet if fewer bytes than this were appended per ms, on average, since the
+ * last check. Equals 100 kB/s.
+ */
 const quietBytesPerMs = 100
-/** The shortest time, in ms, over which that rate is measured. */
+/** The shortest time, in ms, over which the append rate is measured. */
 const minSampleMs = 1_000
-/** Pause between steps, in ms. At 1 MiB per step it leaves disk bandwidth for other writes. */
+/**
+ * The pause between reclaim steps, in ms. Each step moves about 1 MiB, so this pause leaves disk
+ * bandwidth for other writes.
+ */
 const stepPauseMs = 10
 
 /**
- * Bounds on the fraction of a full disk's free space that one broker may use to move batches. The
- * bounds always leave enough space for two brokers. Each broker picks a new random fraction every
- * time, because with a fixed fraction, three or more brokers on one disk would all start and stop
- * together without emptying a segment.
+ * When the disk is nearly full, these are the bounds on the fraction of the remaining space that
+ * one broker may use to move batches. Even at the upper bound, two brokers on one disk have enough
+ * space. Each broker picks a new random fraction every time, because with a fixed fraction, three
+ * or more brokers on one disk would all start and stop together without emptying a segment.
  */
 const usableShare = { least: 0.25, most: 0.45 }
 

@@ -9,7 +9,7 @@ import { type Segment, type Segments, segmentName, sequenceKey } from './segment
 import type { BatchInfo } from './store-api.ts'
 import type { StoredLog } from './stored-log.ts'
 
-/** Bytes moved per step, which are read from disk synchronously. */
+/** The number of bytes moved per reclaim step. They are read from disk synchronously. */
 const stepBytes = 1024 * 1024
 /** Index records scanned per step; blocks the event loop for a few ms. */
 const stepRecords = 1_000
@@ -44,11 +44,12 @@ const wastefulShare = 0.1
 const mostlyDeadBytes = 8 * 1024 * 1024
 
 /**
- * Selects the next segment to empty, if any. The total dead bytes must exceed the live bytes, so
- * that more is freed than moved. The dead bytes must also exceed the size of one segment, because
- * retention normally leaves that much dead data in the segment that is removed next.
- * `availableBytes` is set when the disk is full: then any wasteful segment qualifies, provided that
- * its live bytes fit into `availableBytes`.
+ * Selects the next segment to empty, if any. The total size of deleted ("dead") batches must exceed
+ * that of the live batches, so that more is freed than moved. It must also exceed the size of one
+ * segment, because retention normally leaves that much dead data in the segment that is removed
+ * next. `availableBytes` is set when the disk is full. In that case a segment also qualifies if
+ * `isWasteful` is true for it, but only segments whose live bytes fit into `availableBytes` are
+ * considered.
  */
 export function worstSegment(
   segments: readonly Segment[],
@@ -72,7 +73,10 @@ export function isWasteful({ bytes, liveBytes }: Segment): boolean {
   return wasted >= wastefulBytes && wasted >= bytes * wastefulShare
 }
 
-/** Whether emptying the segment would free more bytes than it moves, and a significant amount. */
+/**
+ * Whether emptying the segment would free a significant number of bytes, and at least as many as it
+ * would have to move.
+ */
 export function isMostlyDead({ bytes, liveBytes }: Segment): boolean {
   return bytes - liveBytes >= Math.max(mostlyDeadBytes, liveBytes)
 }
@@ -97,20 +101,21 @@ export class Reclaimer {
    * there may be more to do.
    */
   async step(segments: readonly Segment[], availableBytes: number | undefined, isQuiet: boolean) {
-    // Until the index pages of deleted batches are released, segments count those batches as live,
-    // although no scan would find them.
+    // Wait until the index pages of deleted batches are released. Until then, segments still count
+    // those batches as live, but a scan would not find any of them to move.
     if (this.#options.pages.hasDiscarded) return false
     const victim = this.#victimOf(segments, availableBytes, isQuiet && availableBytes === undefined)
     if (victim === undefined) return false
-    // Free space may shrink, for example because other brokers on this disk are reclaiming too. A
-    // pause leaves those brokers enough space to finish, which frees more space for this broker.
+    // Pause if the segment's live batches no longer fit. Free space may shrink, for example because
+    // other brokers on this disk are reclaiming too. Pausing leaves those brokers enough space to
+    // finish, which frees more space for this broker.
     if (victim.segment.liveBytes > (availableBytes ?? Number.POSITIVE_INFINITY)) return false
     try {
       const moves = findMoves(victim, this.#options)
       if (moves === undefined) this.#ended(victim)
       else await Promise.all([...moves].map(([log, batches]) => log.move(batches)))
     } catch (error) {
-      // Corruption is reported when a regular read of the log encounters it.
+      // Just skip the segment: the corruption is reported when a regular read encounters it.
       if (!(error instanceof StorageError) || error.code !== 'corrupt') throw error
       this.#giveUp(victim, error)
     }
@@ -127,7 +132,10 @@ export class Reclaimer {
     return this.#victim
   }
 
-  /** Restarts a finished scan: logs may have changed meanwhile, so live batches may remain. */
+  /**
+   * Called when a scan reaches the end of the segment. Restarts the scan, because logs may have
+   * changed meanwhile and live batches may remain. Abandons the segment if the scan moved nothing.
+   */
   #ended(victim: Victim): void {
     if (!victim.hasMoved) this.#giveUp(victim, undefined)
     victim.sequence = victim.segment.firstSequence
@@ -144,7 +152,10 @@ export class Reclaimer {
   }
 }
 
-/** The next batches to move, at most one run per log. Undefined at the end of the segment. */
+/**
+ * The next batches to move: at most one range of consecutive batches per log. Undefined at the end
+ * of the segment.
+ */
 function findMoves(victim: Victim, options: ReclaimerOptions): Moves | undefined {
   const { id } = victim.segment
   const environment = options.segments.environment(id)

@@ -1,4 +1,4 @@
-// Replays the index records of the segments in order, all or those after an index checkpoint, and
+// Replays the segments' index records in order (all, or only those after an index checkpoint) and
 // checks that none is missing. Reports individual logs as corrupt if they lack batches, and a lost
 // tail if the newest commits are missing, since any log may then have lost its end.
 //
@@ -39,7 +39,9 @@ export interface Recovered {
   readonly active: Segment | undefined
   /** The id of the next segment, if it was opened in advance. */
   readonly ahead: number | undefined
-  /** The last valid record, and the size of the records that were replayed. */
+  /**
+   * The position of the last valid index record, and the total size of the replayed index records.
+   */
   readonly position: RecordPosition | undefined
   readonly replayedBytes: number
   readonly nextSegmentId: number
@@ -48,8 +50,9 @@ export interface Recovered {
 }
 
 /**
- * Greater than the number of keys or commits in any segment. After losing its newest commits, the
- * store skips this many keys and commit numbers, because it is unknown which were used.
+ * A number greater than the count of keys or commits in any one segment. After losing its newest
+ * commits, the store skips this many keys and commit numbers, because it cannot know which ones the
+ * lost commits used.
  */
 export const lostKeys = 2 ** 32
 
@@ -73,10 +76,14 @@ export interface RecoveryOptions {
   readonly segments: Segments
   readonly pages: IndexPages
   /**
-   * A key that the store is known to have reached. Recovering less means that commits were lost.
+   * A key that the store is known to have reached before. If recovery ends at a lower key, commits
+   * were lost.
    */
   readonly minEndSequence: number
-  /** If set, only later records are replayed, and a gap among them counts as corruption. */
+  /**
+   * The state loaded from an index checkpoint. If set, only later index records are replayed, and a
+   * gap among them counts as corruption.
+   */
   readonly restored?: RestoredLogs | undefined
   /** Called after each `spillBytes` of records, to move index rows out of memory. */
   readonly spill?: (() => Promise<void>) | undefined
@@ -139,11 +146,12 @@ class Recovery {
     }
     const segment = this.#segments.add(id, first ?? 0)
     const mayJump = first !== this.#nextSequence
-    // When resuming from an index checkpoint, a gap is an error: a missing record may have
-    // truncated a log below the log's snapshot.
+    // When resuming from an index checkpoint, a gap is an error: a missing index record may have
+    // truncated a log below the offset of its saved snapshot, which would make the snapshot
+    // invalid.
     const isGap = mayJump && this.#options.restored !== undefined
     if (first === undefined || first < this.#nextSequence || isGap) {
-      throw damaged(id, `does not continue from key ${this.#nextSequence}`)
+      throw damaged(id, `does not start at the expected key ${this.#nextSequence}`)
     }
     this.#nextSequence = first
     await this.#readRecords(segment, mayJump)
@@ -155,7 +163,7 @@ class Recovery {
     const stored = this.#segments.environment(segmentId).get(sequenceKey(sequence))
     const record = stored && new IndexRecord(stored, segmentName(segmentId))
     if (record?.position.crc !== crc) {
-      throw damaged(segmentId, `is missing the last indexed record (key ${sequence})`)
+      throw damaged(segmentId, `lacks the record at the index checkpoint (key ${sequence})`)
     }
     this.#passed(record)
     const segment = this.#segments.get(segmentId)
@@ -218,7 +226,9 @@ class Recovery {
       const stored = environment.get(key)
       if (stored === undefined) {
         const next = firstSequence(environment, key)
-        if (next !== undefined) throw damaged(id, `has no record at key ${this.#nextSequence}`)
+        if (next !== undefined) {
+          throw damaged(id, `has no index record at key ${this.#nextSequence}`)
+        }
         return
       }
       const record = new IndexRecord(stored, where)
@@ -232,7 +242,7 @@ class Recovery {
           ? header.commitNumber < this.#nextCommitNumber
           : header.commitNumber !== this.#nextCommitNumber)
       ) {
-        throw damaged(id, `has an unexpected record at key ${this.#nextSequence}`)
+        throw damaged(id, `has an unexpected index record at key ${this.#nextSequence}`)
       }
       this.#apply(record)
       this.#lostTail = undefined
@@ -271,8 +281,8 @@ class Recovery {
   }
 
   /**
-   * A checkpoint lists all existing logs and overrides earlier records, except for the batches that
-   * those records added.
+   * Applies the checkpoint at the start of a segment. It lists all existing logs and overrides the
+   * state from earlier index records, but the batches that those records added are kept.
    */
   #applyCheckpoint(record: IndexRecord, rowCount: number): void {
     const listed = new Set<number>()
@@ -308,7 +318,7 @@ class Recovery {
     const number = record.logNumber(row)
     const id = record.id(row)
     if (this.#table.get(number) !== undefined) {
-      throw damaged(record.header.segmentId, `creates log ${number} again`)
+      throw damaged(record.header.segmentId, `creates log ${number}, which already exists`)
     }
     const recorded = this.#table.create(number, id, record.number(row, 0))
     this.#states.set(number, new LogState(number, id, 0, this.#options.pages))
@@ -324,10 +334,10 @@ class Recovery {
 }
 
 /**
- * Applies one row to a log. Records are applied in order, and a later record replaces any batches
- * that older segments still have at the same offsets. Segments can therefore be removed in any
- * order, even segments whose records truncated or replaced batches in other segments. The sum of
- * fingerprints verifies the result.
+ * Applies one row of an index record to a log. Index records are applied in order, and a later one
+ * replaces any batches that older segments still have at the same offsets. Segments can therefore
+ * be removed in any order, even segments whose index records truncated or replaced batches in other
+ * segments. The result is verified against the log's sum of fingerprints.
  */
 function applyRow(
   record: IndexRecord,

@@ -1,6 +1,7 @@
 // With durability 'os', a commit is acknowledged once it is in the page cache. This class flushes
 // segments in the background, in write order, so that a power cut loses only the newest commits. It
-// reports flush progress, because older copies of batches may be deleted only after the flush.
+// reports flush progress, because an obsolete segment may be removed only after the commits that
+// made it obsolete are flushed.
 
 import type { Clock, Environment, Timer } from '@klamm/base/env'
 
@@ -11,7 +12,7 @@ const flushDelayMs = 1_000
 export interface Progress {
   /** The newest segment whose checkpoint has been written. */
   readonly segmentId: number
-  /** The number of the last commit queue item that is written at this position. */
+  /** The number of the last commit queue item that has been written up to this position. */
   readonly item: number
 }
 
@@ -32,7 +33,7 @@ export class SegmentFlusher {
   #timer: Timer | undefined
   #isDue = false
   #flushing: Promise<void> | undefined
-  /** Resolved by the next round of flushes that starts. */
+  /** Resolved when the next flush round to start has completed. */
   #nextRound: PromiseWithResolvers<void> | undefined
 
   constructor(options: SegmentFlusherOptions) {
@@ -51,7 +52,8 @@ export class SegmentFlusher {
   async flush(): Promise<void> {
     this.#start()
     this.#nextRound ??= Promise.withResolvers()
-    // If the disk cannot keep up, flush rounds run back to back and `#flushing` never settles.
+    // Also wait for the next round, not only for `#flushing`: if the disk cannot keep up, flush
+    // rounds run back to back and `#flushing` never settles.
     await Promise.race([this.#flushing, this.#nextRound.promise])
   }
 

@@ -4,7 +4,8 @@
 //   read   → index row → tail cache, or segment: verified on every read
 //
 // Data in a segment is never modified or deleted. Truncations, new start offsets and log deletions
-// are records, and a segment is removed whole once it has no live batch: see reclaimer.ts.
+// are appended as index rows. A segment is removed whole once no log uses any of its batches: see
+// reclaimer.ts.
 
 import { assert } from '@klamm/base'
 import { type Durability, type Logger, type StorageEngine, StorageError } from '@klamm/base/env'
@@ -36,8 +37,8 @@ export {
 const mebibyte = 1024 * 1024
 const defaultSegmentBytes = 256 * mebibyte
 /**
- * The default cache size, which is larger than a follower's normal lag. Garbage that is not yet
- * collected can take up to twice this much memory.
+ * The default size of the tail cache, which is larger than a follower's normal lag. Evicted batches
+ * that are not yet garbage collected can take up to twice this much memory.
  */
 const defaultCacheBytes = 16 * mebibyte
 const defaultMaxQueuedBytes = 512 * mebibyte
@@ -250,7 +251,7 @@ class Store implements SegmentStore {
   }
 
   #failed(error: unknown, { log, onFailure }: SegmentStoreOptions): void {
-    log.error('the segment store stopped', { error })
+    log.error('the segment store stopped after an error', { error })
     for (const stored of this.#logs.values()) stored.fail(this.#queue.failure ?? closedError())
     onFailure(error)
   }

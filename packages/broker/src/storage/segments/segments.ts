@@ -1,6 +1,7 @@
-// The environments that hold the batches. Segments are opened in order, written to one at a time,
-// and removed whole when they have no live batch (one that is still part of a log). A segment that
-// the index checkpoint covers is opened when it is first read.
+// Manages the segments, which are the storage environments that hold the batches. Segments are
+// created in order, written to one at a time, and removed whole when they have no live batch (one
+// that is still part of a log). A segment that is covered by the index checkpoint is not opened
+// until it is first read.
 
 import { assert } from '@klamm/base'
 import { type Environment, type Logger, type StorageEngine, StorageError } from '@klamm/base/env'
@@ -46,7 +47,7 @@ export function sequenceOfKey(key: Uint8Array): number {
 
 export interface Segment {
   readonly id: number
-  /** The key of the segment's first record. */
+  /** The key of the segment's first index record. */
   readonly firstSequence: number
   /** Total size of all values. */
   bytes: number
@@ -54,8 +55,8 @@ export interface Segment {
   liveCount: number
   liveBytes: number
   /**
-   * The number of the change that last removed a live batch from the segment. The segment is kept
-   * until that change is durable.
+   * The commit queue number of the change that last removed a live batch from the segment. The
+   * segment is kept until that change is durable.
    */
   releasedBy: number
 }
@@ -123,11 +124,14 @@ export class Segments {
     const segment = this.get(id)
     segment.liveCount += 1
     segment.liveBytes += sizeInBytes + rowBytes
-    // The active segment may have had no live batch until now.
+    // The active segment is in `#released` if it had no live batch until now.
     this.#released.delete(segment)
   }
 
-  /** Counts a batch as no longer live. `change` is the number of the change that removed it. */
+  /**
+   * Counts a batch as no longer live. `change` is the commit queue number of the change that
+   * removed the batch.
+   */
   release(id: number, sizeInBytes: number, change: number): void {
     const segment = this.get(id)
     segment.liveCount -= 1
@@ -176,7 +180,8 @@ export class Segments {
     for (const segment of this.#released) {
       if (segment.id >= beforeId || segment.releasedBy > durableChange) continue
       this.#released.delete(segment)
-      // The segment counts as existing until its removal ends: checkpoints must cover its contents.
+      // The segment stays in `#segments` until its removal has finished, because an index
+      // checkpoint must list every segment that still exists on disk.
       this.#dropping = this.#dropping.then(() => this.#drop(segment))
     }
   }
@@ -189,7 +194,10 @@ export class Segments {
     return false
   }
 
-  /** Like `Environment.copy`, but throws `corrupt` on failure: an indexed value must exist. */
+  /**
+   * Like `Environment.copy`, but throws StorageError `corrupt` on failure, because a value that the
+   * index refers to must exist.
+   */
   copy(id: number, sequence: number, from: number, target: Uint8Array, where: string): void {
     if (this.environment(id).copy(sequenceKey(sequence, this.#key), from, target)) return
     const message =

@@ -41,7 +41,8 @@ export interface BatchInfo extends StoredBatchHeader {
 
 export interface ReadResult {
   /**
-   * Whole batches in offset order, exactly as appended; a chunk holds one or more. Do not modify.
+   * Whole batches in offset order, exactly as they were appended. Each chunk holds one or more
+   * batches. The caller must not modify the bytes.
    */
   readonly chunks: readonly Uint8Array[]
   readonly sizeBytes: number
@@ -63,7 +64,7 @@ export interface LogSnapshot {
   readonly state: unknown
 }
 
-/** The sizes of the store's parts. Tests make them small, to cover all code with little data. */
+/** The store's size limits. Tests set them low to exercise all code paths with little data. */
 export interface StoreSizes {
   /** The size at which the active segment is rolled. 256 MiB by default. */
   readonly segmentBytes?: number
@@ -71,7 +72,9 @@ export interface StoreSizes {
   readonly cacheBytes?: number
   /** Size of the cache of index pages, over all logs. 16 MiB by default. */
   readonly indexCacheBytes?: number
-  /** The most batches in an index page. 1024 by default, which is the maximum. */
+  /**
+   * The maximum number of batches in an index page. Defaults to 1024, the highest allowed value.
+   */
   readonly pageRows?: number
   /** Index rows written between two index checkpoints. By default 65,536, more with many logs. */
   readonly checkpointRows?: number
@@ -96,8 +99,8 @@ export interface SegmentStoreOptions extends StoreSizes {
   /** Approximate size limit of a commit. By default 4 MiB with durability 'fsync', else 1 MiB. */
   readonly commitBytes?: number
   /**
-   * Exceeding this many queued bytes fails an assertion: the caller must apply backpressure based
-   * on `queuedBytes` well before. 512 MiB by default.
+   * Queuing more than this many bytes fails an assertion. The caller must apply backpressure, based
+   * on `queuedBytes`, well before this limit is reached. 512 MiB by default.
    */
   readonly maxQueuedBytes?: number
   /**
@@ -123,36 +126,45 @@ export interface SegmentStore {
    */
   readonly corruptLogs: ReadonlyMap<string, Error>
   /**
-   * Set if recovery found the newest acknowledged commits missing. The store is in a consistent
-   * earlier state: any log may lack its latest records, exist although deleted, or be missing. The
-   * loss can no longer be detected once the store has been written to.
+   * Set if recovery found that the newest acknowledged commits are missing. The store is then in a
+   * consistent earlier state: a log may lack its latest records, a deleted log may exist again, and
+   * a new log may be missing. The loss can no longer be detected once the store has been written
+   * to.
    */
   readonly lostTail: Error | undefined
   /** Marks a log as corrupt after a read failed verification. It can no longer be read. */
   markCorrupt(id: string, error: StorageError): void
-  /** Deletes a log, immediately for readers; resolves when durable. Ignores an unknown id. */
+  /**
+   * Deletes a log. Readers see the deletion immediately; the promise resolves when it is durable.
+   * Does nothing if the id is unknown.
+   */
   deleteLog(id: string): Promise<void>
   /**
-   * Reclaims disk space by moving a few live batches out of a mostly dead segment. Resolves to true
-   * if there may be more to do. Pass `availableBytes` when the disk is full: smaller gains are then
-   * worthwhile, provided that the batches to move fit into `availableBytes`.
+   * Reclaims disk space by moving a few live batches out of a segment that holds mostly deleted
+   * batches. Resolves to true if there may be more to do. Pass `availableBytes` when the disk is
+   * full: segments with less reclaimable space are then emptied too, provided that the batches to
+   * move fit into `availableBytes`.
    */
   reclaim(availableBytes?: number): Promise<boolean>
   /**
-   * Tells the store whether little is being appended. If so, `reclaim` also empties any segment
-   * with mostly deleted batches, even the active one, and no files are kept for reuse.
+   * Sets whether the append rate is currently low. If it is, `reclaim` also empties any segment
+   * with mostly deleted batches, even the active one, and the files of removed segments are not
+   * kept for reuse.
    */
   setQuiet(isQuiet: boolean): void
   /**
-   * Retries commits that are waiting for disk space. They wait because a failed commit would lose
-   * its data. The caller must call this periodically.
+   * Retries commits that are waiting for free disk space. Commits wait instead of failing because a
+   * failed commit would lose its data. The caller must call this periodically.
    */
   resume(): void
   /** Bytes appended and not yet durable. The caller uses this for backpressure. */
   readonly queuedBytes: number
   /** Bytes appended since the store was opened, durable or not. */
   readonly appendedBytes: number
-  /** Grows with every commit. After `close` it marks the end of the store: see `minEndSequence`. */
+  /**
+   * The key that the next commit will use; it grows with every commit. After `close` it marks the
+   * end of the store: see `minEndSequence`.
+   */
   readonly endSequence: number
   /** Waits until everything appended is durable, then closes. */
   close(): Promise<void>
@@ -183,7 +195,7 @@ export interface PartitionLog {
   readonly checkpointedHighWatermark: number
   /** The offset up to which the log is compacted, as set by `compactedTo`; 0 if it never was. */
   readonly cleanEndOffset: number
-  /** Bytes of all batches from the start to the end. */
+  /** The total size of the batches between the log start offset and the log end offset. */
   readonly sizeBytes: number
   /**
    * The last snapshot passed to `saveSnapshot`, unless the log was truncated below its offset.
@@ -214,8 +226,9 @@ export interface PartitionLog {
   uncache(offset: number): void
   /**
    * Removes every batch with a record at or after `toOffset`. The log then ends at `toOffset`, or
-   * earlier if that was inside a batch or a gap. Takes effect immediately for readers; resolves
-   * when durable. Below `logStartOffset` it is the same as `restart(toOffset)`.
+   * earlier if `toOffset` was inside a batch or a gap. Takes effect immediately for readers;
+   * resolves when durable. If `toOffset` is below `logStartOffset`, this is the same as
+   * `restart(toOffset)`.
    */
   truncate(toOffset: number): Promise<void>
   /** Truncates the log fully and starts it at `offset`. Resolves when that is durable. */
@@ -242,7 +255,10 @@ export interface PartitionLog {
    * periodically, not on every change.
    */
   checkpointHighWatermark(highWatermark: number): void
-  /** Records the clean end offset (at most `durableEndOffset`) with the next commit. */
+  /**
+   * Records, with the next commit, the offset up to which the log is compacted. It must not exceed
+   * `durableEndOffset`.
+   */
   compactedTo(cleanEndOffset: number): void
   /**
    * Stores a snapshot, whose offset is at most `durableEndOffset`, with the next index checkpoint.
@@ -250,9 +266,10 @@ export interface PartitionLog {
    */
   saveSnapshot(snapshot: LogSnapshot, batchCount: number): void
   /**
-   * Sets `isAborted` of the transactional batch at this base offset. The change is durable only
-   * together with a later snapshot: after a restart the caller must derive the flag again for
-   * transactions that were not decided before the offset of `snapshot`.
+   * Sets `isAborted` of the transactional batch at this base offset. The change becomes durable
+   * only when a later snapshot is stored. After a restart, the caller must therefore derive the
+   * flag again for transactions that had not been committed or aborted before the offset of
+   * `snapshot`.
    */
   setAborted(baseOffset: number, isAborted: boolean): void
   /** The batch that holds `offset`; undefined when that is in a gap. */
@@ -262,7 +279,7 @@ export interface PartitionLog {
   /** Batches with a record in [from, to), in order. The log must not change meanwhile. */
   batches(from: number, to: number): Iterable<BatchInfo>
   lastBatch(): BatchInfo | undefined
-  /** The first batch whose greatest timestamp is at or after this one. */
+  /** The first batch whose max timestamp is at or after `timestampMs`. */
   firstBatchAtOrAfterTimestamp(timestampMs: number): BatchInfo | undefined
   /** Among the batches that begin before `endOffset`, the first with the greatest timestamp. */
   batchWithMaxTimestamp(endOffset: number): BatchInfo | undefined

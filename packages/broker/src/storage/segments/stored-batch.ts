@@ -7,9 +7,10 @@ import { checkedPart, verifyBatch } from './batch-row.ts'
 import type { Segments } from './segments.ts'
 
 /**
- * Returns the batches at these rows, as chunks of whole batches. Each cached batch is its own
- * chunk. Consecutive batches from disk share one chunk, so that even small ones can be written to a
- * socket without another copy. Throws StorageError `corrupt`, naming `where`.
+ * Returns the batches at these index positions, as buffers ("chunks") of whole batches. Each cached
+ * batch is its own chunk. Consecutive batches from disk share one chunk, so that even small ones
+ * can be written to a socket without another copy. Throws StorageError `corrupt` if verification
+ * fails; `where` names the log in the error message.
  */
 export function storedBatches(
   segments: Segments,
@@ -66,8 +67,8 @@ function fromSegments(
 }
 
 /**
- * The position in the stored value at which the run of adjacent batches that starts with
- * `rows[first]` ends.
+ * Starting at `rows[first]`, finds the batches that are adjacent within one stored value, and
+ * returns the byte position in that value at which the last of them ends.
  */
 function endOfRun(index: BatchIndex, rows: readonly number[], first: number): number {
   const sequence = index.sequence(rows[first] as number)

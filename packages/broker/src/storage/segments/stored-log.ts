@@ -187,8 +187,8 @@ export class StoredLog implements PartitionLog {
 
   async replace(replaced: readonly BatchInfo[], batches: readonly StoredBatch[]): Promise<boolean> {
     while (this.#replacing !== undefined) await this.#replacing
-    // Only check that the store is open: if the log was deleted meanwhile, `find` returns
-    // undefined.
+    // Check only that the store is open, not that the log exists. If the log was deleted meanwhile,
+    // `find` returns undefined and this method returns false.
     this.#context.refuse()
     const range = this.#state.find(replaced)
     if (range === undefined || range.from === range.to) return false
@@ -362,7 +362,7 @@ function checkBatch(batch: Uint8Array, header: StoredBatchHeader): void {
   assert(batch.length >= batchHeaderBytes, 'the batch is shorter than a batch header')
   assert(header.lastOffsetDelta >= 0, 'lastOffsetDelta must not be negative')
   assert(header.sizeInBytes === batch.length, 'the bytes must be exactly one whole batch')
-  assert(carries(batch, header), 'a batch disagrees with its header on its offset or checksum')
+  assert(carries(batch, header), 'the base offset or CRC in the batch differs from its header')
 }
 
 /**
@@ -381,12 +381,15 @@ function checkWithin(batches: readonly Appended[], fromOffset: number, toOffset:
     assert(chunk.baseOffset(row) >= offset, 'replacement batches must be in offset order')
     offset = endOffset
   }
-  // Otherwise replaced batches after the last new batch could reappear in recovery, because no
-  // later record covers their offsets.
+  // If the replacement ended earlier, replaced batches after its last batch could reappear in
+  // recovery, because no later index record would cover their offsets.
   assert(offset === toOffset, 'a replacement must end where the replaced batches end')
 }
 
-/** Copies the headers with these base offsets, from the log or its already retained headers. */
+/**
+ * Copies the headers of the batches with these base offsets. Each batch is looked up in the log's
+ * index, and then among the headers that are already retained.
+ */
 function headersOf(
   { index, retainedHeaders }: LogState,
   baseOffsets: readonly number[],

@@ -5,10 +5,10 @@ import { Fifo } from './fifo.ts'
 import type { Appended } from './queue-entries.ts'
 
 /**
- * Invariant: holds every batch that is not yet durable, regardless of size, and otherwise only
- * batches among the last `maxBytes` appended. Batches evicted early still count toward that limit;
- * otherwise the remaining batches would stay cached longer and reach V8's old generation, which is
- * costly to collect.
+ * Invariant: the cache holds every batch that is not yet durable, regardless of size. It holds a
+ * durable batch only if the batch is among the last `maxBytes` appended. Batches that were evicted
+ * early still count toward that limit; otherwise the remaining batches would stay cached longer and
+ * reach V8's old generation, which is costly to collect.
  */
 export class TailCache {
   readonly #maxBytes: number
@@ -28,7 +28,8 @@ export class TailCache {
   trim(): void {
     while (this.#bytes > this.#maxBytes) {
       const oldest = this.#items.peek()
-      // Batches become durable in order, so no later batch is durable either.
+      // Stop at the first batch that is not durable. Batches become durable in order, so no later
+      // batch is durable either.
       if (oldest === undefined || !oldest.isDurable) return
       this.#items.shift()
       this.#bytes -= oldest.sizeInBytes

@@ -1,18 +1,24 @@
-// Decides which batches of a commit share an LMDB value. LMDB rounds each value up to whole pages,
-// which favors few values; but it only reads whole values, which favors not mixing logs in one
-// value (decision 22).
+// Decides which batches of a commit are packed into the same LMDB value. LMDB rounds each value up
+// to whole pages, so fewer, larger values waste less space. But LMDB reads only whole values, so a
+// value that mixes several logs makes reads of one log more expensive (decision 22).
 
 import { uninitialized } from '../uninitialized.ts'
 import type { Appended } from './queue-entries.ts'
 
-/** Batches of at least this size get their own value: copying them costs more than padding. */
+/**
+ * Batches of at least this size get their own value, because copying them into a shared value costs
+ * more than the page padding that it would save.
+ */
 const standaloneBatchBytes = 16 * 1024
 /**
- * A log whose small batches total at least this size shares no value with other logs. One full
- * batch at Kafka's default batch.size, a little under 16 KiB, is enough.
+ * If a log's small batches in a commit total at least this size, they share no value with other
+ * logs. One full batch at Kafka's default batch.size, a little under 16 KiB, reaches this size.
  */
 const unsharedValueBytes = 14 * 1024
-/** Maximum size of a block that holds one log's batches, and of one shared by several logs. */
+/**
+ * The maximum size of a value that packs several batches: `own` if they all belong to one log,
+ * `shared` if they belong to several logs.
+ */
 const blockBytes = { own: 128 * 1024, shared: 64 * 1024 }
 
 /** The fields of a batch that are read and set when batches are packed into values. */
