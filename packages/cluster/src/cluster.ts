@@ -34,7 +34,7 @@ export interface BrokerAddress {
   }[]
 }
 
-/** The part of Members that a cluster uses. */
+/** The subset of `Members` that `Cluster` uses. */
 export type ClusterMembers = Pick<
   Members,
   'clusterId' | 'nextBrokerId' | 'options' | 'add' | 'remove' | 'reconfigure'
@@ -57,15 +57,12 @@ export class Cluster implements AsyncDisposable {
   /** Options set by `reconfigure`, which take effect at each broker's next start. */
   readonly #nextOptions = new Map<number, NodeOptions>()
   readonly #nodes = new Map<number, NodeHandle>()
-  /**
-   * Broker ids by `host:port`. Previous addresses are kept, because in-process clients use them
-   * until they refresh their metadata.
-   */
+  /** Broker ids by `host:port`, including old addresses that clients may still have cached. */
   readonly #places = new Map<string, number>()
   readonly #failures: Error[] = []
-  /** The cleanups of failed nodes, by broker id. These promises never reject. */
+  /** The cleanup of each failed node, by broker id. These promises never reject. */
   readonly #ending = new Map<number, Promise<void>>()
-  /** Brokers that are starting, for `close` to wait for. */
+  /** The broker starts that are in progress. `close` waits for them. */
   readonly #starting = new Set<Promise<void>>()
   readonly #paused = new WeakSet<NodeHandle>()
   /** Nodes that were stopped or killed on request, which is not a failure. */
@@ -131,31 +128,33 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * A client of this cluster, in this process and without sockets. `close` closes the producers,
-   * consumers and admins that are still open. Throws ConfigError when the cluster is closed.
+   * Creates a client that connects to this cluster in-process, without sockets. Closing the cluster
+   * also closes the client's producers, consumers and admin clients that are still open. Throws
+   * ConfigError if the cluster is closed.
    */
   client(options: Omit<KafkaOptions, 'brokers'> = {}): Kafka {
     if (this.#clients.isClosed) this.#assertOpen('create a client')
     // Loaded on demand: a static import would slow down every start.
     const client = loadModule('#client', import.meta.url) as typeof import('@klamm/client')
-    // With every broker down, the client waits for one to be restarted.
+    // If all brokers are down, bootstrap from their previous addresses, so that the client waits
+    // for one of them to be restarted.
     const brokers = this.#nodes.size > 0 ? this.bootstrapServers : [...this.#places.keys()]
     const env = { network: this.#inProcessNetwork, ...options.env }
     return new client.Kafka({ ...options, brokers, env }, this.#clients)
   }
 
   /**
-   * In-process connections for KafkaJS: `new Kafka({ brokers, socketFactory:
-   * cluster.socketFactory() })`, with `bootstrapServers` as `brokers`. `close` closes such clients
-   * of `@klamm/client/kafkajs`.
+   * Returns a socket factory that connects KafkaJS to this cluster in-process: `new Kafka({
+   * brokers: cluster.bootstrapServers, socketFactory: cluster.socketFactory() })`. If the client
+   * comes from `@klamm/client/kafkajs`, closing the cluster also closes the client.
    */
   socketFactory(): SocketFactory {
     return Object.assign(socketFactoryOn(this.#inProcessNetwork), { clientOwner: this.#clients })
   }
 
   /**
-   * The brokers' clock: `advance('45s')` moves it forward immediately. Clients stay in real time.
-   * Throws ConfigError unless the mode is inline.
+   * The brokers' clock: `advance('45s')` moves it forward immediately. Clients keep using real
+   * time. Throws ConfigError unless the cluster runs in inline mode.
    */
   get clock(): Pick<MovableClock, 'advance'> {
     const { clock } = this.#launcher
@@ -163,7 +162,7 @@ export class Cluster implements AsyncDisposable {
     throw new ConfigError('the clock can only be advanced in inline mode: set mode to inline')
   }
 
-  /** @internal For the console. */
+  /** @internal Describes the cluster's access restrictions to the CLI and the web console. */
   localAccess(): LocalAccess {
     return localAccessOf([...this.#options.values()])
   }
@@ -176,8 +175,9 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * Serves `/metrics`, `/livez`, `/readyz` and `/healthz` on loopback until the cluster closes. The
-   * default port 9404 is skipped if it is in use; an explicit port in use is a ConfigError.
+   * Serves `/metrics`, `/livez`, `/readyz` and `/healthz` on the loopback interface until the
+   * cluster closes. The default port is 9404; if it is in use, nothing is served. Throws
+   * ConfigError if `port` is given and is in use.
    */
   async serveMetrics(port?: number): Promise<void> {
     this.#assertOpen('serve metrics')
@@ -209,7 +209,7 @@ export class Cluster implements AsyncDisposable {
 
   /**
    * Resolves with the last failure when all brokers are down and none will be restarted. Never
-   * resolves unless the cluster is supervised.
+   * resolves unless the `supervise` option is enabled.
    */
   get lost(): Promise<Error> {
     return this.#loss.promise
@@ -249,8 +249,9 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * Restarts a broker with its port and data, and resolves when it is ready. If the settings from
-   * `reconfigure` fail, the broker starts with its previous settings and this method rejects.
+   * Restarts a broker with the same ports and data, and resolves when it is ready. If the broker
+   * fails to start with the settings from `reconfigure`, it starts with its previous settings and
+   * this method rejects.
    */
   async restart(brokerId: number): Promise<void> {
     this.#assertOpen(`restart broker ${brokerId}`)
@@ -338,8 +339,9 @@ export class Cluster implements AsyncDisposable {
 
   /**
    * Closes the clients that are still open, then stops all brokers gracefully and releases ports
-   * and directories. Consumers get `timeoutMs` to finish their handlers, commit and leave their
-   * groups; producers then get the same to flush. May be called again, also from a handler.
+   * and directories. Consumers have `timeoutMs` to finish their handlers, commit and leave their
+   * groups; producers then have another `timeoutMs` to flush. Safe to call more than once, and from
+   * inside a consumer's handler.
    */
   async close(options: { readonly timeoutMs?: number } = {}): Promise<void> {
     const { timeoutMs = clientsTimeoutMs } = options
@@ -408,9 +410,7 @@ export class Cluster implements AsyncDisposable {
     this.#supervisor?.started(brokerId)
   }
 
-  /**
-   * Kills a failed node, whose state cannot be trusted, to release its port and other resources.
-   */
+  /** Kills a failed node, whose state cannot be trusted, to release its ports and resources. */
   #failed(brokerId: number, error: Error): void {
     this.#failures.push(error)
     if (this.#failures.length > maxFailures) this.#failures.shift()
@@ -460,7 +460,7 @@ export class Cluster implements AsyncDisposable {
     return brokerId !== undefined && this.#nodes.has(brokerId) ? brokerId : undefined
   }
 
-  /** Removes a node in order to stop it. Undefined if it had crashed and was awaiting a restart. */
+  /** Detaches a node for stopping. Returns undefined if it has crashed and awaits a restart. */
   async #take(brokerId: number): Promise<NodeHandle | undefined> {
     const wasBroken = await this.#supervisor?.release(brokerId)
     if (wasBroken && !this.#nodes.has(brokerId)) return undefined

@@ -1,9 +1,13 @@
-// Calls serializers and deserializers, wrapping their errors in one that names the field and topic.
+// Calls serializers and deserializers, and wraps any error they throw in an error that names the
+// topic and the record field.
 
 import { KafkaError } from '../errors.ts'
 import type { Deserializer, SerdeContext, Serializer } from './serde.ts'
 
-/** Throws ERR_SERIALIZATION, with what the serializer threw as the cause. */
+/**
+ * Calls the serializer. If it throws, throws ERR_SERIALIZATION with the original error as the
+ * cause.
+ */
 export function serialized<T>(
   serializer: Serializer<T>,
   value: T,
@@ -22,7 +26,10 @@ export function serialized<T>(
   )
 }
 
-/** Throws ERR_SERIALIZATION, with what the deserializer threw as the cause. */
+/**
+ * Calls the deserializer. If it throws, throws ERR_SERIALIZATION with the original error as the
+ * cause.
+ */
 export function deserialized<T>(
   deserializer: Deserializer<T>,
   bytes: Uint8Array,
@@ -40,7 +47,7 @@ function serializationError(
   problem: string,
   cause?: unknown,
 ): KafkaError {
-  const message = `the ${field} of a record of ${topic} ${problem}`
+  const message = `the ${field} of a record in topic ${topic} ${problem}`
   return new KafkaError('ERR_SERIALIZATION', message, { topic, cause })
 }
 

@@ -65,14 +65,15 @@ test('an error says which field of which topic it was, and why', () => {
       expect.objectContaining({
         code: 'ERR_SERIALIZATION',
         topic: 'orders',
-        message: expect.stringMatching(/^the value of a record of orders cannot be /),
+        message: expect.stringMatching(/^the value of a record in topic orders cannot be /),
       }),
     )
     expect(attempt).toThrow(problem)
   }
   const oneOfMine: Serde<object> = { serialize: () => 5 as never, deserialize: () => ({}) }
   expect(() => serialized(oneOfMine, {}, { topic: 't', field: 'key' })).toThrow(
-    'the key of a record of t cannot be serialized: the serializer must return a string or Uint8Array',
+    'the key of a record in topic t cannot be serialized: ' +
+      'the serializer must return a string or Uint8Array',
   )
 })
 

@@ -17,7 +17,8 @@ export interface Serializer<T> {
 
 export interface Deserializer<T> {
   /**
-   * `bytes` is a shared view and must not be modified. A thrown error becomes ERR_SERIALIZATION.
+   * `bytes` is a view into a shared buffer and must not be modified. An error thrown by this method
+   * is wrapped in ERR_SERIALIZATION.
    */
   deserialize(bytes: Uint8Array, context: SerdeContext): T
 }

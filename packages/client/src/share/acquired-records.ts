@@ -1,6 +1,6 @@
-// Turns one partition of a ShareFetch response into messages. The response has whole batches and a
-// list of the acquired offsets: other records are skipped, and every acquired offset is reported
-// exactly once, as a record, a gap or a failure.
+// Turns one partition of a ShareFetch response into messages. The response contains whole record
+// batches and a list of the offsets that this member acquired. Records at other offsets are
+// skipped. Every acquired offset is reported exactly once: as a record, a gap or a failure.
 
 import {
   type BatchHeader,
@@ -15,7 +15,7 @@ import {
 
 export interface AcquiredRange {
   readonly firstOffset: number
-  /** Inclusive. */
+  /** The last offset of the range, inclusive. */
   readonly lastOffset: number
   readonly deliveryCount: number
 }
@@ -27,8 +27,8 @@ export interface AcquiredSink {
   onGap(firstOffset: number, lastOffset: number): void
   onUnreadable(firstOffset: number, lastOffset: number, error: RecordsError): void
   /**
-   * The response lacks the batches of these offsets. Reporting the offsets as gaps would lose
-   * records.
+   * Called for acquired offsets whose record batches are missing from the response. They must not
+   * be treated as gaps, because their records would then be lost.
    */
   onMissing(firstOffset: number, lastOffset: number): void
 }
@@ -89,7 +89,7 @@ function readBatch(
 
 /** The acquired offsets that have not been reported yet, in ascending order. */
 class AcquiredOffsets {
-  /** Infinity when none is left. */
+  /** The next offset to report, or Infinity if none is left. */
   next: number
   readonly #ranges: readonly AcquiredRange[]
   #index = 0

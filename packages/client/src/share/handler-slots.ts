@@ -19,7 +19,7 @@ export interface HandlerSlotsOptions<K, V> {
   readonly core: ClientCore
   readonly groupId: string
   readonly events: EventHub<ShareConsumerEvents<K, V>>
-  /** A slot has become free, or an acknowledgement was queued. */
+  /** Called when a handler slot has become free or an acknowledgement was queued. */
   readonly onChange: () => void
 }
 
@@ -31,7 +31,8 @@ export class HandlerSlots<K, V> {
   #onReturn: Acknowledgement | undefined
   #running = 0
   /**
-   * Messages that were fetched and wait for a handler. Those before index `#next` have been taken.
+   * Fetched messages that are waiting for a handler. Entries before index `#next` have already been
+   * dequeued.
    */
   #waiting: ShareMessage<K, V>[] = []
   #next = 0
@@ -70,7 +71,7 @@ export class HandlerSlots<K, V> {
     this.#waiting.push(message)
   }
 
-  /** Whether the message was fetched but not started. */
+  /** Whether the message has been fetched but not yet passed to the handler. */
   isWaiting(message: ShareMessage<K, V>): boolean {
     return this.#waiting.includes(message, this.#next)
   }
@@ -93,7 +94,10 @@ export class HandlerSlots<K, V> {
     }
   }
 
-  /** Gives the waiting messages back to the broker, for other consumers. */
+  /**
+   * Releases the messages that are waiting for a handler, so that the broker can deliver them to
+   * other consumers.
+   */
   releaseWaiting(): void {
     for (const message of this.#waiting.splice(this.#next)) {
       const lock = message[acquisitionOf]()

@@ -1,4 +1,5 @@
-// Drives the `ShareMembership`: sends its heartbeats to the group coordinator until it leaves.
+// Performs the I/O for a `ShareMembership`: sends heartbeats to the group coordinator until the
+// member leaves the group.
 
 import { uuidFrom } from '@klamm/base'
 import { Notifier } from '@klamm/base/env'
@@ -19,7 +20,7 @@ import type { Member } from './share-requests.ts'
 
 const advice: { readonly [error in GroupFailure]?: string } = {
   UNSUPPORTED_VERSION:
-    'the cluster must support share groups (KIP-932) and have its feature share.version enabled',
+    'the cluster must support share groups (KIP-932) and have the share.version feature enabled',
   GROUP_ID_NOT_FOUND: 'a group of another type has this id; choose another groupId',
   GROUP_MAX_SIZE_REACHED: 'run fewer consumers, or raise the broker config group.share.max.size',
 }
@@ -31,7 +32,7 @@ export class MembershipDriver {
   readonly #coordinator: CoordinatorClient
   readonly #wake: Notifier
   readonly #memberId: string
-  /** Known once a coordinator has responded. */
+  /** This member's identity; undefined until a coordinator has responded. */
   #member: Member | undefined
   /** The coordinator's explanation of the last error. */
   #errorMessage: string | null = null
@@ -129,8 +130,8 @@ export class MembershipDriver {
     if (KafkaError.is(cause) && cause.code !== 'ERR_UNSUPPORTED_VERSION') return cause
     const why = this.#errorMessage ? `${error} (${this.#errorMessage})` : error
     const what = `membership in share group ${this.#options.groupId} failed: ${why}`
-    // Klamm returns GROUP_MAX_SIZE_REACHED for several limits, and the broker's message already has
-    // specific advice.
+    // Klamm returns GROUP_MAX_SIZE_REACHED for several different limits, and its error message
+    // already says what to do, so do not append the generic advice.
     const isExplained = error === 'GROUP_MAX_SIZE_REACHED' && this.#member?.isKlamm === true
     const message = isExplained || advice[error] === undefined ? what : `${what}: ${advice[error]}`
     return new KafkaError(codeOf(error), message, { fatal: true, retriable: false, cause })

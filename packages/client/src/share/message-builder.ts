@@ -1,5 +1,6 @@
-// Registers the locks of one partition of a ShareFetch response, and deserializes its records.
-// Offsets that cannot be delivered are acknowledged immediately, so that they block nothing.
+// Registers the acquisition locks and deserializes the records for one partition of a ShareFetch
+// response. Offsets that cannot be delivered to the application are acknowledged immediately, so
+// that they do not stay locked.
 
 import type { Buffer } from 'node:buffer'
 import type { RecordCursor, RecordsError } from '@klamm/protocol'
@@ -81,7 +82,7 @@ export class MessageBuilder<K, V> implements AcquiredSink {
     this.#acknowledge(
       firstOffset,
       lastOffset,
-      failed('release', 'the fetch response lacked the record'),
+      failed('release', 'the record was missing from the fetch response'),
     )
   }
 

@@ -28,7 +28,7 @@ type AnyMessage = ShareMessage<unknown, unknown>
 type Response = ShareFetchResponse | ShareAcknowledgeResponse
 
 export interface SessionListener<K, V> extends MessageTarget<K, V> {
-  /** A request has completed, and its result has been applied to the fetcher. */
+  /** Called when a request has completed and its result has been applied to the `ShareFetcher`. */
   readonly onProgress: () => void
   readonly onFailed: (error: KafkaError) => void
 }
@@ -40,14 +40,17 @@ const fatalErrors: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'UNSUPPORTED_VERSION',
 ])
 
-/** Errors that are expected after failovers and lost locks. They are reported for each message. */
+/**
+ * Errors that are expected after failovers and lost locks. They are logged only at debug level,
+ * because the application receives an error for each affected message.
+ */
 const expectedErrors: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'COORDINATOR_NOT_AVAILABLE',
   'INVALID_RECORD_STATE',
   'SHARE_SESSION_NOT_FOUND',
 ])
 
-/** The first version with lock renewal (KIP-1222). */
+/** The first ShareFetch version that supports lock renewal (KIP-1222). */
 const renewalVersion = 2
 
 const noBytes = new Uint8Array(0)
@@ -63,7 +66,10 @@ export class SessionDriver<K, V> {
     this.#listener = listener
   }
 
-  /** Requests to one broker are written in the order of the calls. */
+  /**
+   * Sends a planned request. Requests to the same broker are written in the order in which `send`
+   * was called.
+   */
   send(plan: SharePlan<AnyMessage>): void {
     this.#core.scope.spawn('share session', async () => {
       try {
@@ -145,7 +151,10 @@ export class SessionDriver<K, V> {
     return { nowMs, durationMs: acquisitionLockTimeoutMs, canRenew }
   }
 
-  /** Handles the error of a response as a whole. */
+  /**
+   * Returns false if the response belongs to a session that has ended, or has a top-level error. A
+   * top-level error also ends the session and is reported.
+   */
   #isUsable(plan: SharePlan<AnyMessage>, response: Response): boolean {
     if (!plan.session.isCurrent(plan)) return false
     const error = errorNameOf(response.errorCode)

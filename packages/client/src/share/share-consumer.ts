@@ -23,8 +23,9 @@ const closeTimeoutMs = 10_000
 
 /**
  * Consumes topics as a queue: the members of a share group read the same partitions, and each
- * message is locked for one of them until it is acknowledged. Delivery is at least once, in no
- * guaranteed order. A share consumer runs once, with `run` or `messages`, until it is closed.
+ * message is locked for one member until it is acknowledged. Delivery is at least once, in no
+ * guaranteed order. Start a share consumer with `run` or `messages`. It runs until it is closed,
+ * and cannot be restarted.
  */
 export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   readonly groupId: string
@@ -74,9 +75,9 @@ export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Iterates over messages, one at a time. Unless the loop acknowledges a message itself,
-   * requesting the next one accepts it, and leaving the loop releases it. Leaving the loop also
-   * closes the consumer.
+   * Iterates over messages, one at a time. If the loop body does not acknowledge a message itself,
+   * the message is accepted when the loop requests the next one, or released when the loop exits.
+   * Exiting the loop also closes the consumer.
    */
   async *messages({ signal }: SignalOptions = {}): AsyncGenerator<ShareMessage<K, V>, void> {
     let next = Promise.withResolvers<[ShareMessage<K, V>, () => void] | undefined>()

@@ -26,7 +26,7 @@ interface Fetching<K, V> {
 
 export class ShareEngine<K, V> {
   readonly slots: HandlerSlots<K, V>
-  /** Notified whenever the state may have changed. */
+  /** Notified whenever the engine's state may have changed. */
   readonly changed: Notifier
   readonly #core: ClientCore
   readonly #options: ResolvedShareOptions<K, V>
@@ -94,7 +94,10 @@ export class ShareEngine<K, V> {
     })
   }
 
-  /** Shortens the time that `stop` waits for handlers; the earliest limit applies. */
+  /**
+   * Sets how long `stop` waits for handlers. If this is called more than once, the earliest
+   * deadline applies.
+   */
   limitStop(timeoutMs: number): void {
     const atMs = this.#core.env.clock.monotonicMs() + timeoutMs
     this.#stopAtMs = Math.min(this.#stopAtMs ?? atMs, atMs)
@@ -209,7 +212,8 @@ export class ShareEngine<K, V> {
   }
 
   /**
-   * Handlers start as soon as a response arrives; only requests wait for the next event loop turn.
+   * Starts handlers as soon as a response arrives. New requests are deferred to the next event loop
+   * iteration.
    */
   #onProgress(): void {
     this.#settleFinished()
@@ -239,7 +243,8 @@ export class ShareEngine<K, V> {
 
   /**
    * Releases messages that have waited too long for a handler slot. Apache Kafka counts a release
-   * as a delivery, so with Kafka the messages keep waiting until `stop`.
+   * toward the record's delivery limit, so with Kafka brokers the waiting messages are released
+   * only when the consumer stops.
    */
   #releaseSurplus({ isKlamm }: Member, nowMs: number): void {
     if (this.#stopAtMs !== undefined || nowMs >= this.#surplusAtMs) this.slots.releaseWaiting()

@@ -8,7 +8,10 @@ import type { ShareMessage } from './share-message.ts'
 export interface ShareConsumerEvents<K = Buffer, V = Buffer> {
   /** The partitions that the consumer fetches from have changed. Other members may share them. */
   assignment: { readonly partitions: readonly TopicPartition[] }
-  /** The lock of a message was lost while its handler ran. Its `signal` has aborted. */
+  /**
+   * The lock on a message was lost while its handler was running. The message's `signal` has been
+   * aborted.
+   */
   lockLost: { readonly message: ShareMessage<K, V>; readonly error: KafkaError }
   /** The broker did not confirm the acknowledgement of a message. */
   acknowledgeError: { readonly message: ShareMessage<K, V>; readonly error: KafkaError }

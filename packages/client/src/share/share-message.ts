@@ -7,12 +7,18 @@ import { invalid, KafkaError, type KafkaErrorCode } from '../errors.ts'
 import type { Acknowledgement, Acquisition, Loss } from './core/acquisition.ts'
 
 export interface RejectOptions {
-  /** Why processing failed. Klamm puts its text into the record's dead letter. */
+  /**
+   * Why processing failed. Klamm includes the error's text when it writes the record to the dead
+   * letter topic.
+   */
   readonly error?: unknown
 }
 
 export interface ReleaseOptions extends RejectOptions {
-  /** With `false`, Klamm neither counts this delivery nor applies a backoff. Default: `true`. */
+  /**
+   * If `false`, Klamm does not count this delivery as an attempt, and does not apply a backoff.
+   * Default: `true`.
+   */
   readonly attempted?: boolean | undefined
 }
 
@@ -102,7 +108,10 @@ export class ShareMessage<K = Buffer, V = Buffer> {
     return this.#lock
   }
 
-  /** Reports the end of the lock to the application. Returns the error if the lock was lost. */
+  /**
+   * Called when the lock has ended. Resolves the acknowledgement's promise if the broker confirmed
+   * the acknowledgement. If the lock was lost, rejects that promise and returns the error.
+   */
   [settle](): KafkaError | undefined {
     if (this.#lock.loss === undefined) {
       this.#confirmation?.resolve()
@@ -154,7 +163,10 @@ export class ShareMessage<K = Buffer, V = Buffer> {
   }
 }
 
-/** An acknowledgement with the text of `error`, cut to the length that brokers accept. */
+/**
+ * Builds a release or reject acknowledgement that carries the text of `error`, truncated to the
+ * length that brokers accept.
+ */
 export function failed(type: 'release' | 'reject', error: unknown): Acknowledgement {
   if (error === undefined) return { type }
   const text = textOf(error)

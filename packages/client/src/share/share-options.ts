@@ -8,7 +8,7 @@ import type { ShareMessage } from './share-message.ts'
 export interface ShareConsumerOptions<K = Buffer, V = Buffer> {
   /** The share group to join. No consumer group may have the same id. */
   readonly groupId: string
-  /** The names of the topics to subscribe to. Share groups have no patterns. */
+  /** The names of the topics to subscribe to. Share groups do not support pattern subscriptions. */
   readonly topics: readonly string[]
   /** Deserializers for keys and values. Default: none, so both are Buffers. */
   readonly key?: Deserializer<K> | undefined
@@ -30,8 +30,8 @@ export interface ShareConsumerOptions<K = Buffer, V = Buffer> {
 
 export interface ShareRunOptions<K = Buffer, V = Buffer> {
   /**
-   * Handles one message. Unless it acknowledges the message itself, returning accepts the message
-   * and throwing releases it.
+   * Handles one message. Unless the handler acknowledges the message itself, the message is
+   * accepted when the handler returns, and released if the handler throws.
    */
   readonly eachMessage: (message: ShareMessage<K, V>) => unknown
   /** How many handlers run at a time, whatever the number of partitions. Default: 1. */
@@ -42,7 +42,7 @@ export interface ShareRunOptions<K = Buffer, V = Buffer> {
    * `true`.
    */
   readonly autoAccept?: boolean | undefined
-  /** Closes the consumer gracefully. */
+  /** Aborting this signal closes the consumer gracefully. */
   readonly signal?: AbortSignal | undefined
 }
 

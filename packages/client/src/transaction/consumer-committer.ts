@@ -1,6 +1,7 @@
-// Ties transactional offsets to a consumer's ownership of their partitions. A classic coordinator
-// checks only the generation, so a handler that is still running after its partition was revoked
-// must not commit with a newer generation.
+// Allows a transaction to commit offsets only for partitions that the consumer still owns. Under
+// the classic group protocol, the coordinator checks only the generation, not who owns the
+// partition. A handler that is still running after its partition was revoked must therefore be
+// prevented from committing with the consumer's newer generation.
 
 import type { Consumer } from '../consumer/consumer.ts'
 import { type Engine, notAssignedError } from '../consumer/engine.ts'
@@ -21,8 +22,9 @@ export function consumerCommitter<K, V>(
   }
   const owners = partitions.map(({ topic, partition }) => {
     const owned = assignment.get(topic, partition)
-    // A reassigned partition delivers nothing while a handler from its earlier assignment runs. So
-    // if such a handler is still running, that handler is the caller, and its offsets are outdated.
+    // If a partition was revoked and then assigned again, it delivers no messages until the handler
+    // from the earlier assignment has finished. So if that handler is still running, it must be the
+    // caller, and its offsets are outdated.
     if (owned !== undefined && !assignment.hasUnfinishedHandler(owned)) return owned
     throw notAssignedError({ topic, partition })
   })
@@ -31,8 +33,8 @@ export function consumerCommitter<K, V>(
     isLive: true,
     async member(wasRejected, signal) {
       const member = await consumer.groupMetadata({ signal })
-      // A revocation waits for the running handler, so retrying a rejected commit during a
-      // revocation would delay the group's rebalance.
+      // Do not retry a rejected commit while the partition is being revoked: the revocation waits
+      // for the running handler, so retrying would delay the group's rebalance.
       const lost = owners.find(({ state, fetch }) => {
         return state === 'removed' || (wasRejected && state === 'revoking') || fetch.isRecreated
       })

@@ -127,7 +127,10 @@ export async function sendToCoordinator(
   return { next: response.producerId >= 0 ? response : undefined }
 }
 
-/** If one partition cannot be added, the others get OPERATION_NOT_ATTEMPTED. */
+/**
+ * Returns the error of the partition that could not be added, if any. The other partitions then
+ * report OPERATION_NOT_ATTEMPTED, which is skipped.
+ */
 function partitionsReply(
   response: ResponseOf<typeof AddPartitionsToTxn>,
   transactionalId: string,

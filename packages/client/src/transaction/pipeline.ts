@@ -1,5 +1,5 @@
-// Exactly-once consume-transform-produce. The output of some messages and their offsets commit in
-// one transaction, and the consumer's position moves only after that commit.
+// Exactly-once consume-transform-produce. The output records and the offsets of the input messages
+// are committed in one transaction, and the consumer's position advances only after that commit.
 
 import { Buffer } from 'node:buffer'
 import type { Consumer } from '../consumer/consumer.ts'
@@ -114,9 +114,9 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
   }
 
   /**
-   * Processes messages until the pipeline is closed. After a failed transaction, its messages are
-   * redelivered within the consumer's `restart` limit. Rejects on a fatal error, which closes the
-   * pipeline; a new pipeline resumes exactly at the committed offsets.
+   * Processes messages until the pipeline is closed. If a transaction fails, its messages are
+   * redelivered, as often as the consumer's `restart` option allows. Rejects on a fatal error,
+   * which closes the pipeline; a new pipeline resumes exactly at the committed offsets.
    */
   async run(handlers: PipelineHandlers<K, V, OutK, OutV>): Promise<void> {
     const { eachMessage, eachBatch, signal } = handlers
@@ -157,8 +157,9 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
   }
 
   /**
-   * Aborts the open transaction of an earlier pipeline with the same transactional id, because its
-   * pending offsets would block the consumer. False if this pipeline was closed meanwhile.
+   * Connects the producer. This aborts any open transaction of an earlier pipeline with the same
+   * transactional id, whose pending offsets would otherwise block the consumer. Resolves with false
+   * if this pipeline was closed meanwhile.
    */
   async #connect(): Promise<boolean> {
     const { env, options, scope } = this.#core

@@ -1,5 +1,5 @@
-// Does the I/O for the transaction state machine, which makes the decisions: finds the coordinator,
-// sends the requests with backoff, and reports the outcome of each transaction.
+// Performs the I/O for `TransactionMachine`: finds the coordinator, sends the requests with
+// backoff, and reports how each transaction ended. The state machine makes all decisions.
 
 import { Backoff, type BackoffOptions, present } from '@klamm/base'
 import { Notifier } from '@klamm/base/env'
@@ -30,7 +30,9 @@ export interface DriverOptions {
   readonly settings: TransactionSettings
   /** Called when a transaction begins, with the producer id and epoch to use for its batches. */
   readonly onBegin: (identity: ProducerIdentity) => void
-  /** Called when partitions have been added, so that their batches can be sent. */
+  /**
+   * Called when partitions have been added to the transaction, so that their batches can be sent.
+   */
   readonly onAdmitted: () => void
 }
 
@@ -104,8 +106,8 @@ export class TransactionDriver {
   }
 
   /**
-   * Begins a transaction, and at that moment calls `open` synchronously to get the listener for its
-   * outcome.
+   * Begins a transaction. Calls `open` synchronously when the transaction begins; the listener that
+   * `open` returns is later notified of how the transaction ended.
    */
   async begin(
     timeoutMs: number,
@@ -169,7 +171,7 @@ export class TransactionDriver {
     this.#report()
   }
 
-  /** Starts sending the machine's requests in the background, if it has any. */
+  /** Starts sending the state machine's pending requests in the background, if there are any. */
   kick(): void {
     if (this.#isSending || !this.#machine.hasRequest) return
     this.#isSending = true
@@ -198,11 +200,14 @@ export class TransactionDriver {
     }
   }
 
-  /** Sends one request and passes its result to the machine. Resolves with its error, if any. */
+  /**
+   * Sends one request and passes its result to the state machine. Resolves with the request's
+   * error, if any.
+   */
   async #sendOnce(signal: AbortSignal): Promise<KafkaError | undefined> {
     const machine = this.#machine
-    // Take the request only after the coordinator lookup, so that a commit that is still waiting
-    // for the lookup is known not to have been sent.
+    // `takeRequest` marks the request as in flight, so call it only after the coordinator lookup. A
+    // commit that is still waiting for the lookup is then known not to have been sent.
     const found = await this.#findCoordinator(signal).catch(kafkaErrorOf)
     const request = machine.takeRequest()
     if (request === undefined) return undefined

@@ -1,6 +1,6 @@
-// Commits a group's offsets as part of a transaction. With a consumer's member id and generation,
-// the group coordinator rejects the offsets of partitions that have moved to another member
-// (KIP-447).
+// Commits a group's offsets as part of a transaction. If the request includes a consumer's member
+// id and generation, the group coordinator rejects the offsets of partitions that have moved to
+// another member (KIP-447).
 
 import { zeroUuid } from '@klamm/base'
 import { TxnOffsetCommit, type TxnOffsetCommitRequest } from '@klamm/protocol'

@@ -1,5 +1,6 @@
-// One transaction as the application sees it: its sends and offsets, its timeout, and its outcome.
-// The first failure aborts it, so a commit never succeeds with a part missing.
+// One transaction as the application sees it: its sends and offsets, its timeout, and its commit or
+// abort. The first failed write aborts the transaction, so it never commits with some of its
+// records or offsets missing.
 
 import type { Timer } from '@klamm/base/env'
 import type { OffsetToCommit } from '../consumer/commit/commit-request.ts'
@@ -23,7 +24,10 @@ export interface TransactionOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** The writes of a transaction. They need not be awaited: the commit waits for all of them. */
+/**
+ * The methods that write to a transaction. Their promises need not be awaited, because the commit
+ * waits for all writes.
+ */
 export interface TransactionScope<K = RawData, V = RawData> {
   /** Aborts when the transaction can no longer commit; its reason is the error. */
   readonly signal: AbortSignal
@@ -39,7 +43,10 @@ export interface TransactionScope<K = RawData, V = RawData> {
   sendOffsets(consumer: OffsetsOwner, offsets: readonly OffsetToCommit[]): Promise<void>
 }
 
-/** A transaction that the application ends itself. Disposal aborts it if it is still open. */
+/**
+ * A transaction that the application commits or aborts explicitly. Disposing of the transaction
+ * aborts it if it is still open.
+ */
 export interface Transaction<K = RawData, V = RawData>
   extends TransactionScope<K, V>,
     AsyncDisposable {
@@ -71,7 +78,9 @@ export interface TransactionHost<K, V> {
 /** How long a requested commit may continue after the caller's signal has aborted, in ms. */
 const commitGraceMs = 2_000
 
-/** `flushing`: `commit` was called and waits for the writes. */
+/**
+ * In the state `flushing`, `commit` has been called and is waiting for pending writes to complete.
+ */
 type State = 'open' | 'flushing' | 'committing' | 'ended'
 
 export class OpenTransaction<K, V> implements Transaction<K, V> {
@@ -83,7 +92,10 @@ export class OpenTransaction<K, V> implements Transaction<K, V> {
   #state: State = 'open'
   #isCommitRequested = false
   #pending = 0
-  /** Offset commits are sent one at a time, so that a retry cannot overtake a later one. */
+  /**
+   * Offset commits are sent one at a time, so that a retried commit cannot overwrite the offsets of
+   * a later commit.
+   */
   #lastOffsets: Promise<unknown> = Promise.resolve()
   #timer: Timer | undefined
 
@@ -98,7 +110,10 @@ export class OpenTransaction<K, V> implements Transaction<K, V> {
     return this.#abort.signal
   }
 
-  /** Resolves when the outcome is known. */
+  /**
+   * Resolves when the transaction has committed, can no longer commit, or has failed with an
+   * unknown result.
+   */
   get decided(): Promise<unknown> {
     return this.#decided.promise
   }
@@ -169,7 +184,8 @@ export class OpenTransaction<K, V> implements Transaction<K, V> {
    */
   async abortFor(thrown: unknown): Promise<unknown> {
     this.#fail(thrown)
-    // The abort continues in the background, and the next transaction waits for it.
+    // Ignore a failure to wait for the abort: it continues in the background, and the next
+    // transaction waits for it.
     await this.#whenEnded().catch(() => {})
     return (KafkaError.is(thrown) ? this.#driver.failure : undefined) ?? thrown
   }
@@ -207,8 +223,8 @@ export class OpenTransaction<K, V> implements Transaction<K, V> {
       const problem = 'cannot write to a transaction after its commit has begun'
       return Promise.reject(invalid(`${problem}; await all work before the transaction ends`))
     }
-    // The coordinator starts its own timer later, so the producer aborts before the coordinator
-    // would time out the transaction and fence the producer.
+    // This timer starts before the coordinator's timer does, so the producer aborts the transaction
+    // before the coordinator would time it out and fence the producer.
     this.#timer ??= this.#after(this.#driver.settings.timeoutMs, () => this.#fail(this.#timedOut()))
     this.#pending += 1
     const written = start()

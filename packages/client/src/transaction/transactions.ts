@@ -37,7 +37,7 @@ export class Transactions<K, V> {
     options: TransactionOptions,
   ): Promise<T> {
     if (typeof work !== 'function') {
-      throw invalid('transaction requires a function; to commit manually, use beginTransaction')
+      throw invalid('transaction() requires a function; to commit manually, use beginTransaction()')
     }
     const transaction = await this.begin(options)
     let result: T

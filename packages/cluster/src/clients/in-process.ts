@@ -21,7 +21,7 @@ export class InProcessNetwork implements Network {
   }
 
   async listen(address: Address): Promise<Listener> {
-    throw new NetworkError('unreachable', `a client does not listen on ${addressText(address)}`)
+    throw new NetworkError('unreachable', `a client cannot listen on ${addressText(address)}`)
   }
 
   async connect(address: Address, signal?: AbortSignal): Promise<ByteStream> {

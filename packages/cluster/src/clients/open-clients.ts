@@ -1,5 +1,5 @@
-// The clients that a cluster has handed out and that are still open. The cluster closes them before
-// it stops its brokers, so that they can commit offsets, leave groups and flush records.
+// Tracks the clients that were created from a cluster and are still open. The cluster closes them
+// before it stops its brokers, so that they can commit offsets, leave groups and flush records.
 
 import type { Clock } from '@klamm/base/env'
 import type { ClientOwner, OwnedClient } from '@klamm/client'
@@ -25,9 +25,9 @@ export class OpenClients implements ClientOwner {
   }
 
   /**
-   * Closes the consumers, then all other clients, and gives each step `timeoutMs`. Each consumer's
-   * `close` is called synchronously, so that it can detect a call from one of its own handlers.
-   * Never rejects.
+   * Closes the consumers, then all other clients, and allows `timeoutMs` for each of the two steps.
+   * Each consumer's `close` is called synchronously, so that the consumer can detect whether the
+   * call came from one of its own handlers. Never rejects.
    */
   async close(timeoutMs: number): Promise<void> {
     const consumers = [...this.#clients].filter(({ isConsumer }) => isConsumer)
@@ -39,8 +39,8 @@ export class OpenClients implements ClientOwner {
   async #closeAll(clients: readonly OwnedClient[], timeoutMs: number): Promise<void> {
     if (clients.length === 0) return
     const closed = Promise.allSettled(clients.map(client => client.close(timeoutMs)))
-    // A separate timer is needed, because the program may already be closing a client with a longer
-    // timeout.
+    // Passing `timeoutMs` to `close` is not enough: the application may already be closing a client
+    // with a longer timeout. This timer enforces the limit in that case too.
     const late = Promise.withResolvers<void>()
     const timer = this.#clock.setTimer(timeoutMs, late.resolve)
     await Promise.race([closed, late.promise])

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { type Address, type ByteStream, type Network, NetworkError } from '@klamm/base/env'
 
-/** The argument that KafkaJS passes for each connection. */
+/** The options that KafkaJS passes to its socket factory for each connection. */
 export interface SocketRequest {
   readonly host: string
   readonly port: number
@@ -24,7 +24,10 @@ export function socketFactoryOn(network: Network): SocketFactory {
   }
 }
 
-/** Connects in `_construct`, which Node calls after the creator has had time to add listeners. */
+/**
+ * A socket over an in-process connection. It connects in `_construct`, which Node calls
+ * asynchronously, so the caller has time to add event listeners first.
+ */
 class ProcessSocket extends Duplex {
   readonly #network: Network
   readonly #address: Address

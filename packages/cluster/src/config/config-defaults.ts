@@ -1,8 +1,9 @@
 // The broker configs whose defaults differ from Kafka's.
 
 /**
- * With these defaults, a failed broker is detected in 3 s instead of Kafka's 9 s: the brokers share
- * one host, and KafkaJS clients exhaust their default retries after about 9 s.
+ * With these defaults, a failed broker is detected in 3 s instead of Kafka's 9 s. The short timeout
+ * is safe because the brokers share one host. It is needed because KafkaJS clients exhaust their
+ * default retries after about 9 s.
  */
 export function defaultConfig(brokers: number): readonly (readonly [string, string])[] {
   return [
@@ -12,12 +13,16 @@ export function defaultConfig(brokers: number): readonly (readonly [string, stri
   ]
 }
 
-/** The session timeout of consumers inside a service, in ms. Kafka's minimum is 6 s. */
+/**
+ * The session timeout of consumers in an application that embeds a broker with `startBroker`, in
+ * ms. Kafka's default minimum is 6 s.
+ */
 export const serviceSessionMs = 4_000
 
 /**
- * The heartbeat interval of consumers inside a service, in ms. Members learn of a rebalance from a
- * heartbeat, so this limits how long each rebalance round pauses them.
+ * The heartbeat interval of consumers in an application that embeds a broker with `startBroker`, in
+ * ms. Group members learn of a rebalance from a heartbeat response, so this interval limits how
+ * long each rebalance round pauses them.
  */
 export const serviceHeartbeatMs = 250
 

@@ -1,4 +1,4 @@
-// Checks Kafka's broker and topic configs as an operator gives them, before any broker starts.
+// Validates the Kafka broker and topic configs that an operator has set, before any broker starts.
 
 import { ConfigError } from '@klamm/base/env'
 import {
@@ -80,8 +80,8 @@ const maxListedNames = 20
  * it is similar, not counting the `prefix` that all names share.
  */
 export function unknownName(given: string, names: readonly string[], prefix = ''): string {
-  // If the separator was mistyped, `given` also contains the value, which can be a password. Show
-  // only the part before the separator.
+  // If the user mistyped the separator between key and value, `given` also contains the value,
+  // which may be a password. Show only the part before the separator.
   const [head = ''] = given.split(/[=:\s]/, 1)
   const name = excerpt(head)
   const problem = `unknown name '${name}${head === given ? '' : '...'}'`
@@ -95,7 +95,10 @@ export function unknownName(given: string, names: readonly string[], prefix = ''
   return isListed ? `${problem}; valid names are ${names.join(', ')}` : problem
 }
 
-/** Also maps KAFKA_NUM_PARTITIONS, the form that container images use, to num.partitions. */
+/**
+ * Normalizes a config name for comparison. For example, KAFKA_NUM_PARTITIONS, the form that
+ * container images use, becomes num.partitions.
+ */
 function normalized(name: string): string {
   return name
     .replace(/^KAFKA_(CFG_)?/, '')

@@ -4,8 +4,8 @@ import type { Logger } from '@klamm/base/env'
 import { isIgnoredAtStart, type ListenerPlan } from '@klamm/broker/config'
 
 /**
- * A placeholder listener that represents the clients of `startBroker`. A broker serves those
- * clients even if it has no client listener.
+ * A placeholder listener that represents the in-process clients of a broker started with
+ * `startBroker`. The broker serves those clients even if it has no client listener.
  */
 const inProcess = { name: '', protocol: 'PLAINTEXT' } as const
 

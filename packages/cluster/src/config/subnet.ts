@@ -1,4 +1,4 @@
-// The addresses of a subnet, in the order in which brokers get them. Pure.
+// Pure functions that assign the addresses of an IPv4 subnet to brokers, lowest address first.
 
 /** The lowest free address in a subnet such as `10.0.1.0/24`; undefined if it is full. */
 export function freeAddress(subnet: string, taken: ReadonlySet<string>): string | undefined {
@@ -20,7 +20,7 @@ export function sizeOf(subnet: string): number {
   return last - first + 1
 }
 
-/** Overlapping subnets could give the same address to two brokers. */
+/** Whether two subnets overlap, in which case two brokers could be assigned the same address. */
 export function areOverlapping(one: string, other: string): boolean {
   const [a, b] = [hostsOf(one), hostsOf(other)]
   return a.first <= b.last && b.first <= a.last

@@ -1,8 +1,8 @@
 // The data directory of a single-host cluster. It records the cluster's identity and layout, and is
 // locked so that only one process uses it.
 //
-//    <data>/cluster.json   the cluster record, written by this module
-//    <data>/broker-<id>/   one directory per broker, owned by it once it has started
+//    <data>/cluster.json   the cluster's id and brokers (`ClusterRecord`)
+//    <data>/broker-<id>/   one directory per broker, managed by that broker after its first start
 
 import { mkdir, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -37,7 +37,7 @@ const contentSchema = z.strictObject({
 
 export class ClusterDirectory implements AsyncDisposable {
   readonly path: string
-  /** The record as it was read or created when the directory was opened. */
+  /** The contents of cluster.json at the time the directory was opened. */
   readonly record: ClusterRecord
   readonly #lock: ProcessLock
 
@@ -65,7 +65,7 @@ export class ClusterDirectory implements AsyncDisposable {
     }
   }
 
-  /** Resolves when the record is durable. */
+  /** Writes cluster.json, and resolves when the file has been flushed to disk. */
   async save(record: ClusterRecord): Promise<void> {
     await write(this.path, record)
   }
@@ -124,7 +124,10 @@ async function create(path: string, record: ClusterRecord): Promise<ClusterRecor
   return record
 }
 
-/** Never treat broker data as leftovers: the operator may have a backup of cluster.json. */
+/**
+ * Throws if a broker directory contains data although cluster.json is missing. Such data must not
+ * be deleted as leftovers, because the operator may be able to restore cluster.json from a backup.
+ */
 async function refuseOrphans(path: string): Promise<void> {
   for (const name of await readdir(path)) {
     if (!/^broker-\d+$/.test(name)) continue

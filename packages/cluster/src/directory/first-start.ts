@@ -8,7 +8,7 @@ import { join } from 'node:path'
 
 const fileName = 'first-start'
 
-/** Creates and marks the directory of a broker that has never started. */
+/** Creates the directory of a broker that has never started, and writes the marker file into it. */
 export async function markFirstStart(directory: string): Promise<void> {
   await mkdir(directory, { recursive: true, mode: 0o700 })
   await writeFile(join(directory, fileName), '', { flush: true })

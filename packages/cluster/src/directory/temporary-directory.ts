@@ -3,7 +3,7 @@
 // process left behind.
 //
 // The owner locks its directory and only then writes a marker file. A marked directory whose lock
-// is free is therefore abandoned, whatever PID namespace its owner was in. The marker file is
+// is free is therefore abandoned, even if its owner was in another container. The marker file is
 // deleted last, so that the next cleanup repeats an interrupted removal.
 
 import { readdirSync, rmSync } from 'node:fs'
@@ -50,15 +50,19 @@ export class TemporaryDirectory implements AsyncDisposable {
     return new TemporaryDirectory(path, lock)
   }
 
-  /** Also removes the directory on `process.exit()` and after an uncaught exception. */
+  /**
+   * Arranges for the directory to be removed on `process.exit()` or after an uncaught exception, in
+   * case it has not been disposed of by then.
+   */
   removeAtExit(): void {
     if (removedAtExit.size === 0) process.on('exit', removeAllAtExit)
     removedAtExit.add(this.path)
   }
 
   /**
-   * Unmarks and unlocks the directory so that another process can take it over. That process may
-   * run a Klamm version that does not lock the directory.
+   * Deletes the marker file and releases the lock, so that another process can take over the
+   * directory. That process may run a Klamm version that does not lock the directory, which would
+   * look abandoned if it still had the marker file.
    */
   async disown(): Promise<void> {
     await rm(join(this.path, markName), everything)

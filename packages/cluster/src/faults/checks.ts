@@ -16,7 +16,7 @@ export function checkAnswer(fault: AnswerFault): void {
   }
   if (delayMs !== 0) checkPositive('delayMs', delayMs)
   if (error === undefined && loses === undefined && delayMs === 0) {
-    throw new ConfigError('faults.answer needs at least one of error, delayMs and loses')
+    throw new ConfigError("faults.answer() needs at least one of 'error', 'delayMs' and 'loses'")
   }
   checkPositive('times', times)
   checkShare(share)

@@ -1,4 +1,5 @@
-// The data types of fault injection: the faults that a program requests, and those sent to a node.
+// The data types of fault injection: the faults that an application requests, and the form in which
+// they are sent to each broker.
 
 import type { Interception } from '@klamm/broker'
 import type { ApiName } from '@klamm/protocol'

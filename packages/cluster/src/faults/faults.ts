@@ -62,8 +62,9 @@ export class Faults {
   }
 
   /**
-   * Makes client requests to an API fail with an error, get a delayed response, or be lost with
-   * their connection. Resolves once the fault is active. Throws ConfigError for invalid options.
+   * Injects a fault into the client requests of one Kafka API: the broker returns an error, delays
+   * its response, or closes the connection so that the request or its response is lost. Resolves
+   * once the fault is active. Throws ConfigError for invalid options.
    */
   async answer(fault: AnswerFault): Promise<Fault> {
     checkAnswer(fault)
@@ -85,8 +86,8 @@ export class Faults {
   }
 
   /**
-   * Simulates packet loss between brokers, for one broker or all: 0.1 is every tenth packet. As
-   * with TCP, a lost packet is retransmitted and delays everything behind it.
+   * Simulates packet loss between brokers, for one broker or all. A `share` of 0.1 drops every
+   * tenth packet. As with TCP, a lost packet is retransmitted and delays all data behind it.
    */
   async drop(link: { readonly share: number; readonly brokerId?: number }): Promise<Fault> {
     checkShare(link.share)
@@ -99,8 +100,9 @@ export class Faults {
   }
 
   /**
-   * Moves the leadership of a partition to a broker. If that broker has no replica, the partition's
-   * last replica is first reassigned to it. Resolves when the broker is the leader.
+   * Moves the leadership of a partition to a broker. If that broker is not a replica of the
+   * partition, it first replaces the last broker in the replica list. Resolves when the broker is
+   * the leader.
    */
   async moveLeader({ topic, partition = 0, to }: LeaderMove): Promise<void> {
     checkText('topic', topic)
@@ -123,7 +125,10 @@ export class Faults {
     await this.#apply()
   }
 
-  /** The active faults of a broker; also applied when it starts. */
+  /**
+   * Returns the active faults of a broker. The cluster also applies them whenever that broker
+   * starts.
+   */
   of(brokerId: number): NodeFaultList {
     const concerns = (rule: Rule): boolean =>
       rule.brokerId === undefined || rule.brokerId === brokerId

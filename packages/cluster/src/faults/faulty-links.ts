@@ -1,5 +1,6 @@
-// Wraps a node's inter-broker network to inject link faults by delaying its traffic. Until the
-// first fault, streams are not wrapped, so there is no overhead.
+// Wraps a broker's inter-broker network and simulates network partitions, latency and packet loss
+// by delaying its traffic. Streams are not wrapped until the first fault is injected, so there is
+// no overhead before then.
 
 import type {
   Address,
@@ -77,7 +78,10 @@ class Lane {
   readonly #clock: Clock
   readonly #fault: () => LinkFault
   #delayedWrites: DelayedWrite[] = []
-  /** Accumulates the loss fraction; a chunk of data is lost each time it reaches 1. */
+  /**
+   * Increases by the packet loss rate for each chunk of data. Each time the sum reaches 1, that
+   * chunk is treated as lost.
+   */
   #lostShare = 0
   #timer: Timer | undefined
 

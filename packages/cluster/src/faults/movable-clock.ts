@@ -1,6 +1,6 @@
-// A real-time clock that a program can advance. To inline brokers, a jump looks as if their machine
-// had been suspended. Clients stay in real time, so a group member that heartbeats on schedule can
-// suddenly be late.
+// A real-time clock that an application can advance. To brokers in inline mode, a jump looks as if
+// their machine had been suspended. Clients keep using real time, so a jump can make a group
+// member's heartbeat look late even though it was sent on schedule.
 
 import { assert, durationMs } from '@klamm/base'
 import { type Clock, ConfigError, sleepOn, type Timer } from '@klamm/base/env'
@@ -12,12 +12,16 @@ interface Pending {
 }
 
 /**
- * How many event loop iterations to wait after each timer, so that the inter-broker messages it
- * causes are delivered: a leader's heartbeat must arrive before its followers' timeout fires.
+ * How many event loop iterations `advance` waits after firing each timer, so that the inter-broker
+ * messages sent by the timer's callback are delivered. For example, a leader's heartbeat must
+ * arrive before its followers' timeout fires.
  */
 const turnsPerTimer = 12
 
-/** Converts ms, or `45s`, `15m`, `2h`, `7d`, to ms. Throws ConfigError for an invalid duration. */
+/**
+ * Converts a duration to ms. Accepts a number of ms or a string such as `45s`, `15m`, `2h` or `7d`.
+ * Throws ConfigError for an invalid duration.
+ */
 export function lengthMs(duration: number | string): number {
   const ms = typeof duration === 'string' ? durationMs(duration) : duration
   if (ms === undefined || !(ms >= 0) || ms === Number.POSITIVE_INFINITY) {
@@ -64,8 +68,8 @@ export class MovableClock implements Clock {
   }
 
   /**
-   * Advances the clock by ms, or by `45s`, `15m`, `2h`, `7d`. Resolves when all due timers have
-   * fired. Throws ConfigError for an invalid duration.
+   * Advances the clock by a number of ms, or by a duration such as `45s`, `15m`, `2h` or `7d`.
+   * Resolves when all due timers have fired. Throws ConfigError for an invalid duration.
    */
   async advance(duration: number | string): Promise<void> {
     this.#aheadMs += lengthMs(duration)
@@ -88,7 +92,7 @@ export class MovableClock implements Clock {
   #fire(pending: Pending): void {
     pending.real.cancel()
     const isPending = this.#pending.delete(pending)
-    assert(isPending, 'a timer fired again or after it was cancelled')
+    assert(isPending, 'a timer fired twice, or fired after it was cancelled')
     pending.run()
   }
 

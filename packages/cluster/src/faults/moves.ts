@@ -43,12 +43,16 @@ export async function moveLeader(
   })
 }
 
-/** The group need not exist. Resolves and throws as `moveLeader`. */
+/**
+ * Moves a group's coordinator to broker `to`. The group need not exist. Resolves and throws like
+ * `moveLeader`.
+ */
 export async function moveCoordinator(mover: Mover, groupId: string, to: number): Promise<void> {
   const { admin } = mover
   // Imported lazily, so that broker code is loaded only when needed.
   const { offsetsTopic } = await import('@klamm/broker')
-  // Brokers create the offsets topic when a client first looks for a coordinator.
+  // Describe the group to make sure that the offsets topic exists: brokers create it on the first
+  // coordinator lookup.
   await admin.describeGroups([groupId], { failures: 'return' })
   const [description] = await admin.describeTopics([offsetsTopic])
   const partition = shardPartition(groupId, description?.partitions.length ?? 1)

@@ -29,7 +29,10 @@ export class NodeFaults {
     this.#links.fault = link
   }
 
-  /** The fault for a client request, if any. The oldest rule that is not exhausted wins. */
+  /**
+   * Returns the fault to apply to a client request, if any. If several rules apply, the oldest one
+   * that has not reached its `times` limit is used.
+   */
   readonly intercept = (apiKey: number): Interception | undefined => {
     for (const rule of this.#rules) {
       if (rule.apiKey !== apiKey) continue

@@ -1,25 +1,36 @@
 // Decides whether an empty data directory means a new cluster or a lost disk. A voter that lost its
-// Raft state must not vote under its old identity (RAFT-16), so new voters agree in two rounds:
-//    empty    until all other voters are seen empty or waiting; `waiting` is then persisted
-//    waiting  until all other voters are seen waiting or started; then the broker starts
-// A started voter has seen all others waiting, so an empty voter that meets one has lost its data.
-// The empty voter joins as a new replica and is a voter again once it has caught up. Any state
-// that this process has observed is safe to use: it was observed after the data loss, and a voter
-// that had not started by then holds no Raft promises.
+// Raft state must not vote under its old identity (RAFT-16), so a voter starts a new cluster only
+// after passing through two bootstrap states:
+//    empty    until it has seen every other voter in the state `empty` or `waiting`
+//    waiting  (persisted) until it has seen every other voter in the state `waiting` or `started`
+// No voter starts before all voters have persisted `waiting`. So if a voter is `empty` while
+// another is `started`, the empty voter has lost its data. It then joins as a new replica, and
+// becomes a voter again once it has caught up.
 
 import { type Clock, type Logger, NetworkError, Notifier } from '@klamm/base/env'
 import type { BootstrapState } from './handshake.ts'
 import type { PeerHosts } from './peer-hosts.ts'
 
-/** Pause between polls, in ms: the first one, the increase per round, and the maximum. */
+/**
+ * The pause between polling rounds, in ms: its initial value, its increase per round, and its
+ * maximum.
+ */
 const pauseMs = { first: 50, more: 5, most: 300 }
 /** Voters that have not responded are logged once per this many polling rounds. */
 const logEveryRounds = 30
 
-/** `ask`: undecided, so poll again. `note`: persist the bootstrap state `waiting`. */
+/**
+ * The next bootstrap step. `ask`: poll the other voters again. `note`: persist the bootstrap state
+ * `waiting`. `start`: start as an initial voter. `join`: join an existing cluster as a new replica.
+ */
 export type Step = 'ask' | 'note' | 'start' | 'join'
 
-/** `others` has the other voters' bootstrap states; undefined for one that has not responded. */
+/**
+ * Decides the next bootstrap step. `others` holds the last known bootstrap state of each other
+ * voter, or undefined for a voter that has not responded. These states are safe to use even if they
+ * are outdated: this process observed them after any loss of its data, and a voter that had not
+ * started by then cannot be relying on any vote or acknowledgement from this voter.
+ */
 export function nextStep(
   own: Exclude<BootstrapState, 'started'>,
   others: readonly (BootstrapState | undefined)[],
@@ -34,7 +45,10 @@ export function nextStep(
 export interface BootstrapOptions {
   /** The ids of the other voters. */
   readonly others: readonly number[]
-  /** False: an empty voter only joins an existing cluster. Default: true. */
+  /**
+   * If false, a voter with an empty data directory never creates a new cluster, and only joins an
+   * existing one. Default: true.
+   */
   readonly mayBootstrap?: boolean
   /** The network must already be listening. Its handshakes carry this voter's bootstrap state. */
   readonly network: Pick<PeerHosts, 'standing' | 'onCall' | 'ask'>

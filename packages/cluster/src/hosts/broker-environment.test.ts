@@ -122,7 +122,7 @@ test.each<[Variables, string]>([
   [{ KLAMM_BROKER_VOTERS: '1@a:1,1@b:1' }, 'lists broker 1 more than once'],
   [{ KLAMM_BROKER_VOTERS: '1@a' }, 'voters.1 (KLAMM_BROKER_VOTERS) must be host:port'],
   [{ KLAMM_BROKER_PEERS_SECRET: undefined }, 'Set peers.secret or peers.tls'],
-  [{ KLAMM_BROKER_PEERS_SECRET_FILE: '/x' }, 'KLAMM_BROKER_PEERS_SECRET must not be set as well'],
+  [{ KLAMM_BROKER_PEERS_SECRET_FILE: '/x' }, 'KLAMM_BROKER_PEERS_SECRET is also set'],
   [{ KLAMM_BROKER_ZONE_FILE: '/no/such' }, 'KLAMM_BROKER_ZONE_FILE: cannot read /no/such'],
 ])('%j is rejected', (variables, message) => {
   expect(() => settingsOf(variables)).toThrow(message)

@@ -1,7 +1,7 @@
-// Reads a broker's settings from environment variables: `peers.previousSecret` is
-// KLAMM_BROKER_PEERS_PREVIOUS_SECRET, and the config `log.retention.hours` is
-// KLAMM_BROKER_CONFIG_LOG_RETENTION_HOURS. With the suffix _FILE, a variable names a file that has
-// the value.
+// Reads a broker's settings from environment variables. For example,
+// KLAMM_BROKER_PEERS_PREVIOUS_SECRET sets `peers.previousSecret`, and
+// KLAMM_BROKER_CONFIG_LOG_RETENTION_HOURS sets the Kafka config `log.retention.hours`. A variable
+// with the suffix _FILE holds the path of a file that contains the value.
 
 import { isIP } from 'node:net'
 import { ConfigError } from '@klamm/base/env'
@@ -15,7 +15,10 @@ import { brokerFileSchema } from './broker-schema.ts'
 export type Variables = Readonly<Record<string, string | undefined>>
 
 export interface BrokerEnvironment {
-  /** In the shape of the broker file; not yet validated. */
+  /**
+   * The settings from the environment, structured like the broker config file and not yet
+   * validated.
+   */
   readonly values: object
   /** `HOSTNAME`, which is the pod's name in Kubernetes. */
   readonly hostname: string | undefined
@@ -50,7 +53,7 @@ export function readEnvironment(variables: Variables): BrokerEnvironment {
       const plainName = name.replace(/_FILE$/, '')
       const setting = direct ?? settingOf(plainName, settings) ?? unknown(plainName, settings)
       if (direct === undefined && own.some(other => other.name === plainName))
-        throw new ConfigError(`${plainName} must not be set as well; set only one of the two`)
+        throw new ConfigError(`${plainName} is also set; set only one of the two variables`)
       setAt(
         values,
         setting.path,
@@ -61,7 +64,8 @@ export function readEnvironment(variables: Variables): BrokerEnvironment {
       throw new ConfigError(`${excerpt(name)}: ${error.message}`, { cause: error })
     }
   }
-  // Some images, such as Next.js's, set HOSTNAME=0.0.0.0, which would give every instance id 0.
+  // Ignore a HOSTNAME that is an IP address. Some images, such as Next.js's, set HOSTNAME=0.0.0.0,
+  // so with `id: hostname` every instance would get broker id 0.
   const { HOSTNAME: name = '' } = variables
   return { values, hostname: name === '' || isIP(name) !== 0 ? undefined : name }
 }
@@ -86,7 +90,10 @@ function settingOf(name: string, settings: ReadonlyMap<string, Setting>): Settin
   return isKnown ? { path: ['config', config], schema: { type: 'string' } } : undefined
 }
 
-/** As in Apache Kafka's container image: `_` is a dot, `__` an underscore and `___` a hyphen. */
+/**
+ * Converts a variable name to a config name. As in Apache Kafka's container image, `_` stands for a
+ * dot, `__` for an underscore and `___` for a hyphen.
+ */
 function configOf(name: string): string {
   const words = name.slice(configPrefix.length).toLowerCase()
   return words.replaceAll(/_{1,3}/g, run => '._-'.charAt(run.length - 1))

@@ -9,8 +9,8 @@ import { type BrokerSettings, brokerSettings } from './broker-settings.ts'
 export { brokerFileSchema }
 
 /**
- * Parses and validates YAML; `environment` overrides its keys. Throws ConfigError with the key, the
- * problem and the valid form.
+ * Parses and validates a broker config file; settings in `environment` override those in the file.
+ * Throws a ConfigError that names the key, the problem and the expected format.
  */
 export function readBrokerFile(text: string, environment?: BrokerEnvironment): BrokerSettings {
   const file = readYaml(text, 'broker', brokerFileSchema())

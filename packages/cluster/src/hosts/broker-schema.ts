@@ -1,5 +1,5 @@
-// The settings of one broker of a multi-host cluster: the keys of its file, the options of
-// `startBroker` and, by the same names, its environment variables.
+// The schema of the settings of one broker in a multi-host cluster. The same names are used for the
+// keys of the broker config file, the options of `startBroker` and the environment variables.
 
 import { type Address, hostProblem } from '@klamm/base/env'
 import { securityProtocols } from '@klamm/broker/config'
@@ -33,9 +33,10 @@ const peerTls = z.strictObject({
   keystorePassword: nonEmpty.optional().describe('The password of the key store.'),
   keyPassword: nonEmpty
     .optional()
-    .describe('The password of the private key, if it is not that of the key store.'),
+    .describe('The password of the private key, if it differs from the key store password.'),
   truststore: nonEmpty.describe(
-    'A file with the CA, which must sign certificates only for the brokers of this cluster.',
+    'A file with the CA certificate. This CA must issue certificates only to this ' +
+      "cluster's brokers.",
   ),
   truststorePassword: nonEmpty.optional().describe('The password of the trust store.'),
   name: z
@@ -56,8 +57,8 @@ const clientListener = listener.extend({
 })
 
 /**
- * A password is too weak as the secret: an eavesdropper can brute-force it offline from a recorded
- * handshake.
+ * The secret must be long and random. An ordinary password is too weak, because an eavesdropper
+ * could brute-force it offline from a recorded handshake.
  */
 const secret = z
   .string()
@@ -100,7 +101,7 @@ export const brokerSchema = z.strictObject({
     .min(0)
     .max(2_147_483_647)
     .describe(
-      'The broker id, unique in the cluster. The word `hostname` takes the number at the end of ' +
+      'The broker id, unique in the cluster. The value `hostname` uses the number at the end of ' +
         'the host name: 2 for `orders-2`.',
     ),
   cluster: z
@@ -153,7 +154,7 @@ export const brokerSchema = z.strictObject({
     .string()
     .min(16)
     .optional()
-    .describe('The bearer token that requests to those endpoints need; at least 16 characters.'),
+    .describe('The bearer token required by the `metrics` endpoints; at least 16 characters.'),
   slowRequestMs: z
     .number()
     .positive()

@@ -1,5 +1,5 @@
-// Combines a broker's settings from its file, the environment and a program's options, checks them
-// and fills in the defaults.
+// Combines a broker's settings from its config file, the environment and the options of
+// `startBroker`, validates them and fills in the defaults.
 
 import { isIP } from 'node:net'
 import { addressText, ConfigError } from '@klamm/base/env'
@@ -36,7 +36,7 @@ export interface BrokerSettings {
     readonly listen: TcpAddress
     readonly advertised: TcpAddress
     readonly tls: PeerValues['tls']
-    /** The preferred secret first. */
+    /** The shared secrets: `peers.secret` first, then `peers.previousSecret` if it is set. */
     readonly secrets?: readonly string[] | undefined
   }
   readonly voters: ReadonlyMap<number, TcpAddress>
@@ -56,7 +56,10 @@ export interface BrokerSources {
   readonly options?: object
 }
 
-/** Throws ConfigError with the key or variable, the problem and the valid form. */
+/**
+ * Throws a ConfigError that names the key or environment variable, the problem and the expected
+ * format.
+ */
 export function brokerSettings(sources: BrokerSources): BrokerSettings {
   const values = combined(sources)
   // Zod's JIT compilation does not pay off for a single parse.
@@ -143,7 +146,8 @@ function peersOf(
       `peers.advertise must be a reachable address, got the wildcard ${advertised.host}`,
     )
   }
-  // The broker's own DNS name may not resolve yet.
+  // If the advertised host is a DNS name, listen on all interfaces by default, because the name may
+  // not resolve yet.
   const isName = isIP(advertised.host) === 0 && !isLoopback(advertised.host)
   const listen = peers.listen ?? (isName ? { ...advertised, host: '0.0.0.0' } : advertised)
   if (secret !== undefined && tls !== undefined)

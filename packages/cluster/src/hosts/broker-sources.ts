@@ -22,7 +22,11 @@ export function combined(sources: BrokerSources): Values {
   }
 }
 
-/** The key for an error message, with the variable that set it or, if it is missing, can set it. */
+/**
+ * Returns the environment variable to mention in an error message about a setting: the variable
+ * that set it or, if the setting is missing and there is no config file, the variable that could
+ * set it. Returns undefined otherwise.
+ */
 export function labelOf(path: readonly PropertyKey[], sources: BrokerSources): string | undefined {
   const { file, environment, options } = sources
   if (environment === undefined || valueAt(options, path) !== undefined) return undefined
@@ -46,7 +50,10 @@ function withoutAlias(layer: object): Values {
   return { ...others, dataDirectory: data }
 }
 
-/** Undefined counts as not set. `voters` is replaced as a whole, like a list. */
+/**
+ * Merges the settings in `above` over those in `below`, recursively. An undefined value counts as
+ * not set. `voters` is replaced as a whole, like a list.
+ */
 function merged(below: Values, above: Values): Values {
   const entries = Object.entries(above).flatMap(([key, value]): [string, unknown][] => {
     if (value === undefined) return []
@@ -57,7 +64,10 @@ function merged(below: Values, above: Values): Values {
   return { ...below, ...Object.fromEntries(entries) }
 }
 
-/** Checks the `toString` tag, which also works for objects of another realm, as under Jest. */
+/**
+ * Whether `value` is a plain object. Checks the `toString` tag, which also works for objects from
+ * another VM context, such as under Jest.
+ */
 function isMapping(value: unknown): value is Values {
   return Object.prototype.toString.call(value) === '[object Object]'
 }
@@ -71,7 +81,7 @@ function ordinalOf(name: string): number {
   )
 }
 
-/** Kafka's form of `controller.quorum.voters`. */
+/** Parses a list of voters in the format of Kafka's `controller.quorum.voters`. */
 function votersOf(text: string, variable: string | undefined): Values {
   const name = variable === undefined ? 'voters' : `voters (${variable})`
   const voters = new Map<number, string>()

@@ -1,6 +1,6 @@
-// The handshake on a connection between brokers of different hosts: broker id, cluster id and
-// advertised address, which the other side may not know yet. One frame in each direction, followed
-// by the inter-broker protocol.
+// The handshake that opens a connection between brokers on different hosts. Each side sends one
+// frame, called a greeting, with its broker id, its cluster id and its advertised address, which
+// the other side may not know yet. The inter-broker protocol follows.
 
 import { Buffer } from 'node:buffer'
 import type { Address } from '@klamm/base/env'
@@ -46,7 +46,7 @@ export interface Greeting {
   readonly isClient?: boolean
 }
 
-/** Encodes a greeting with a length prefix, like all inter-broker frames. */
+/** Encodes a handshake message with a length prefix, like all inter-broker frames. */
 export function greetingFrame({ address, isClient, ...who }: Greeting): Uint8Array {
   const { host, port } = address
   const text = JSON.stringify({
@@ -61,7 +61,10 @@ export function greetingFrame({ address, isClient, ...who }: Greeting): Uint8Arr
   return frame
 }
 
-/** Throws DecodeError if the frame (without its length prefix) is not a valid greeting. */
+/**
+ * Decodes a handshake message. Throws DecodeError if the frame (without its length prefix) is
+ * invalid.
+ */
 export function readGreeting(frame: Uint8Array): Greeting {
   const parsed = greetingSchema.safeParse(parse(Buffer.from(frame).toString('utf8')), {
     jitless: true,

@@ -107,7 +107,7 @@ export class HostBroker {
     return { brokerId, report, trouble: this.#waitingFor() }
   }
 
-  /** Shuts down gracefully, see Broker. */
+  /** Shuts down gracefully. See `Broker.stop` for the meaning of `handOverMs`. */
   stop(handOverMs: number): Promise<void> {
     this.#waitingLog?.cancel()
     this.#stopped.abort(new Error('the broker stopped before it was ready'))
@@ -183,7 +183,8 @@ export class HostBroker {
   async #whenServing(): Promise<void> {
     await this.#opened
     await this.#broker?.ready()
-    // Wait for all voters, so that a new topic gets all its replicas, with leaders on every broker.
+    // In a new cluster, wait until all voters are unfenced, so that the first topics get all their
+    // replicas and their leaders are spread over all brokers.
     const endMs = nodeClock.monotonicMs() + firstVotersMs.most
     const isServing = (id: number) => this.#broker?.quorum.image.cluster.isUnfenced(id)
     const voters = [...this.#settings.voters.keys()]

@@ -1,4 +1,4 @@
-// @klamm/cluster/hosts: one broker of a cluster on several hosts.
+// @klamm/cluster/hosts: runs one broker of a multi-host cluster.
 
 export { readEnvironment } from './broker-environment.ts'
 export { readBrokerFile } from './broker-file.ts'

@@ -87,7 +87,7 @@ test('a configuration that takes one broker for another is noticed', async () =>
   const one = await broker(1)
   const two = await broker(2, { contacts: new Map([[3, one.address]]) })
   const call = two.network.connect({ kind: 'peer', brokerId: 3 })
-  await expect(call).rejects.toThrow(/broker 1 is at 127.0.0.1:\d+, not 3/)
+  await expect(call).rejects.toThrow(/127.0.0.1:\d+ is broker 1, expected 3/)
 })
 
 test('who does not greet like a broker is disconnected', async () => {

@@ -1,6 +1,7 @@
-// The inter-broker network of a multi-host cluster: `peer` addresses over TCP. Every connection
-// starts with a greeting, from which brokers learn addresses that are not configured and detect
-// brokers of another cluster. The clients of `startBroker` connect here too.
+// The inter-broker network of a multi-host cluster: maps broker ids (`peer` addresses) to TCP
+// connections. Every connection starts with a handshake, from which brokers learn addresses that
+// are not configured and detect brokers of another cluster. Clients created through `startBroker`
+// also connect to this port.
 
 import {
   type Address,
@@ -34,7 +35,10 @@ export interface PeerHostsOptions {
   /** The peer address that a broker registered in the cluster metadata. */
   readonly registered: (brokerId: number) => Address | undefined
   readonly sockets: Network
-  /** The certificate name required of broker `{id}`; undefined accepts any name. */
+  /**
+   * The name that a peer's certificate must have, with `{id}` standing for the peer's broker id. If
+   * undefined, any name is accepted.
+   */
   readonly certificateName?: string | undefined
   readonly clock: Clock
   readonly log: Logger
@@ -49,7 +53,10 @@ const refusalPauseMs = 10_000
 /** Limits how many addresses are learned from handshakes; no cluster has this many brokers. */
 const maxLearned = 10_000
 
-/** After bootstrap: how long to retry connections to other voters, and the backoff, in ms. */
+/**
+ * How long to retry connections to the other voters right after a new cluster was bootstrapped, and
+ * the pause between attempts, in ms.
+ */
 const starting = { forMs: 200, pauseMs: 5 }
 
 const usesTls = 'that broker uses peers.secret or peers.tls, and this one uses neither'
@@ -63,8 +70,8 @@ export class PeerHosts implements Network {
   readonly #problems = new Map<number, string>()
   #onClient: ((stream: ByteStream) => void) | undefined
   /**
-   * The deadline for retrying connections to starting voters. Undefined: the retry period starts
-   * with the next connection attempt.
+   * The deadline for retrying connections to voters that are still starting. If undefined, the
+   * retry period starts with the next connection attempt.
    */
   #expectedUntilMs: number | undefined = Number.NEGATIVE_INFINITY
   standing: BootstrapState = 'started'
@@ -86,8 +93,9 @@ export class PeerHosts implements Network {
   }
 
   /**
-   * The network for clients that have a broker's credentials, and therefore all permissions. They
-   * connect to peer addresses, and their connections are accepted only while this network listens.
+   * The network for clients that authenticate with a broker's credentials, and therefore have all
+   * permissions. These clients connect to the inter-broker port, which accepts them only while
+   * this object is listening.
    */
   readonly clients: Network = {
     listen: async (address, onStream) => {
@@ -188,7 +196,7 @@ export class PeerHosts implements Network {
         return { stream, greeting }
       }
       stream.destroy()
-      const who = `broker ${greeting.brokerId} is at ${addressText(found)}, not ${brokerId}`
+      const who = `${addressText(found)} is broker ${greeting.brokerId}, expected ${brokerId}`
       throw new NetworkError('unreachable', who)
     } catch (error) {
       this.#learned.delete(brokerId)

@@ -37,7 +37,7 @@ async function peerSockets(
 ): Promise<Network> {
   if (secrets !== undefined) return peerSecretNetwork(secrets, log, options)
   if (tls === undefined) return new SocketNetwork(options)
-  // Imported lazily: the readers of key stores are large.
+  // Imported lazily, because the code that parses key stores is large.
   const { peerTlsNetwork } = await import('./peer-tls.ts')
   return peerTlsNetwork(tls, log, undefined, options)
 }

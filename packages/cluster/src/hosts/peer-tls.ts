@@ -1,6 +1,6 @@
-// Mutual TLS between brokers on several hosts. Both directions trust only the CAs in
-// `peers.tls.truststore`, so a client's certificate is of no use here (SEC-3). The greeting
-// identifies the broker, and `peers.tls.name` ties that id to the certificate.
+// Mutual TLS between brokers on several hosts. Both sides of a connection trust only the CAs in
+// `peers.tls.truststore`, so a certificate issued to a Kafka client is not accepted here (SEC-3). A
+// broker states its id in the handshake, and `peers.tls.name` ties that id to its certificate.
 
 import type { Logger } from '@klamm/base/env'
 import {
@@ -26,7 +26,8 @@ const keys: Readonly<Record<string, keyof PeerTls>> = {
 }
 
 /**
- * Throws ConfigError. While the network listens, the files are checked for changes every `checkMs`.
+ * Creates the TLS network for inter-broker connections. While it listens, the key store and trust
+ * store files are checked for changes every `checkMs`. Throws ConfigError.
  */
 export function peerTlsNetwork(
   tls: PeerTls,

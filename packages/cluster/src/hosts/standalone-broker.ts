@@ -1,4 +1,5 @@
-// The broker of `klamm broker`: it logs to standard output and serves metrics by default.
+// The broker that the `klamm broker` command runs. It logs to standard output and serves metrics by
+// default.
 
 import type { Logger } from '@klamm/base/env'
 import { createLogger } from '@klamm/base/node'
@@ -39,7 +40,10 @@ export async function startHostBroker(
   }
 }
 
-/** If several brokers share a host, the first one gets the default port. */
+/**
+ * Starts the metrics server. If no address is configured and several brokers share a host, only the
+ * first broker gets the default port; the others serve no metrics.
+ */
 async function openServer(
   { metrics, metricsToken: token }: BrokerSettings,
   states: RequestStates,

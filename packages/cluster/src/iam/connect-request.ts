@@ -14,7 +14,7 @@ export interface SigningOptions {
   readonly secretAccessKey: string
   readonly sessionToken?: string | undefined
   readonly region: string
-  /** Unix time. */
+  /** The current time, in ms since the Unix epoch. */
   readonly nowMs: number
   /** Default: 15 minutes. */
   readonly lifetimeMs?: number

@@ -23,14 +23,20 @@ import {
   wrongService,
 } from './sigv4.ts'
 
-/** Several times the size of a request with the longest session tokens. */
+/**
+ * The maximum length of an IAM message or token. It is several times the length of a request with
+ * the longest AWS session token.
+ */
 const maxTextLength = 32 * 1024
 
 export class IamAuthenticator {
   readonly #keys: AccessKeys | 'any'
   readonly #log: Logger
 
-  /** With `any` as the keys, signatures are not verified, and the user is the access key id. */
+  /**
+   * If `keys` is 'any', signatures are not verified, and the access key id is used as the user
+   * name.
+   */
   constructor(keys: AccessKeys | 'any', log: Logger) {
     this.#keys = keys
     this.#log = log

@@ -8,18 +8,24 @@ import type { AccessKey, AccessKeys } from './sigv4.ts'
 
 interface Section {
   readonly name: string
-  /** The file and line of the header, for messages. */
+  /** The file name and line number of the section's header, for error messages. */
   readonly at: string
   readonly settings: Map<string, { readonly value: string; readonly at: string }>
 }
 
-/** Other settings, such as `region` and `aws_session_token`, are for AWS's tools. */
+/**
+ * The settings that Klamm reads. Others, such as `region` and `aws_session_token`, are meant for
+ * AWS's tools and are ignored.
+ */
 const settingNames = ['aws_access_key_id', 'aws_secret_access_key', 'principal']
 
 /** `#` and `;` begin a comment at the start of a line or after a space, as in AWS's SDKs. */
 const comment = /(?:^|\s)[#;].*/
 
-/** Invisible characters, which arrive with copied text. */
+/**
+ * Matches invisible characters, which are often included by accident when text is copied and
+ * pasted.
+ */
 const invisible = /[\p{Cc}\p{Cf}\u00a0]/u
 
 /**
@@ -67,7 +73,8 @@ export function openKeysFile(path: string, log: Pick<Logger, 'info' | 'warn'>): 
 }
 
 /**
- * A fingerprint that changes when the file does. Constant for a pipe, which can be read only once.
+ * Returns a fingerprint that changes whenever the file changes. For a pipe the fingerprint is
+ * constant, which prevents a reload, because a pipe can be read only once.
  */
 function versionOf(path: string): string {
   try {
@@ -102,7 +109,7 @@ function sectionsOf(text: string, path: string): readonly Section[] {
     const at = `${path}: line ${i + 1}`
     if (line === '') continue
     if (line.startsWith('[') && line.endsWith(']')) {
-      // ~/.aws/config writes `[profile NAME]`.
+      // Also accept section headers of the form `[profile NAME]`, as used in ~/.aws/config.
       const name = line.slice(1, -1).trim()
       sections.push({ name: unquoted(name.replace(/^profile\s+/, '')), at, settings: new Map() })
       continue

@@ -1,4 +1,4 @@
-// A listener's `sasl.iam.*` configs, and the combinations that are rejected as unsafe.
+// Reads a listener's `sasl.iam.*` configs, and rejects unsafe combinations of them.
 
 import { ConfigError } from '@klamm/base/env'
 import { type ListenerPlan, listenerValue } from '@klamm/broker/config'
@@ -40,7 +40,7 @@ export function checkIamSettings(
   if (enabled.length === 0 && plans.some(plan => hasKeys(plan, config))) {
     throw new ConfigError(
       'IAM access keys are configured, but no listener uses them: add a SASL_SSL listener, and ' +
-        'AWS_MSK_IAM or OAUTHBEARER to sasl.enabled.mechanisms',
+        'add AWS_MSK_IAM or OAUTHBEARER to sasl.enabled.mechanisms',
     )
   }
   for (const plan of enabled) {

@@ -1,5 +1,6 @@
-// Verifies AWS Signature Version 4, in the Authorization header or in a presigned URL. Synchronous,
-// with the time as an argument. No result contains a secret or text from the request.
+// Verifies AWS Signature Version 4, in the Authorization header or in a presigned URL. The
+// functions are synchronous and take the current time as an argument. Their results never contain a
+// secret or text from the request.
 
 import { Buffer } from 'node:buffer'
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto'
@@ -20,7 +21,7 @@ export interface SignedRequest {
   readonly method: string
   /** The path and the query as received, still percent-encoded. */
   readonly target: string
-  /** By lower-case name, as in Node's `headersDistinct`. */
+  /** The request headers, keyed by lower-case name, as in Node's `headersDistinct`. */
   readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>
   /** Default: empty. */
   readonly body?: Uint8Array | undefined
@@ -28,9 +29,9 @@ export interface SignedRequest {
 
 export interface VerifyOptions {
   readonly keys: AccessKeys
-  /** The signing names that are accepted, such as `kafka`. */
+  /** The AWS service names that a signature may be scoped to, such as `kafka`. */
   readonly services: readonly string[]
-  /** Unix time. */
+  /** The current time, in ms since the Unix epoch. */
   readonly nowMs: number
 }
 
@@ -51,23 +52,23 @@ export interface Rejected {
   readonly message: string
 }
 
-/** What a request claims about its signature. Nothing in it has been verified. */
+/** The signature fields parsed from a request. None of them has been verified. */
 export interface Signature {
   readonly accessKeyId: string
   readonly region: string
   readonly service: string
-  /** As signed: 20260102T030405Z. */
+  /** The signing time as it appears in the request, such as 20260102T030405Z. */
   readonly date: string
   readonly signedMs: number
   readonly lifetimeMs: number
   readonly signedHeaders: readonly string[]
-  /** In hex. */
+  /** The signature itself, in hex. */
   readonly value: string
 }
 
 export const algorithm = 'AWS4-HMAC-SHA256'
 
-/** How far the client's clock may be ahead, as at AWS. */
+/** How far the client's clock may be ahead of the server's, in ms. AWS allows the same skew. */
 export const maxClockSkewMs = 5 * 60_000
 
 /**
@@ -76,7 +77,10 @@ export const maxClockSkewMs = 5 * 60_000
  */
 export const maxLifetimeMs = 15 * 60_000
 
-/** Checks the form, the service, the signature and the time, in that order. */
+/**
+ * Verifies a signed request. Checks the signature's format, the service name, the signature value
+ * and the expiry, in that order.
+ */
 export function verifyRequest(request: SignedRequest, options: VerifyOptions): Verified | Rejected {
   const signature = readSignature(request)
   if ('problem' in signature) return signature
@@ -111,7 +115,7 @@ export function readSignature(request: SignedRequest): Signature | Rejected {
     return problem('the credential must have the form KEY/DATE/REGION/SERVICE/aws4_request')
   }
   if (signedMs === undefined) return problem('X-Amz-Date must have the form 20260102T030405Z')
-  if (day !== date.slice(0, 8)) return problem('the credential must have the date of X-Amz-Date')
+  if (day !== date.slice(0, 8)) return problem('the credential date must match X-Amz-Date')
   // AWS's JavaScript signer sends fractional seconds if its credentials expire soon.
   if (!/^\d{1,7}(?:\.\d{1,20})?$/.test(expires)) {
     return problem('X-Amz-Expires must be a number of seconds')
@@ -143,7 +147,7 @@ export function remainingMs(signature: Signature, nowMs: number): number | Rejec
   )
 }
 
-/** The signature in hex that a holder of the secret computes for the request. */
+/** Computes the request's signature from the secret access key, and returns it in hex. */
 export function signatureOf(
   request: SignedRequest,
   signing: Pick<Signature, 'date' | 'region' | 'service' | 'signedHeaders'>,

@@ -1,5 +1,5 @@
-// A worker's view of the cancelled jobs. A job can only be cancelled after it was added, so the
-// worker reads back only as far as the oldest job that it receives.
+// Tracks which jobs are cancelled, for one worker. A job can only be cancelled after it was added,
+// so the worker does not read cancellations that are older than the oldest job it receives.
 
 import type { Timer } from '@klamm/base/env'
 import { KafkaError } from '../../errors.ts'
@@ -19,7 +19,10 @@ export class Cancellations {
   readonly #context: QueueContext
   readonly #reader: EventReader
   readonly #listener: CancellationListener
-  /** While the cancellations cannot be read, jobs start without waiting for them. */
+  /**
+   * In the states 'late' and 'stopped', the cancellations cannot be read, and jobs start without
+   * waiting for them to be read.
+   */
   #state: 'available' | 'late' | 'stopped' = 'available'
 
   constructor(context: QueueContext, listener: CancellationListener) {

@@ -26,11 +26,11 @@ export interface WorkerEvents<Data = unknown, Result = unknown> {
   failed: [job: Job<Data>, error: Error]
   /** A cancelled job was skipped or aborted. */
   cancelled: [job: Job<Data>]
-  /** A problem outside a handler. If the error is `fatal`, the worker has stopped. */
+  /** An error occurred outside a job handler. If the error is `fatal`, the worker has stopped. */
   error: [error: Error]
 }
 
-/** The parts of its queue that a worker uses. */
+/** The members of a queue that its workers use. */
 export interface WorkerQueue<Data, Result> {
   readonly context: QueueContext
   readonly producer: Producer
@@ -89,13 +89,15 @@ export class JobProcessor<Data, Result> {
       resolve()
     })
     this.#runs.set(message, run)
-    // From now on `#cancel` aborts the run, whether or not it has started.
+    // The run is now in `#runs`, so `#cancel` aborts it if a cancellation arrives later, whether or
+    // not the handler has started. This check finds cancellations that arrived earlier.
     if (this.#cancellations.has(job.id, addedAt)) {
       run.abort('cancelled', cancelled(job))
       return promise
     }
-    // After a long back-off the record is a copy with a later timestamp, and the job may have been
-    // cancelled before the copy was written.
+    // A job that is retried after a long backoff arrives as a copy of its record, with a later
+    // timestamp. It may have been cancelled before the copy was written, so read the cancellations
+    // since the job was first added.
     const sinceMs = earlierAttempts === undefined ? timestamp : (addedAt ?? timeOfId(job.id) ?? 0)
     const catchingUp = this.#cancellations.catchUp(sinceMs)
     if (catchingUp === undefined) run.start(this.#options.runner)
@@ -114,7 +116,9 @@ export class JobProcessor<Data, Result> {
     for (const run of [...this.#runs.values()]) run.abort('closing', error)
   }
 
-  /** Call after `abortAll`. No timer or event of a job outlives this call. */
+  /**
+   * Call this after `abortAll`. Once it has resolved, no job has a pending timer or emits an event.
+   */
   async close(): Promise<void> {
     for (const run of [...this.#runs.values()]) run.skipGracePeriod()
     await Promise.all([this.#cancellations.close(), this.#writer.flush()])
@@ -188,7 +192,10 @@ export class JobProcessor<Data, Result> {
     void this.#writer.write(event).then(() => this.#accept(message, job, reported))
   }
 
-  /** A result that cannot be stored does not fail the job, whose work is done. */
+  /**
+   * Encodes a job's result. If the result cannot be stored, the job does not fail, because its work
+   * is already done.
+   */
   #encode({ id }: Job<Data>, result: Result): { value: Uint8Array } | { error: string } {
     try {
       if (!(result instanceof MissingResult))

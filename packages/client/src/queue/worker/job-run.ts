@@ -1,5 +1,5 @@
-// One attempt of a job: the handler's call, its timeout and its abort signal. It decides how the
-// attempt ends, and does no I/O.
+// One attempt of a job: calls the handler, enforces the timeout and owns the abort signal. This
+// class decides how the attempt ends, and does no I/O.
 
 import type { Clock, Timer } from '@klamm/base/env'
 import { KafkaError } from '../../errors.ts'
@@ -97,9 +97,9 @@ export class JobRun<Data, Result> {
   }
 
   /**
-   * Aborts the attempt, which then ends with this cause whatever the handler returns: a handler
-   * that stops early has not done its work. The attempt ends when the handler finishes, or after a
-   * grace period.
+   * Aborts the attempt. The attempt ends when the handler finishes, or after a grace period. It
+   * then counts as aborted regardless of what the handler returns, because a handler that stops
+   * early has not done its work.
    */
   abort(type: AbortCause, error: Error): void {
     if (this.#state === 'ended' || this.#aborted !== undefined) return

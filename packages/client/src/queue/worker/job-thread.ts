@@ -4,7 +4,10 @@
 import type { MessagePort } from 'node:worker_threads'
 import type { Job, JobHandler } from '../types.ts'
 
-/** The parts of an error that can be sent between threads without losing its name. */
+/**
+ * An error's fields as a plain object, which can be sent between threads without losing the error's
+ * name.
+ */
 export interface ErrorFields {
   readonly name: string
   readonly message: string
@@ -13,7 +16,7 @@ export interface ErrorFields {
 }
 
 export interface ThreadTask {
-  /** A file URL. */
+  /** The file URL of the handler's module. */
   readonly module: string
   readonly job: Omit<Job, 'updateProgress'>
   readonly port: MessagePort

@@ -112,8 +112,8 @@ export class ThreadPool implements AsyncDisposable {
       // Threads start on demand; the worker's concurrency limits their number.
       maxThreads,
       idleTimeout: idleThreadMs,
-      // With atomics enabled, an idle thread would block its event loop, and so stall its
-      // connection pools.
+      // With atomics enabled, an idle thread would block its event loop, which would stall any
+      // connection pool that the handler has opened in that thread.
       atomics: 'disabled',
       recordTiming: false,
     })

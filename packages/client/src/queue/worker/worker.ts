@@ -1,4 +1,5 @@
-// The public worker: a share consumer whose records are jobs, with its events and its shutdown.
+// The public `Worker` class: a share consumer that processes each record as a job. Also emits the
+// worker's events and handles its shutdown.
 
 import { once, type Timer } from '@klamm/base/env'
 import { EventHub } from '../../consumer/events.ts'
@@ -30,7 +31,10 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
   readonly #processor: JobProcessor<Data, Result>
   readonly #threads: ThreadPool | undefined
   readonly #events: EventHub<WorkerEvents<Data, Result>>
-  /** The event hub passes a single array, so each listener is wrapped to spread it as arguments. */
+  /**
+   * `#events` passes an event's arguments as one array, so each listener is wrapped in a function
+   * that spreads the array. This map holds the wrapper of each listener.
+   */
   readonly #listeners = new Map<keyof WorkerEvents, Map<unknown, (args: never) => void>>()
   readonly #ready = Promise.withResolvers<void>()
   #readyCallers = 0
@@ -86,7 +90,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     return this.#isPaused
   }
 
-  /** Starts no more jobs in this worker. Running jobs continue. */
+  /** Stops this worker from starting new jobs. Running jobs continue. */
   pause(): void {
     this.#isPaused = true
     if (!this.#isClosing) this.#consumer.pause()
@@ -124,8 +128,9 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
   }
 
   /**
-   * Starts no more jobs, and waits for the running ones. After `timeoutMs` (default: 30 s) it
-   * aborts their signals and returns them to the queue. A handler must not await this.
+   * Stops starting new jobs, and waits for the running jobs to finish. After `timeoutMs` (default:
+   * 30 s), aborts the remaining jobs and returns them to the queue. A job handler must not await
+   * this method.
    */
   async close(options: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
     checkNames('close', options, ['timeoutMs'])

@@ -20,14 +20,19 @@ export interface SharePartitionId {
   readonly partition: number
 }
 
-/** `M` is the type of the message that the driver attaches to an acquired record. */
+/**
+ * One acquisition lock. `M` is the type of the message object that the share consumer creates for
+ * the acquired record.
+ */
 export class Acquisition<M> {
   readonly owner: AcquisitionOwner<M>
   readonly offset: number
-  /** Inclusive. */
+  /** The last offset that the lock covers, inclusive. */
   readonly lastOffset: number
   message: M | undefined
-  /** The application's decision; undefined while the application is still processing the record. */
+  /**
+   * How the application acknowledged the record; undefined while it is still processing the record.
+   */
   acknowledgement: Acknowledgement | undefined
   /** The acknowledgement that the request in flight carries for this lock. */
   sent: Acknowledgement | undefined
@@ -38,14 +43,15 @@ export class Acquisition<M> {
   /** The acknowledgement failed, but may have taken effect. */
   mayBeStored = false
   /**
-   * When to renew the lock and when it expires, in monotonic time. The broker started its timer
-   * earlier, so the lock has expired on the broker by `expiresAtMs`.
+   * When to renew the lock and when it expires, in monotonic time. The broker started its lock
+   * timer before this client did, so the lock has certainly expired on the broker by `expiresAtMs`.
    */
   renewAtMs = Number.POSITIVE_INFINITY
   expiresAtMs = Number.POSITIVE_INFINITY
   /**
    * The maximum number of locks that may be acknowledged in the same request as this lock. It is
-   * lowered after the broker rejects a request, to find out which lock was lost.
+   * lowered after the broker rejects a request, so that retrying with smaller requests reveals
+   * which lock was lost.
    */
   maxPerRequest = Number.POSITIVE_INFINITY
 
@@ -58,6 +64,6 @@ export class Acquisition<M> {
 
 export interface AcquisitionOwner<M> {
   readonly id: SharePartitionId
-  /** Queues the acknowledgement. Does nothing if the lock already has one or was lost. */
+  /** Queues the acknowledgement. Does nothing if the lock was already acknowledged or was lost. */
   acknowledge(acquisition: Acquisition<M>, acknowledgement: Acknowledgement): void
 }

@@ -7,8 +7,9 @@ export const renewalFraction = 1 / 3
 export const renewalSlackFraction = 1 / 12
 
 /**
- * How long handler slots stay reserved for the records of a non-waiting fetch, in ms. After that,
- * fetches from other leaders may fill the slots, so that a hung leader does not stop the consumer.
+ * How long free handler slots stay reserved for the records of a fetch that asks the broker to
+ * respond immediately, in ms. After this time, fetches from other leaders may fill the slots, so
+ * that a hung leader does not stall the consumer.
  */
 export const reservationMs = 200
 
@@ -22,7 +23,8 @@ export const waitWithLocksMs = 50
 
 /**
  * How long a record may wait for a free handler slot before it is released to other consumers, in
- * ms. Fetches that wait at several leaders can together return more records than there are slots.
+ * ms. Records have to wait when long-polling fetches to several leaders together return more
+ * records than there are free slots.
  */
 export const maxSurplusWaitMs = 100
 

@@ -1,5 +1,6 @@
-// The locks that a member holds in one partition at one leader: when they are renewed or expire,
-// and the acknowledgements that wait to be sent, merged into ranges.
+// Tracks the acquisition locks that a member holds on one partition at one leader: when each lock
+// must be renewed, when it expires, and which acknowledgements are waiting to be sent. Merges the
+// acknowledgements into offset ranges.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import {
@@ -85,7 +86,7 @@ export class PartitionLocks<M> implements AcquisitionOwner<M> {
     this.#enqueue(acquisition)
   }
 
-  /** Queues the renewals that are due, and gives up the locks that have expired. */
+  /** Queues the lock renewals that are due, and marks expired locks as lost. */
   check(nowMs: number): void {
     if (nowMs < this.#checkAtMs) return
     const slackMs = this.#durationMs * renewalSlackFraction
@@ -130,8 +131,9 @@ export class PartitionLocks<M> implements AcquisitionOwner<M> {
 
   /** Applies the broker's result for the request in flight. */
   onResult(error: ErrorName, terms: LockTerms): void {
-    // The broker applies all of a partition's acknowledgements or none. Resending them in halves
-    // isolates the lost locks, so that the other acknowledgements still succeed.
+    // If one lock was lost, the broker rejects all of the request's acknowledgements for the
+    // partition. Resending them in halves isolates the lost locks, so that the other
+    // acknowledgements still succeed.
     if (error === 'INVALID_RECORD_STATE' && this.#inFlight.length > 1) {
       this.#resend(Math.ceil(this.#inFlight.length / 2))
       return
@@ -171,7 +173,7 @@ export class PartitionLocks<M> implements AcquisitionOwner<M> {
     this.#queue = [...again, ...this.#queue]
   }
 
-  /** Gives up the locks of records that the application has not acknowledged. */
+  /** Marks the lock as lost for each record that the application has not acknowledged. */
   loseUndecided(loss: Loss): void {
     for (const acquisition of this.#held.values()) {
       if (acquisition.acknowledgement === undefined) this.#finish(acquisition, loss)
@@ -179,7 +181,8 @@ export class PartitionLocks<M> implements AcquisitionOwner<M> {
   }
 
   /**
-   * Gives up all locks, except those whose acknowledgement is in flight and still gets a result.
+   * Marks all locks as lost, except those whose acknowledgement is in flight: the broker's response
+   * determines what happens to them.
    */
   loseAll(loss: Loss): void {
     for (const acquisition of this.#held.values()) {
@@ -188,7 +191,10 @@ export class PartitionLocks<M> implements AcquisitionOwner<M> {
     this.#queue = []
   }
 
-  /** The session has ended, so the request in flight gets no result. */
+  /**
+   * Marks all locks as lost because the share session has ended. This includes the locks of the
+   * request in flight, whose response will not be applied.
+   */
   onSessionLost(loss: Loss): void {
     this.loseAll(loss)
     for (const acquisition of this.#inFlight) {

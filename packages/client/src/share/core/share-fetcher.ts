@@ -14,7 +14,8 @@ export type LeaderOf = (id: SharePartitionId) => number
 export class ShareFetcher<M> {
   readonly #options: ShareFetcherOptions<M>
   /**
-   * Ordered so that, among leaders with a backlog, the one least recently fetched from comes first.
+   * One share session per leader. Among the leaders that have a backlog, the one that was least
+   * recently fetched from comes first.
    */
   #sessions: ShareSession<M>[] = []
   #leaderCount = 0
@@ -24,7 +25,7 @@ export class ShareFetcher<M> {
     this.#options = options
   }
 
-  /** No session is open and no lock is held. */
+  /** Whether the fetcher has no open session and holds no lock. */
   get isUnused(): boolean {
     return this.#sessions.length === 0
   }
@@ -60,9 +61,10 @@ export class ShareFetcher<M> {
   }
 
   /**
-   * Returns the requests to send now, in order. The free handler slots are divided exactly among
-   * the leaders that have a backlog. Every other leader gets a long-polling fetch for an equal part
-   * of the slots. A long-polling fetch reserves no slots, because it usually returns nothing.
+   * Returns the requests to send now, in order. Leaders that have a backlog get fetches that
+   * together request exactly as many records as there are unreserved free handler slots. Every
+   * other leader gets a long-polling fetch for an equal share of the free slots. A long-polling
+   * fetch reserves no slots, because it usually returns nothing.
    */
   takeRequests(freeSlots: number, nowMs: number): SharePlan<M>[] {
     let unreserved = freeSlots

@@ -1,6 +1,6 @@
-// A member of a share group (KIP-932): builds its next heartbeat and applies the response.
-// Assignments are not exclusive, so nothing is revoked or confirmed, and a member keeps fetching
-// while it looks for its coordinator or rejoins.
+// The state of a member of a share group (KIP-932): builds the next heartbeat and applies its
+// response. Several members can share a partition, so a member never has to revoke partitions or
+// confirm an assignment. It also keeps fetching while it discovers its coordinator or rejoins.
 
 import { Backoff, type BackoffOptions, type Random } from '@klamm/base'
 import { actionFor, type GroupFailure } from '../../consumer/group/core/error-actions.ts'
@@ -54,7 +54,11 @@ export class ShareMembership {
     return { memberEpoch: this.#memberEpoch, isFull: this.#isFull, timeoutMs }
   }
 
-  /** A subscribed topic was created or has changed, so an assignment may follow soon. */
+  /**
+   * Resets the heartbeat interval that is used while waiting for partitions to its short initial
+   * value. Called when a new assignment is likely, such as after a subscribed topic was created or
+   * changed.
+   */
   expectAssignment(): void {
     this.#pollMs = firstAssignmentPollMs
   }
@@ -69,15 +73,16 @@ export class ShareMembership {
       result.assignment?.filter(each => each.partitions.length > 0) ?? this.#assignment
     if (this.#assignment.length >= Math.max(1, topicCount))
       return { kind: 'wait', waitMs: this.#intervalMs }
-    // Poll for the missing partitions: the coordinator assigns a partition only after its share
-    // state has been initialized.
+    // A subscribed topic has no assigned partitions yet, so send the next heartbeat early. The
+    // coordinator assigns a partition only after its share state has been initialized.
     const waitMs = Math.min(this.#pollMs, this.#intervalMs)
     this.#pollMs = waitMs * 1.5
     return { kind: 'wait', waitMs }
   }
 
   onFailure(error: GroupFailure): NextHeartbeat {
-    // The coordinator may have applied the heartbeat and sent an assignment that never arrived.
+    // Send a full heartbeat next, so that the coordinator resends the assignment. It may have
+    // applied the failed heartbeat and sent an assignment that never arrived.
     this.#isFull = true
     const action = actionFor(this.#memberEpoch === 0 ? 'consumerJoin' : 'consumerHeartbeat', error)
     if (action === 'fail') return { kind: 'fail' }

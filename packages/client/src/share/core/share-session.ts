@@ -1,6 +1,6 @@
-// A member's share session with one leader (KIP-932): its epoch, its partitions, and the one fetch
-// and one acknowledgement that may be in flight. Both requests use the same connection. Losing that
-// connection ends the session and all of its locks.
+// A member's share session with one leader (KIP-932). Tracks the session epoch, the partitions, and
+// the requests in flight: at most one ShareFetch and one ShareAcknowledge. Both requests use the
+// same connection. Losing that connection ends the session and all of its locks.
 
 import { Backoff, type BackoffOptions, backoffMs, type Random } from '@klamm/base'
 import { type ErrorName, isInvalidMetadata } from '@klamm/protocol/errors'
@@ -22,7 +22,7 @@ export interface FetchPlan<M> {
 export interface AcknowledgePlan<M> {
   readonly kind: 'acknowledge'
   readonly session: ShareSession<M>
-  /** -1 closes the session. */
+  /** The share session epoch; -1 closes the session. */
   readonly epoch: number
   readonly partitions: readonly PartitionAcknowledgements<M>[]
 }
@@ -83,7 +83,7 @@ export class ShareSession<M> {
   }
 
   /**
-   * Whether this broker has no assigned partitions, no locks of this member and no open session.
+   * Whether this member has no assigned partitions, no locks and no open session on this broker.
    */
   get isUnused(): boolean {
     return this.#epoch === 0 && this.#acknowledge === undefined && this.#partitions.size === 0
@@ -212,7 +212,10 @@ export class ShareSession<M> {
     if (isInvalidMetadata(error)) known.locks.loseAll(error)
   }
 
-  /** `errorOf` returns the response's error for a partition of the request. */
+  /**
+   * Applies a ShareAcknowledge response. `errorOf` returns the response's error for a given
+   * partition.
+   */
   onAcknowledged(errorOf: (id: SharePartitionId) => ErrorName, terms: LockTerms): void {
     const plan = this.#acknowledge
     this.#acknowledge = undefined
@@ -224,13 +227,13 @@ export class ShareSession<M> {
     }
   }
 
-  /** The request failed as a whole, or got no response. */
+  /** Called when a request failed with a top-level error or received no response. */
   onFailed(loss: Loss, nowMs: number): void {
     this.end(loss)
     this.#notBeforeMs = nowMs + this.#backoff.failed()
   }
 
-  /** Forgets the session and gives up its locks. The next fetch opens a new one. */
+  /** Discards the session and marks its locks as lost. The next fetch opens a new session. */
   end(loss: Loss): void {
     this.#epoch = 0
     this.#fetch = undefined

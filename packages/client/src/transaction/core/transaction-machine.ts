@@ -1,11 +1,11 @@
-// The state of a transactional producer: which request its transaction coordinator gets next, which
+// The state of a transactional producer: which request to send to the coordinator next, which
 // partitions may be written to, and what each response means for the transaction (KIP-98, KIP-890).
 //
 //   uninitialized ─▶ ready ─▶ open ─▶ committing ─▶ ready or uninitialized
 //                               └─────────┴─▶ aborting ─▶ ready or uninitialized;  any ─▶ failed
 //
-// Every rejection leads to an abort, and the response to the abort shows whether the producer is
-// fenced. One request is in flight at a time.
+// If the coordinator rejects a request with a non-retriable error, the producer aborts. The abort's
+// response shows whether the producer is fenced. At most one request is in flight at a time.
 
 import { assert, present } from '@klamm/base'
 import type { ProducerIdentity } from '../../producer/accumulator/batch.ts'
@@ -15,7 +15,7 @@ export type TransactionVersion = 1 | 2
 
 export type Phase = 'uninitialized' | 'ready' | 'open' | 'committing' | 'aborting' | 'failed'
 
-/** A Kafka error name or a client-side code, as in KafkaError. */
+/** An error. `code` is a Kafka error name or a client-side error code, as in KafkaError. */
 export interface Problem {
   readonly code: string
   readonly retriable: boolean
@@ -45,8 +45,8 @@ const fencing: ReadonlySet<string> = new Set([
 ])
 
 /**
- * Errors that a coordinator returns before it writes to its log. After any other error, the request
- * may have taken effect.
+ * Errors that the coordinator returns before writing to the transaction log, so the request had no
+ * effect. After any other error, the request may have taken effect.
  */
 const withoutEffect: ReadonlySet<string> = new Set([
   ...fencing,
@@ -76,7 +76,10 @@ export class TransactionMachine<P extends Problem> {
   readonly #newPartitions = new Map<string, Partition>()
   readonly #groups = new Set<string>()
   readonly #newGroups = new Set<string>()
-  /** A request of this transaction may have been sent, so the coordinator must end it. */
+  /**
+   * Whether a request may have been sent for this transaction. If so, committing or aborting the
+   * transaction requires an EndTxn request to the coordinator.
+   */
   #hasStarted = false
   /**
    * Whether an unanswered request may still reach a broker. Under transaction version 1, such a
@@ -116,7 +119,10 @@ export class TransactionMachine<P extends Problem> {
     return this.#nextRequest() !== undefined
   }
 
-  /** Returns the outcome of the current transaction once, as soon as it is known. */
+  /**
+   * Returns whether the current transaction committed, aborted or has an unknown result, as soon as
+   * this is decided. The value is returned only once; all other calls return undefined.
+   */
   takeOutcome(): Outcome<P> | undefined {
     const outcome = this.#outcome
     this.#outcome = undefined
@@ -186,7 +192,7 @@ export class TransactionMachine<P extends Problem> {
     else if (this.#phase === 'committing') this.#end({ kind: 'aborted', cause }, 'aborting')
   }
 
-  /** The producer can no longer be used. */
+  /** Marks the producer as permanently failed, so that it can no longer be used. */
   fail(cause: P): void {
     if (this.#phase === 'failed') return
     if (this.#mayBeCommitted) this.#outcome = { kind: 'unknown', cause }
@@ -197,7 +203,7 @@ export class TransactionMachine<P extends Problem> {
     this.#phase = 'failed'
   }
 
-  /** A TxnOffsetCommit request got no response. */
+  /** Records that a TxnOffsetCommit request received no response. */
   offsetCommitLost(): void {
     this.#hasLostRequest = true
   }
@@ -228,13 +234,17 @@ export class TransactionMachine<P extends Problem> {
     const request = this.#completed()
     if (request === undefined) return
     if (request.kind === 'commit' && !withoutEffect.has(problem.code)) this.#isInDoubt = true
-    // Under transaction version 1 there is nothing to abort if no partition was added.
+    // Under transaction version 1, the coordinator rejects an abort with INVALID_TXN_STATE if no
+    // partition was added. There is then nothing to abort, so treat the abort as successful.
     const isEmpty = this.#version === 1 && problem.code === 'INVALID_TXN_STATE' && !this.#isInDoubt
     if (request.kind === 'abort' && isEmpty) this.#ended('abort', undefined)
     else if (!problem.retriable) this.#gaveUp(request, problem)
   }
 
-  /** There was no response. `wasSent`: the request may have reached the coordinator. */
+  /**
+   * Called when the request received no response. `wasSent` is true if the request may have reached
+   * the coordinator.
+   */
   unanswered(problem: P, wasSent: boolean): void {
     const request = this.#completed()
     if (request === undefined) return
@@ -266,7 +276,10 @@ export class TransactionMachine<P extends Problem> {
     return groupId === undefined ? undefined : { kind: 'addOffsets', groupId }
   }
 
-  /** Returns the request in flight, unless the producer has failed meanwhile. */
+  /**
+   * Clears and returns the request in flight. Returns undefined if the producer has failed
+   * meanwhile.
+   */
   #completed(): CoordinatorRequest | undefined {
     const request = present(this.#inFlight, 'a response arrived with no request in flight')
     this.#inFlight = undefined
@@ -286,8 +299,8 @@ export class TransactionMachine<P extends Problem> {
 
   #ended(kind: 'commit' | 'abort', next: ProducerIdentity | undefined): void {
     if (next !== undefined) this.#adopt(next)
-    // A new epoch fences late requests, and resets the sequence numbers, in which an abort may have
-    // left gaps.
+    // A new producer epoch fences requests that arrive late. It also resets the sequence numbers,
+    // which may have gaps after an abort.
     const needsEpoch = next === undefined && (kind === 'abort' || this.#hasLostRequest)
     this.#phase = needsEpoch ? 'uninitialized' : 'ready'
     this.#isInDoubt = false

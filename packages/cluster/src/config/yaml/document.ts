@@ -1,5 +1,6 @@
-// Parses the text of a YAML configuration file within fixed limits. Errors give a line and a
-// column. Unlike the parser's own messages, they never quote the file, which contains passwords.
+// Parses the text of a YAML configuration file, with limits on its size and nesting depth. Errors
+// report a line and a column. Unlike the parser's own messages, they never quote the file, which
+// may contain passwords.
 
 import { Buffer } from 'node:buffer'
 import { ConfigError } from '@klamm/base/env'
@@ -23,7 +24,10 @@ export const maxYamlBytes = 512 * 1024
  */
 const maxYamlTokens = 250_000
 
-/** Levels of nesting. The deepest valid setting is at level 4; the parser recurses per level. */
+/**
+ * The maximum nesting depth, which limits the parser's recursion. The deepest valid setting is at
+ * depth 4.
+ */
 export const maxYamlDepth = 32
 
 export interface YamlDocument {
@@ -40,7 +44,7 @@ const problems: Partial<Readonly<Record<ErrorCode, string>>> = {
   TAB_AS_INDENT: 'YAML does not allow tabs for indentation; use spaces',
   BAD_INDENT: 'the indentation is wrong, or a bracket is not closed',
   BAD_DQ_ESCAPE: `a backslash in double quotes begins an escape sequence; ${quoteIt}`,
-  BAD_SCALAR_START: `a plain value cannot begin with this character; ${quoteIt}`,
+  BAD_SCALAR_START: `an unquoted value cannot begin with this character; ${quoteIt}`,
   BLOCK_AS_IMPLICIT_KEY: `the indentation is wrong, or a value contains ': '; ${quoteIt}`,
   MULTILINE_IMPLICIT_KEY: "expected 'key: value', with a space after the colon",
   MISSING_CHAR: 'a colon and space, a comma, a closing quote or a closing bracket is missing',

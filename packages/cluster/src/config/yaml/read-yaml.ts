@@ -1,5 +1,5 @@
-// Reads the text of a broker file or a cluster.yaml, and recognizes the files that are passed in
-// their place by mistake.
+// Reads the text of a broker config file or a cluster.yaml. Detects when the user has passed the
+// wrong kind of file by mistake, such as a Kafka server.properties file.
 
 import { ConfigError } from '@klamm/base/env'
 import { parseYamlDocument } from './document.ts'

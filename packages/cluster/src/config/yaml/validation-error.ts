@@ -1,4 +1,5 @@
-// The message for settings that do not match their schema: the key, the rule and the value.
+// Builds the error message for settings that do not match their schema. The message names the key,
+// the rule that was violated and the value.
 
 import { ConfigError } from '@klamm/base/env'
 import type { z } from 'zod'
@@ -34,13 +35,15 @@ const secretKeys = new Set<PropertyKey>([
 ])
 
 /**
- * Matches a secret that a mistyped separator has made part of a key or of another setting's value.
+ * Matches a secret that has ended up inside a key, or inside another setting's value, because the
+ * user mistyped the separator between a key and its value.
  */
 const secretAssignment = /((?:password|secret|token|jaas\.config|\.key) ?[:=]).+/is
 
 /**
- * Returns a one-line message. `input` is the value that was validated against `schema`; `sourceOf`
- * names a value's origin.
+ * Returns a ConfigError with a one-line message. `input` is the value that was validated against
+ * `schema`. `sourceOf` returns where the setting at a given path was set, such as an environment
+ * variable.
  */
 export function validationError(
   issues: readonly z.core.$ZodIssue[],
@@ -74,7 +77,10 @@ function invalidValue(issue: z.core.$ZodIssue, input: unknown, source: string | 
   return `${at} ${ruleOf(issue)}${got}`
 }
 
-/** Messages that the schemas set themselves begin with "must". */
+/**
+ * Describes the rule that was violated. A message that begins with "must" is a custom message from
+ * the schema, and is used unchanged.
+ */
 function ruleOf(issue: z.core.$ZodIssue): string {
   if (issue.message.startsWith('must')) return issue.message
   switch (issue.code) {

@@ -1,6 +1,7 @@
-// Turns a YAML document into plain values, guided by the schema of the file. YAML guesses types
-// from spelling, so the password 007 would be the number 7 and the port "9092" a string. Here the
-// schema decides, and keys and choices match in any letter case. The caller validates the result.
+// Turns a YAML document into plain values, guided by the schema of the file. YAML infers types from
+// how a value is written, so the password 007 would be the number 7 and the port "9092" a string.
+// Here the schema determines the type instead. Keys and enum values are matched case-insensitively.
+// The caller validates the result.
 
 import {
   type Alias,
@@ -19,10 +20,13 @@ import { maxYamlDepth, type YamlDocument } from './document.ts'
 
 export type JsonSchema = z.core.JSONSchema.BaseSchema
 
-/** The limit on values after aliases are expanded. Ten lines of aliases can expand to billions. */
+/**
+ * The maximum number of values after YAML aliases are expanded. Ten lines of nested aliases can
+ * expand to billions of values.
+ */
 const maxYamlValues = 200_000
 
-/** The limit on characters of keys and values after aliases are expanded. */
+/** The maximum total length of all keys and values after YAML aliases are expanded. */
 const maxYamlCharacters = 4_000_000
 
 const booleans = new Map([
@@ -108,7 +112,10 @@ class ValueReader {
     }
   }
 
-  /** YAML appends an indented `key:value` without a space to the value on the line above. */
+  /**
+   * Rejects a setting that YAML has parsed as part of the previous value. This happens when a line
+   * is indented too far and has no space after its colon, as in `key:value`.
+   */
   #rejectSwallowedSetting(node: ParsedNode | null, { properties = {} }: JsonSchema): void {
     if (!isScalar(node) || node.type !== 'PLAIN') return
     const [start, end] = node.range
@@ -198,8 +205,8 @@ function scalarValue(
 }
 
 /**
- * Converts the YAML value of a Kafka config to a string, number or boolean, which is later
- * converted to a string.
+ * Converts the YAML value of a Kafka config to a string, number or boolean. Config validation later
+ * turns all of these into strings.
  */
 function configValue(value: unknown, source: string, key: string): unknown {
   if (`${value}` === source) return value
