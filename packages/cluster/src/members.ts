@@ -16,9 +16,9 @@ import type { NodeOptions } from './node/node-options.ts'
 import { emptiestZone } from './plan.ts'
 import type { CheckedSpec } from './spec.ts'
 
-/** Where the cluster record and the brokers' data are stored. */
+/** Where the cluster's membership (`ClusterRecord`) and the brokers' data are stored. */
 interface Place {
-  /** Undefined: everything is in memory. */
+  /** The directory, or undefined if everything is kept in memory. */
   readonly path: string | undefined
   readonly save: (record: ClusterRecord) => Promise<void>
 }
@@ -38,7 +38,7 @@ export class Members {
     this.#random = random
   }
 
-  /** Adds the opened resources to `stack`. Throws ConfigError, see ClusterDirectory. */
+  /** Adds the opened resources to `stack`. Throws ConfigError if `ClusterDirectory.open` does. */
   static async open(spec: CheckedSpec, stack: AsyncDisposableStack): Promise<Members> {
     const members = await Members.#open(spec, stack)
     if (spec.users.length === 0) return members
@@ -128,7 +128,7 @@ export class Members {
     if (path !== undefined) await markFirstStart(directoryOf(path, brokerId))
     await this.#change({ brokers: [...brokers, member], nextBrokerId: brokerId + 1 })
     const added = this.options().at(-1)
-    if (added === undefined) throw new ConfigError('there is no such broker')
+    if (added === undefined) throw new ConfigError('the added broker was not recorded')
     return added
   }
 

@@ -1,4 +1,4 @@
-// From a spec to the brokers of a cluster: ids, zones, voters. Pure.
+// Computes the ids, zones and voters of a new cluster's brokers from its spec. Does no I/O.
 
 import { voterCount } from '@klamm/broker/config'
 import type { CheckedSpec } from './spec.ts'

@@ -16,7 +16,10 @@ export type ClusterMode = 'inline' | 'worker' | 'process'
 
 const specSchema = z.strictObject({
   mode: z.enum(['inline', 'worker', 'process']).default('worker'),
-  /** A count or a list of names. A zone is a failure domain: a rack, a host, a data centre. */
+  /**
+   * The number of zones, or a list of their names. A zone is a failure domain, such as a rack, a
+   * host or a data centre.
+   */
   zones: z
     .union([z.number().int().min(1).max(26), z.array(z.string().min(1)).min(1).max(26)])
     .default(3),
@@ -28,8 +31,8 @@ const specSchema = z.strictObject({
    */
   port: z.number().int().min(0).max(65_535).default(0),
   /**
-   * One subnet per zone, such as `127.0.1.0/24`. Each broker gets its own address in it, and all
-   * use the same port.
+   * One subnet per zone, such as `127.0.1.0/24`. Each broker gets its own address in its zone's
+   * subnet, and all brokers use the same port.
    */
   subnets: z.array(z.cidrv4()).min(1).max(26).optional(),
   /**
@@ -51,7 +54,9 @@ const specSchema = z.strictObject({
    * How durable an acknowledged record is. `memory` needs no data directory and persists nothing.
    */
   durability: z.enum(['fsync', 'os', 'memory']).optional(),
-  /** Broker configs by Kafka's names; a few have other defaults here, see `defaultConfig`. */
+  /**
+   * Broker configs by their Kafka names. A few defaults differ from Kafka's; see `defaultConfig`.
+   */
   config: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).default({}),
   /** Default: the level of `logger`, or `warn`. */
   logLevel: z.enum(['debug', 'info', 'warn', 'error', 'silent']).optional(),
@@ -59,7 +64,10 @@ const specSchema = z.strictObject({
   logger: z.custom<ApplicationLogger>().optional(),
   /** The loopback port for metrics and health over HTTP; 0 picks a free port. Default: disabled. */
   metricsPort: z.number().int().min(0).max(65_535).optional(),
-  /** Client requests that take longer are logged with the time of each stage. Default: disabled. */
+  /**
+   * Client requests that take longer than this are logged, with the time spent in each processing
+   * stage. Default: disabled.
+   */
   slowRequestMs: z.number().positive().optional(),
   /** The heap limit of each broker in process mode. Buffers are allocated outside of it. */
   heapMiB: z.number().int().min(64).optional(),
@@ -106,7 +114,8 @@ export function checkSpec(spec: ClusterSpec): CheckedSpec {
   const said = checkedConfig(data.config)
   const subnets = subnetsOf(zones, data)
   const hosts = subnets === undefined ? [data.host] : [...subnets.values()].map(firstAddress)
-  // Validate the listeners with every host, since they may be invalid for any one of the hosts.
+  // Validate the listeners once for each host, because listeners that are valid on one host may be
+  // invalid on another.
   const [listeners = []] = hosts.map(host => listenersOf(said, { ...data, host }))
   for (const { port } of shifted(listeners, subnets === undefined ? brokers - 1 : 0)) {
     if (port > 65_535) {
@@ -132,7 +141,10 @@ export function checkSpec(spec: ClusterSpec): CheckedSpec {
   }
 }
 
-/** The listeners in `config`, or else one on `host` and `port`, with SASL if there are users. */
+/**
+ * Returns the listeners that are set in `config`. If none are set, returns a single listener on
+ * `host` and `port`, which uses SASL if the spec has users.
+ */
 function listenersOf(
   config: ReadonlyMap<string, string>,
   { host, port, subnets, users, allowUnauthenticated }: z.infer<typeof specSchema>,

@@ -86,7 +86,8 @@ async function sweep(stack: AsyncDisposableStack): Promise<void> {
 }
 
 /**
- * Loads only the launcher for this mode, so that this thread loads broker code only in inline mode.
+ * Imports only the launcher for the given mode, so that this thread does not load the broker's code
+ * unless the mode is inline.
  */
 async function newLauncher(mode: ClusterMode): Promise<Launcher> {
   if (mode === 'worker') return new (await import('./launch/launch-worker.ts')).WorkerLauncher()

@@ -1,5 +1,5 @@
-// In process mode, brokers and the parent's in-process clients connect over Unix sockets. All are
-// in one directory, with two sockets per broker.
+// In process mode, the brokers and the parent's in-process clients connect over Unix sockets. All
+// sockets are in one directory. Each broker has two: one for other brokers and one for clients.
 
 import { join } from 'node:path'
 import {

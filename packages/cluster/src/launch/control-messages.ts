@@ -1,4 +1,4 @@
-// The messages between a node in its own thread or process and its parent.
+// The messages exchanged between a broker's worker thread or child process and its parent.
 
 import type { MessagePort } from 'node:worker_threads'
 import type { NodeFaultList } from '../faults/fault.ts'
@@ -10,9 +10,9 @@ import type { UnreadChars } from './log-backlog.ts'
 /** The `workerData` of a node's worker thread. */
 export interface ThreadData {
   readonly options: NodeOptions
-  /** The message port to the parent's hub, which routes inter-broker connections. */
+  /** The message port over which the parent routes this broker's inter-broker connections. */
   readonly peers: MessagePort
-  /** The message port to the parent's hub, which routes in-process client connections. */
+  /** The message port over which the parent routes connections from in-process clients. */
   readonly clients: MessagePort
 }
 
@@ -32,15 +32,18 @@ export type ToNode =
 
 export type ToThread =
   | ToNode
-  /** The thread replies `frozen` and blocks while the shared value is 1. */
+  /** Pauses the thread: it replies with `frozen`, then blocks while `stillness` holds 1. */
   | { readonly kind: 'freeze'; readonly stillness: Int32Array }
 
-/** `operator` marks an error that the operator can fix (a ConfigError). */
+/**
+ * A message from a node to its parent. In a `notStarted` message, `operator` is true if the error
+ * is a ConfigError, which the operator can fix.
+ */
 export type FromNode =
   | { readonly kind: 'started'; readonly ports: readonly number[] }
   | { readonly kind: 'notStarted'; readonly message: string; readonly operator: boolean }
   | { readonly kind: 'ready' }
-  /** `unread` is in shared memory, so only a thread sends it, never a process. */
+  /** The `unread` counter is in shared memory, so only a thread sends it, never a process. */
   | { readonly kind: 'log'; readonly line: string; readonly unread?: UnreadChars }
   | { readonly kind: 'report'; readonly report: NodeReport }
   /** Acknowledges a `faults` message. */

@@ -1,4 +1,5 @@
-// Nodes in this event loop: the fastest to start, for tests and small embedded clusters.
+// Runs brokers on the caller's event loop (inline mode). This mode starts fastest, and is meant for
+// tests and small embedded clusters.
 
 import { ConfigError, type Environment, LocalNetwork, type StorageEngine } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
@@ -28,7 +29,8 @@ export class InlineLauncher implements Launcher {
   readonly #memories = new Map<number, MemoryEngine>()
 
   /**
-   * `endLimitMs` overrides how long a broker may take to close after a kill, or to flush on a stop.
+   * `endLimitMs` overrides two timeouts: how long a broker may take to close after it is killed,
+   * and how long it may take to flush during a graceful shutdown.
    */
   constructor(options: { readonly endLimitMs?: number } = {}) {
     this.#endLimitMs = options.endLimitMs

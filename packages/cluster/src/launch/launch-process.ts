@@ -1,4 +1,5 @@
-// Nodes in processes of their own, for production on one host and for tests of real crashes.
+// Runs each broker in its own child process (process mode). This mode is meant for production on a
+// single host, and for tests that need real crashes.
 
 import { fork } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
@@ -18,7 +19,10 @@ import { RemoteNode } from './remote-node.ts'
  */
 const threadPoolSize = process.platform === 'darwin' ? '8' : '16'
 
-/** V8 flags for an old space of `heapMiB`. The young generation takes another 3/16 of that. */
+/**
+ * Returns the V8 flags that limit the old space to `heapMiB`. The young generation uses an
+ * additional 3/16 of that size.
+ */
 export function heapFlags(heapMiB: number | undefined): string[] {
   if (heapMiB === undefined) return []
   return [`--max-old-space-size=${heapMiB}`, `--max-semi-space-size=${Math.ceil(heapMiB / 16)}`]
@@ -38,7 +42,8 @@ export class ProcessLauncher implements Launcher {
 
   /** Pass `socketDirectory` to adopt the directory of brokers that are already running. */
   static async open(socketDirectory?: string): Promise<ProcessLauncher> {
-    // Not in the data directory, because a socket path is limited to about 100 bytes.
+    // The sockets are not in the data directory, because a socket path is limited to about 100
+    // bytes.
     if (socketDirectory === undefined) return new ProcessLauncher(await TemporaryDirectory.create())
     return new ProcessLauncher(await TemporaryDirectory.adopt(socketDirectory))
   }

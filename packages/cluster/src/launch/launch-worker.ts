@@ -1,4 +1,4 @@
-// Nodes in worker threads, connected by message ports.
+// Runs each broker in its own worker thread (worker mode). Message ports connect the threads.
 
 import { Worker } from 'node:worker_threads'
 import { launchOptions, nodeClock, PortHub, PortNetwork, siblingUrl } from '@klamm/base/node'

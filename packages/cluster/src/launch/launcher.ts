@@ -9,11 +9,11 @@ import type { NodeOptions } from '../node/node-options.ts'
 export interface NodeEvents {
   /** Called when the node crashes, because of a disk failure or a bug. */
   readonly onFailure: (brokerId: number, error: Error) => void
-  /** Receives each log entry as a line of JSON, if the node has `forwardsLog`. */
+  /** Receives each log entry as a line of JSON, if the node's `forwardsLog` option is set. */
   readonly onLog?: (line: string) => void
 }
 
-/** `alone`: other brokers keep running and take over. `all`: the whole cluster stops. */
+/** `alone`: only this broker stops, and the others take over. `all`: the whole cluster stops. */
 export type StopKind = 'alone' | 'all'
 
 /** A running node. */

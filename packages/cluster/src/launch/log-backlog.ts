@@ -1,5 +1,6 @@
 // Limits the log lines that a broker's thread or process has sent but its parent has not read yet.
-// The application can block its event loop for any length of time, while the broker keeps logging.
+// The limit is needed because the application that embeds the cluster can block the parent's event
+// loop for any length of time, while the broker keeps logging.
 
 import { nodeClock } from '@klamm/base/node'
 

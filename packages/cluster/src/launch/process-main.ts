@@ -1,4 +1,5 @@
-// Entry point of a node's process; the compile cache comes first, as in thread-main.ts.
+// Entry point of a node's process. It enables the compile cache before it imports the broker's
+// code; thread-main.ts explains why.
 
 import { openCompileCache } from '@klamm/base/compile-cache'
 

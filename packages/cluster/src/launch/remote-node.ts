@@ -9,7 +9,7 @@ import type { NodeEvents, NodeHandle, StopKind } from './launcher.ts'
 
 /** The thread or process that a node runs in. */
 export interface NodeHost {
-  /** Sets the event handlers. `onExit` is called once, last. */
+  /** Sets the event handlers. `onExit` is called exactly once, after all other events. */
   handle(handlers: {
     readonly onMessage: (message: FromNode) => void
     readonly onExit: (reason: Error) => void
@@ -25,8 +25,9 @@ export interface NodeHost {
 }
 
 /**
- * How long a stop may take beyond the leadership transfer, in ms, before the node is killed. A hung
- * disk must not block the exit, and acknowledged records survive a kill.
+ * How long a graceful shutdown may take, in ms, in addition to the time allowed for leadership
+ * transfer. When this time is up the node is killed, so that a hung disk cannot block the exit.
+ * Killing is safe, because acknowledged records survive a kill.
  */
 export const flushLimitMs = 20_000
 

@@ -21,16 +21,16 @@ export interface NodeParent {
   post(message: FromNode): void
   /** Sends a log line, or drops it if the parent has too many unread lines. */
   readonly log: (line: string) => void
-  /** Calls back with each message from the parent, from now on. */
+  /** Registers a callback that receives every later message from the parent. */
   listen(onMessage: (message: ToNode) => void): void
   /** Closes the channel after the node has stopped. */
   leave(): void
 }
 
 /**
- * How long to wait for the lock on the node's directory, in ms. Only one process owns a cluster, so
- * the lock can only be held by a broker whose parent was killed. That broker shuts down gracefully
- * within this time.
+ * How long to wait for the lock on the node's data directory, in ms. Only one process owns a
+ * cluster at a time, so if the lock is held, the holder is an orphaned broker whose parent was
+ * killed. Such a broker shuts down gracefully and releases the lock within this time.
  */
 const leftOverMs = 30_000
 

@@ -15,14 +15,17 @@ const cleanUpAttempts = 3
 const cleanUpPauseMs = 100
 
 export async function runProcess(): Promise<void> {
-  // Ctrl-C reaches every process of the terminal; the parent stops the brokers gracefully.
+  // Ignore SIGINT. Ctrl-C sends it to the parent as well, which then stops the brokers gracefully.
   process.on('SIGINT', () => {})
 
   const [message] = await once(process, 'message')
   const data = message as ProcessData
   const { options, socketDirectory } = data
 
-  /** Resolves when the last message has been sent, which `process.exit` would not wait for. */
+  /**
+   * Resolves when the latest message to the parent has been sent. It is awaited before exiting,
+   * because `process.exit` does not wait for pending messages.
+   */
   let said = Promise.resolve()
 
   const post = (news: FromNode): void => {
@@ -40,7 +43,7 @@ export async function runProcess(): Promise<void> {
     listen: (onMessage: (told: ToNode) => void) => {
       process.on('message', (told: ToNode) => onMessage(told))
       process.on('SIGTERM', () => onMessage({ kind: 'stop', how: 'alone' }))
-      // The parent has exited, so nothing else would ever stop this broker.
+      // Stop when the parent exits, because nothing else would ever stop this broker.
       const orphaned = (): void => onMessage({ kind: 'stop', how: 'all' })
       if (process.connected) process.on('disconnect', orphaned)
       else orphaned()
@@ -57,7 +60,10 @@ export async function runProcess(): Promise<void> {
   collectByAllMemory()
 }
 
-/** When the parent is gone, the last broker to stop removes its temporary directories. */
+/**
+ * Exits this process. If the parent has already exited, the last broker to stop first removes the
+ * parent's temporary directories.
+ */
 async function exit({ options: { dataDirectory }, socketDirectory }: ProcessData): Promise<never> {
   const paths = [socketDirectory, ...(dataDirectory === undefined ? [] : [dirname(dataDirectory)])]
   for (let attempt = 0; attempt < cleanUpAttempts && !process.connected; attempt++) {

@@ -1,4 +1,4 @@
-// A node in its worker thread.
+// The code that runs a node inside its worker thread.
 
 import { parentPort, workerData } from 'node:worker_threads'
 import { present } from '@klamm/base'

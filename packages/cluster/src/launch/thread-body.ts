@@ -8,7 +8,7 @@ import type { NodeHost } from './remote-node.ts'
 
 export type NodeThread = Pick<Worker, 'on' | 'postMessage' | 'terminate'>
 
-/** How long `kill` waits for the thread to freeze before terminating it, in ms. */
+/** How long `kill` waits for the thread to confirm a pause before terminating it, in ms. */
 export const freezeLimitMs = 1_000
 
 export class ThreadBody implements NodeHost {
@@ -55,12 +55,12 @@ export class ThreadBody implements NodeHost {
   }
 
   /**
-   * Freezes the thread before terminating it. Termination inside an LMDB call would abort the whole
-   * process: the call throws into a V8 isolate that no longer runs code.
+   * Pauses the thread before terminating it. Terminating the thread during an LMDB call would abort
+   * the whole process, because that call would throw into a V8 isolate that no longer runs code.
    */
   async kill(): Promise<void> {
     this.pause()
-    // A hung thread is terminated anyway.
+    // If the thread is hung and never confirms the pause, terminate it after a timeout.
     const timer = this.#clock.setTimer(freezeLimitMs, this.#frozen.resolve)
     await this.#frozen.promise
     timer.cancel()

@@ -1,5 +1,6 @@
-// Limits the wait for a broker in this event loop to end. Unlike a thread or a process it cannot be
-// terminated, and a write to a hung disk never completes.
+// Waits, with a timeout, for an inline broker to shut down. The timeout is needed because a write
+// to a hung disk never completes, and an inline broker, unlike a thread or a process, cannot be
+// terminated.
 
 import type { Logger } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'

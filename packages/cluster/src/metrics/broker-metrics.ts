@@ -1,5 +1,5 @@
-// Broker metrics under the names that dashboards and alerts for Apache Kafka use: the names that
-// Strimzi's exporter rules give Kafka's metrics.
+// Broker metrics. They have the names that Strimzi's exporter rules give to Apache Kafka's metrics,
+// because those are the names that Kafka dashboards and alerts use.
 
 import type { LeadershipReport, TopicCounts } from '@klamm/broker'
 import { type Metric, type Metrics, perBroker, type Sample } from './metric.ts'
@@ -74,7 +74,7 @@ const topics: Metrics = {
     ({ failedProduceRequests }) => failedProduceRequests,
   ),
   kafka_server_brokertopicmetrics_totalfetchrequests_total: perTopic(
-    'Fetch requests of consumers, counted once for each partition',
+    'Consumer fetch requests, counted once for each partition',
     ({ fetchRequests }) => fetchRequests,
   ),
   kafka_server_brokertopicmetrics_failedfetchrequests_total: perTopic(
@@ -92,12 +92,12 @@ const replication: Metrics = {
   kafka_server_replicamanager_leadercount: countLed('Partitions that the broker leads', () => true),
   kafka_server_replicamanager_offlinereplicacount: perBroker(
     'gauge',
-    'Offline replicas: lost and not yet re-replicated',
+    'Offline replicas, whose data was lost and has not been re-replicated yet',
     ({ replicas }) => replicas.filter(({ log }) => log === undefined).length,
   ),
   kafka_log_logmanager_offlinelogdirectorycount: perBroker(
     'gauge',
-    '1 when all replicas of the broker are offline because its data directory lacks them',
+    '1 when all replicas on the broker are offline because its data directory is missing them',
     ({ replicas }) => Number(replicas.length > 0 && replicas.every(({ log }) => log === undefined)),
   ),
   kafka_server_replicamanager_underreplicatedpartitions: countLed(
@@ -244,7 +244,7 @@ const network: Metrics = {
       ),
   ),
   kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent: eventLoopIdle(
-    'Idle fraction of the event loop of the broker since the last scrape, from 0 to 1',
+    'Idle fraction of the broker event loop since the last scrape, from 0 to 1',
   ),
   kafka_network_socketserver_networkprocessoravgidle_percent: eventLoopIdle(
     'Idle fraction of the event loop, which also handles the network, from 0 to 1',

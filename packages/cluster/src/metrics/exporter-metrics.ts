@@ -1,5 +1,6 @@
-// Topic and consumer group metrics under the names of kafka_exporter, with no separate process.
-// They describe the cluster and have no `broker` label, so a series continues after a failover.
+// Topic and consumer group metrics with the names that kafka_exporter uses, so that no separate
+// exporter process is needed. They describe the whole cluster and have no `broker` label, so a time
+// series continues after a failover.
 
 import type { GroupReport, LeadershipReport, ReplicaReport } from '@klamm/broker'
 import { type Metric, type Metrics, oncePerScrape, type Sample } from './metric.ts'
@@ -39,7 +40,10 @@ const ledPartitions = oncePerScrape((reports): readonly Led[] => {
   return [...led.values()]
 })
 
-/** Reported by the active controller only, because duplicates would be summed. */
+/**
+ * A cluster-wide gauge. Only the active controller reports it; otherwise a sum over all brokers
+ * would count the value several times.
+ */
 function ofCluster(
   help: string,
   samples: (cluster: NodeReport['cluster']) => readonly Sample[],
@@ -61,7 +65,7 @@ interface Committed {
   readonly lag: number | undefined
 }
 
-/** One entry per group: two brokers may report a group while its coordinator changes. */
+/** Deduplicates the groups, because two brokers may report one during a coordinator change. */
 const groupsOf = oncePerScrape((reports): readonly GroupReport[] => {
   const groups = reports.flatMap(report => report.groups)
   return [...new Map(groups.map(group => [group.groupId, group])).values()]

@@ -32,7 +32,7 @@ interface ProcessFamily {
 /** One registry per process, shared by all its clusters. */
 let processRegistry: Registry | undefined
 
-/** `topic` omits the per-partition series, which are most of the output. */
+/** The level of detail. `topic` omits the per-partition series, which are most of the output. */
 export type Level = 'partition' | 'topic'
 
 export async function metricsText(

@@ -106,8 +106,9 @@ async function respond(
 }
 
 /**
- * Guards against DNS rebinding: a web page can point its own host name at this machine and read
- * endpoints meant for local programs, but it cannot choose the Host header.
+ * Guards against DNS rebinding, in which a web page points its own host name at this machine to
+ * read endpoints that are meant for local programs. The page cannot choose the Host header, so on a
+ * loopback connection only `localhost` or an IP address is accepted in that header.
  */
 function isOwnName(host: string | undefined, localAddress: string | undefined): boolean {
   const isLoopback = localAddress === '::1' || /^(::ffff:)?127\./.test(localAddress ?? '')

@@ -13,7 +13,9 @@ export interface ProcessReport {
   readonly pid: number
   readonly cpuSeconds: number
   readonly residentBytes: number
-  /** This thread's event loop since the previous report; undefined in the first report. */
+  /**
+   * Statistics of this thread's event loop since the previous report; undefined in the first one.
+   */
   readonly eventLoop: EventLoopReport | undefined
 }
 
@@ -44,7 +46,8 @@ class EventLoopWatch {
     const { utilization } = performance.eventLoopUtilization(usage, this.#usage)
     const delay = this.#delay
     if (delay.count === 0) return undefined
-    // The histogram records the whole interval between two timers, so subtract the resolution.
+    // The histogram records the whole interval between two samples, not only the delay, so subtract
+    // the sampling interval.
     const seconds = (ns: number): number => Math.max(0, ns / 1e9 - resolutionMs / 1e3)
     const report = {
       idle: 1 - utilization,

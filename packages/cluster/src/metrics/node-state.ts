@@ -7,7 +7,7 @@ import type { NodeState } from './health.ts'
 /** Prometheus allows 10 s per scrape; a live broker responds within a few ms. */
 export const reportTimeoutMs = 2_000
 
-/** `node` is undefined when the broker does not run. */
+/** `node` is undefined when the broker is not running. */
 export async function requestNodeState(
   brokerId: number,
   node: Pick<NodeHandle, 'report'> | undefined,

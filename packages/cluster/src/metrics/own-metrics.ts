@@ -1,4 +1,5 @@
-// Metrics without a Kafka equivalent: true histograms, request time by stage, the event loop.
+// Metrics that have no Kafka equivalent, such as Prometheus histograms of request times, request
+// time by stage, and event loop delay.
 
 import type { ApiTimes } from '@klamm/broker'
 import { type Metrics, perBroker, type Sample } from './metric.ts'

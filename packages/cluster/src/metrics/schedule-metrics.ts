@@ -1,4 +1,5 @@
-// Metrics of schedule topics. The leader of a partition reports them.
+// Metrics of schedule topics, which hold jobs until they are due to be written to their target
+// topic. Each partition's metrics are reported by its leader.
 
 import type { Metric, Metrics } from './metric.ts'
 import { perBroker } from './metric.ts'
@@ -31,12 +32,12 @@ export const scheduleMetrics: Metrics = {
   ),
   klamm_schedule_overdue_seconds: perPartition(
     'gauge',
-    'How long the oldest due job has been waiting to reach its target, excluding blocked jobs',
+    'How long the oldest due job has waited to reach its target topic, excluding blocked jobs',
     ({ overdueMs }) => overdueMs / 1_000,
   ),
   klamm_schedule_moved_jobs_total: perPartition(
     'counter',
-    'Jobs moved to their target since the broker became the partition leader',
+    'Jobs written to their target topic since the broker became the partition leader',
     ({ moved }) => moved,
   ),
 }

@@ -35,14 +35,14 @@ export const shareMetrics: Metrics = {
   klamm_share_records: perPartitionBy(
     'state',
     'gauge',
-    'Unfinished records of a share group',
+    'Records that a share group has not finished processing, by state',
     ({ records: { waiting, active, backingOff, deadLettering } }) => {
       return { waiting, active, backing_off: backingOff, dead_lettering: deadLettering }
     },
   ),
   klamm_share_oldest_waiting_seconds: perPartition(
     'gauge',
-    'Age of the oldest record that waits for a member of the share group',
+    'Age of the oldest record waiting for delivery to a member of the share group',
     ({ oldestWaitingMs }) => oldestWaitingMs / 1_000,
   ),
   klamm_share_deliveries_total: perPartition(
@@ -68,7 +68,7 @@ export const shareMetrics: Metrics = {
   ),
   klamm_share_incomplete_dead_letters_total: perPartition(
     'counter',
-    'Dead letters without the value of their record, which was too large or unreadable',
+    'Dead-letter records that omit the original value because it was too large or unreadable',
     ({ events }) => events.incompleteDeadLetters,
   ),
 }

@@ -1,5 +1,5 @@
-// Reassigns partitions through an admin client, so it works on any cluster: to balance load onto a
-// new broker, or to drain a broker that is being removed.
+// Reassigns partitions, either to balance load onto a new broker or to drain a broker that is being
+// removed. It uses only an admin client, so it works on any cluster.
 
 import { ConfigError } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
@@ -94,7 +94,7 @@ export async function movePartitions(
   const names = stuck.slice(0, 5).map(({ topic, partition }) => `${topic}-${partition}`)
   const more = stuck.length > names.length ? ` and ${stuck.length - names.length} more` : ''
   throw new ConfigError(
-    `${names.join(', ')}${more} could not move: all their replicas are offline. ` +
+    `${names.join(', ')}${more} could not be reassigned: all their replicas are offline. ` +
       'Start a broker that has a replica, or delete the topics',
   )
 }
@@ -141,6 +141,8 @@ async function throwIfCancelled(admin: Admin, moves: readonly PlacedPartition[])
     const found = topics.find(({ key }) => key === topic)?.value?.partitions[partition]
     if (found === undefined || `${found.replicas}` === `${replicas}`) continue
     const name = `${topic}-${partition}`
-    throw new ConfigError(`the move of ${name} was cancelled: its replicas are ${found.replicas}`)
+    throw new ConfigError(
+      `the reassignment of ${name} was cancelled: its replicas are ${found.replicas}`,
+    )
   }
 }

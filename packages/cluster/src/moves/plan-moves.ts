@@ -1,5 +1,6 @@
-// Plans replica placement when a broker is removed or new brokers are added. It minimizes the data
-// copied and keeps each partition spread over as many zones as possible. Pure.
+// Plans replica placement when a broker is removed or new brokers are added. The plan minimizes the
+// data copied and keeps each partition spread over as many zones as possible. This module does no
+// I/O.
 
 import { assert } from '@klamm/base'
 import { ConfigError } from '@klamm/base/env'
@@ -7,7 +8,7 @@ import { ConfigError } from '@klamm/base/env'
 export interface PlacedPartition {
   readonly topic: string
   readonly partition: number
-  /** The preferred leader first. */
+  /** The ids of the brokers that hold the replicas, starting with the preferred leader. */
   readonly replicas: readonly number[]
 }
 

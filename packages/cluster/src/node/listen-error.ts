@@ -3,8 +3,9 @@
 import { ConfigError, NetworkError } from '@klamm/base/env'
 
 /**
- * Converts a failed `listen` into a ConfigError; returns other errors unchanged. A broker has
- * client, peer and metrics ports, so the address is taken from the system error.
+ * Converts the error of a failed `listen` into a ConfigError; returns other errors unchanged. The
+ * address is read from the system error, because any of the broker's client, inter-broker or
+ * metrics ports could be the one that failed.
  */
 export function listenError(error: unknown): unknown {
   if (!(error instanceof NetworkError)) return error

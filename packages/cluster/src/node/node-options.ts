@@ -25,16 +25,16 @@ export interface NodeOptions {
   readonly firstUsers?: readonly UserCredential[]
   /** The advertised inter-broker address in a multi-host cluster. */
   readonly peerEndpoint?: { readonly host: string; readonly port: number }
-  /** Undefined: the data is kept in memory. */
+  /** The data directory, or undefined to keep the data in memory. */
   readonly dataDirectory: string | undefined
   readonly durability: Durability
-  /** Kafka's broker configs, as pairs. */
+  /** Kafka's broker configs, as [name, value] pairs. */
   readonly config: readonly (readonly [string, string])[]
   /** Client requests that take longer than this are logged; undefined disables this logging. */
   readonly slowRequestMs?: number | undefined
   /** The heap limit in process mode; undefined uses Node's default. */
   readonly heapMiB?: number | undefined
-  /** Sends the log to the launcher's `onLog`, instead of standard output. */
+  /** If true, log lines are sent to the launcher's `onLog` instead of standard output. */
   readonly forwardsLog?: boolean
   readonly logLevel: 'debug' | 'info' | 'warn' | 'error' | 'silent'
 }

@@ -1,4 +1,4 @@
-// Runs one node in this thread: builds the real Env and opens a broker in it.
+// Runs one node in this thread: builds a real (not simulated) `Env` and opens a broker with it.
 
 import { mkdir } from 'node:fs/promises'
 import {
@@ -92,8 +92,8 @@ async function open(
   const { peers, clients, intercept, disk = same, clock = nodeClock, lockTimeoutMs = 0 } = env
   const { log = nodeLogger(options) } = env
   const config = new Map([...options.config, ...ownConfig(options)])
-  // Set up the listeners before opening the storage, so that an error in a listener's files does
-  // not leave the data directory locked.
+  // Set up the listeners before opening the storage, so that an invalid certificate or key file
+  // does not leave the data directory locked.
   const listenerOptions = await Promise.all(listeners.map(plan => listenerOf(plan, config, log)))
   const engine = storage ?? (await whenFree(() => openStorage(options, log), lockTimeoutMs))
   const broker = await openBroker(
@@ -180,7 +180,7 @@ async function tokenChecksOf(
   log: Logger,
 ): Promise<TokenChecks> {
   const iam = iamSettingsOf(plan, config)
-  // With IAM, OAUTHBEARER needs no OAuth issuer.
+  // If IAM authentication is configured, OAUTHBEARER can be used without an OAuth issuer.
   const hasIssuer = !!listenerValue(config, plan.name, 'sasl.oauthbearer.jwks.endpoint.url')
   let checkToken: CheckToken | undefined
   if (mechanismsOf(plan, config).includes('OAUTHBEARER') && (hasIssuer || iam === undefined)) {
@@ -202,7 +202,10 @@ function same(engine: StorageEngine): StorageEngine {
   return engine
 }
 
-/** The node's roles and directory under Kafka's config names, where administrators expect them. */
+/**
+ * Returns the node's roles and data directory as the configs `process.roles` and `log.dirs`, which
+ * is where Kafka administrators expect to find them.
+ */
 function ownConfig({ brokerId, voters, dataDirectory }: NodeOptions): [string, string][] {
   const isVoter = voters.some(({ nodeId }) => nodeId === brokerId)
   const roles: [string, string] = ['process.roles', isVoter ? 'broker,controller' : 'broker']

@@ -58,10 +58,11 @@ export function bearerTokensOf(
       )
       const user = payload[subject]
       if (typeof user !== 'string' || user === '' || payload.exp === undefined) return undefined
-      // Add the clock skew, so that the session of an accepted token does not expire immediately.
+      // Add the allowed clock skew. Otherwise, a token that was accepted only because of that
+      // tolerance would get a session that expires immediately.
       return { user, validMs: (payload.exp + skewSeconds) * 1_000 - nowMs }
     } catch (error) {
-      // The library's messages give the reason and contain nothing from the token.
+      // It is safe to log jose's error messages: they give the reason, but nothing from the token.
       if (error instanceof errors.JOSEError) {
         log.warn('rejected an OAuth token', { reason: error.message })
       } else log.warn('verifying a token failed', { error })
@@ -70,7 +71,10 @@ export function bearerTokensOf(
   }
 }
 
-/** A token without a key id is tried with each key: during a rotation there are several. */
+/**
+ * Verifies a token. If the token has no key id, each matching key is tried, because the issuer
+ * publishes several keys during a key rotation.
+ */
 async function verify(
   token: string,
   keys: JWTVerifyGetKey,

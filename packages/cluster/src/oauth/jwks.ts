@@ -33,7 +33,7 @@ const minBackoffMs = 100
 
 /**
  * Reads the JWKS file again for each token; the read costs less than the signature check. Throws
- * ConfigError.
+ * ConfigError if the file cannot be read or parsed the first time.
  */
 export function fileJwks(url: URL, log: Logger): Jwks {
   const path = fileURLToPath(url)
@@ -80,8 +80,8 @@ export class RemoteJwks implements Jwks {
   #fetching: Promise<void> | undefined
 
   constructor(url: URL, options: RemoteJwksOptions, log: Logger) {
-    // Strip credentials from the URL. Java ignores them, whereas `fetch` would reject the URL with
-    // an error that quotes the password.
+    // Strip credentials from the URL. Apache Kafka's Java code ignores them, whereas `fetch` would
+    // reject the URL with an error that quotes the password.
     this.#url = Object.assign(new URL(url), { username: '', password: '' })
     this.#refreshMs = options.refreshMs
     this.#log = log
@@ -111,7 +111,10 @@ export class RemoteJwks implements Jwks {
     }
   }
 
-  /** One request at a time, and none during the backoff after a failure. Never rejects. */
+  /**
+   * Fetches the keys, unless a fetch is already in flight or the backoff after a failure has not
+   * elapsed. Never rejects.
+   */
   async #fetch(nowMs: number): Promise<void> {
     if (this.#fetching === undefined && this.#failures.take(nowMs)) {
       this.#fetching = this.#download(nowMs).finally(() => {
@@ -151,7 +154,7 @@ class Backoff {
     this.#maxMs = Math.max(maxBackoffMs, this.#firstMs)
   }
 
-  /** Whether an attempt is permitted; if so, it is counted. */
+  /** Returns whether an attempt is allowed now. If so, records it and increases the backoff. */
   take(nowMs: number): boolean {
     const elapsedMs = Math.abs(nowMs - this.#lastMs)
     if (elapsedMs < this.#pauseMs) return false
@@ -181,12 +184,13 @@ function parseJwks(text: string, name: string): JWTVerifyGetKey {
   try {
     return createLocalJWKSet(JSON.parse(text))
   } catch {
-    // The parser's message quotes the text, which may be a private key given by mistake.
+    // Do not include the parser's error message: it quotes the text, which may be a private key
+    // that was given by mistake.
     throw new ConfigError(`${name} is not a JSON Web Key Set: expected {"keys": [...]}`)
   }
 }
 
-/** Follows no redirects: they could lead away from HTTPS. */
+/** Does not follow redirects, because they could lead to a URL that is not HTTPS. */
 async function download(url: URL): Promise<Uint8Array> {
   const abort = new AbortController()
   const timer = nodeClock.setTimer(fetchTimeoutMs, () => {

@@ -23,7 +23,8 @@ interface BrokerType {
 /**
  * The partition limits follow those of managed Kafka services for machines of the same size. Under
  * load, at its partition and connection limits, a small broker uses 40 MiB of heap and an xlarge
- * one 110 MiB. The rest is for state that grows with the cluster: metadata, groups, producers.
+ * one 110 MiB. The rest of the heap is for state that grows with the cluster: metadata, groups and
+ * producers.
  */
 export const brokerTypes = {
   small: {
@@ -71,7 +72,7 @@ export function memoryOf(type: BrokerTypeName): Readonly<Record<string, string>>
   return { 'queued.max.request.bytes': `${brokerTypes[type].memoryBytes}` }
 }
 
-/** The other limits of a type, as dynamic broker configs. */
+/** The limits of a broker type other than memory, as dynamic broker configs. */
 export function limitsOf(type: BrokerTypeName): Readonly<Record<string, string>> {
   const { partitions, connections, ingressBytes, egressBytes, storageBytes } = brokerTypes[type]
   return {

@@ -37,7 +37,10 @@ const maxSocketPath = 100
 
 const pollMs = 50
 
-/** Timeout for a new supervisor to take over, in ms. No broker starts during the takeover. */
+/**
+ * How long to wait for a new supervisor to take over from the old one, in ms. This does not have to
+ * allow for broker startup, because no broker starts during the takeover.
+ */
 const successionLimitMs = 60_000
 
 function ownProgram(): SupervisorProgram {
@@ -51,7 +54,10 @@ export class ProvisionedCluster {
   readonly #socket: string
   #lifetime: 'independent' | 'dependent' = 'independent'
 
-  /** `home` is the directory that contains all provisioned clusters. Throws ConfigError. */
+  /**
+   * `home` is the directory that contains all provisioned clusters. Throws ConfigError if the name
+   * is invalid or the resulting socket path is too long.
+   */
   constructor(home: string, name: string) {
     checkName(name)
     this.#directory = join(home, name)
@@ -111,8 +117,9 @@ export class ProvisionedCluster {
   }
 
   /**
-   * Brings the cluster to the state in `spec` and leaves it running. Resolves with the operation,
-   * or undefined if nothing had to change. Throws ConfigError on failure; calling it again resumes.
+   * Brings the cluster to the state in `spec` and leaves it running. Resolves with the record of
+   * the operation, or undefined if nothing had to change. Throws ConfigError on failure; call
+   * `apply` again to resume from where it failed.
    */
   async apply(spec: ProvisionSpec): Promise<Operation | undefined> {
     const { spec: before } = await readJournal(this.#directory)
@@ -150,8 +157,8 @@ export class ProvisionedCluster {
   }
 
   /**
-   * @internal Runs a topic request with the permissions of the cluster's owner. Throws ConfigError
-   * if the cluster is not running.
+   * @internal Runs an admin request for topics, such as creating one, with the permissions of the
+   * cluster's owner. Throws ConfigError if the cluster is not running.
    */
   topicRequest<N extends TopicRequestName>(
     name: N,
@@ -179,11 +186,11 @@ export class ProvisionedCluster {
     const spawn = () => spawnSupervisor(ownProgram(), this.#directory, this.#lifetime)
     let child = spawn()
     while ((await this.#request('/status')) === undefined) {
-      // A supervisor that cannot get the lock exits with code 0. Spawn another, because the lock's
-      // holder may have been shutting down.
+      // A supervisor exits with code 0 if another process holds the cluster's lock. Spawn a new one
+      // in that case, because the lock's holder may have been shutting down.
       if (child.exitCode === 0) child = spawn()
       else if (child.signalCode !== null) {
-        const killed = `the supervisor was killed by ${child.signalCode} while it started`
+        const killed = `the supervisor was killed by ${child.signalCode} during startup`
         throw new ConfigError(`${killed}; try again`)
       } else if (child.exitCode !== null) {
         const log = await readFile(join(this.#directory, logName), 'utf8')
@@ -208,7 +215,7 @@ export class ProvisionedCluster {
     while (!(await isOurs())) {
       if (nodeClock.monotonicMs() >= deadlineMs) {
         throw new ConfigError(
-          `the new version has not taken over: see ${this.#directory}/${logName}`,
+          `the new supervisor did not take over in time: see ${this.#directory}/${logName}`,
         )
       }
       await nodeClock.sleep(pollMs)
@@ -221,7 +228,10 @@ export class ProvisionedCluster {
     return done
   }
 
-  /** Sends a request to the supervisor. Undefined if none is running or it exits meanwhile. */
+  /**
+   * Sends a request to the supervisor. Resolves with undefined if no supervisor is running, or if
+   * it exits before it responds.
+   */
   async #request<T>(path: string, body?: unknown): Promise<T | undefined> {
     const { promise, resolve, reject } = Promise.withResolvers<T | undefined>()
     const sent = request({ socketPath: this.#socket, path, method: 'POST' }, response => {
@@ -242,8 +252,8 @@ export class ProvisionedCluster {
 }
 
 /**
- * Checks the TLS files and the keys file early, so that errors are not only in the broker log.
- * Throws ConfigError.
+ * Checks the TLS files and the IAM keys file before any broker uses them, so that a problem is
+ * thrown to the caller as a ConfigError instead of appearing only in a broker's log file.
  */
 async function checkFiles(spec: CheckedProvision): Promise<void> {
   const { tls, iam, listeners } = spec.access

@@ -1,4 +1,5 @@
-// @klamm/cluster/provision-internal: what the MSK API needs besides the public provisioning entry.
+// @klamm/cluster/provision-internal: the exports that Klamm's implementation of the Amazon MSK API
+// needs in addition to those of @klamm/cluster/provision.
 
 export { checkedConfig } from '../config/config-names.ts'
 export { isLoopback } from '../config/listeners.ts'

@@ -1,5 +1,6 @@
 // The persistent state of a provisioned cluster (provision.json): its initial size, the last spec,
-// the provisioned users and ACLs, and the operation history. It has no passwords, see passwords.ts.
+// the provisioned users and ACLs, and the operation history. Passwords are stored only as
+// fingerprints (salted hashes); see passwords.ts.
 
 import { readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -12,7 +13,7 @@ import type { withoutSecrets } from './spec.ts'
 
 const formatVersion = 1
 
-/** Older operations are dropped from the history. */
+/** The maximum number of operations in the history. The oldest ones are dropped first. */
 const maxOperations = 100
 
 const times = { startedMs: z.number().optional(), endedMs: z.number().optional() }
@@ -41,7 +42,7 @@ const contentSchema = z.object({
   begunWith: z.number().optional(),
   /** The last applied spec, without secrets. */
   spec: z.custom<ReturnType<typeof withoutSecrets>>().optional(),
-  /** Password fingerprints by user name. */
+  /** Password fingerprints (salted hashes) by user name. */
   users: z.record(z.string(), z.string()),
   acls: z.array(z.custom<FullAcl>()).readonly(),
   /** When the volumes were last auto-expanded, in ms since 1970. */
@@ -56,7 +57,10 @@ type Content = z.output<typeof contentSchema>
 
 const nothing = { formatVersion, users: {}, acls: [] } as const
 
-/** The fields that callers may update; operations have their own methods. */
+/**
+ * The journal fields that callers may update directly. The operation history is changed only
+ * through dedicated methods.
+ */
 type Facts = Omit<Content, 'formatVersion' | 'operations'>
 
 export class Journal {
@@ -75,8 +79,8 @@ export class Journal {
   }
 
   /**
-   * Marks running operations as interrupted. They cannot still be running, because only one process
-   * has the journal open at a time.
+   * Opens the journal and marks the operations that are recorded as running as interrupted. They
+   * cannot still be running, because only one process has the journal open at a time.
    */
   static async open(directory: string, clock: Clock, version: string): Promise<Journal> {
     const path = join(directory, 'provision.json')
@@ -89,7 +93,7 @@ export class Journal {
     return this.#content
   }
 
-  /** Oldest first. */
+  /** The operation history, oldest first. */
   get operations(): readonly Operation[] {
     return this.#content.operations
   }
@@ -204,7 +208,8 @@ export async function readJournal(directory: string): Promise<Content> {
   const parsed = contentSchema.safeParse(JSON.parse(text))
   if (parsed.success) {
     const { operations } = parsed.data
-    // A partly deleted cluster is not restored: only its history is kept.
+    // If the last operation was a deletion, even an unfinished one, treat the cluster as deleted
+    // and return only its operation history.
     return operations.at(-1)?.kind === 'delete' ? { ...nothing, operations } : parsed.data
   }
   throw new ConfigError(

@@ -1,6 +1,9 @@
 // Parses storage sizes with units.
 
-/** A decimal point before exactly three digits is rejected: it may separate thousands. */
+/**
+ * A size such as `1.500GB`, with exactly three digits after the point, is rejected, because the
+ * point could be meant as a thousands separator.
+ */
 const sizePattern = /^(\d+(?:\.(?:\d{1,2}|\d{4,}))?)\s*(?:([kmgtp])(i?)b?|b)$/i
 
 /**

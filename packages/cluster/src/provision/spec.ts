@@ -48,7 +48,10 @@ const mechanisms = z.array(
 )
 
 const listener = z.strictObject({
-  /** Default: the protocol. Needed if two listeners have the same protocol. */
+  /**
+   * The listener's name, which defaults to its protocol. Required if two listeners have the same
+   * protocol.
+   */
   name: z
     .string()
     .regex(/^[\w-]{1,64}$/, 'must be 1 to 64 letters, digits, hyphens and underscores')
@@ -62,7 +65,10 @@ const listener = z.strictObject({
 const iam = z.strictObject({
   /** The file with the access keys. */
   keys: z.string().min(1).optional(),
-  /** For tests on loopback, instead of `keys`: accepts any access key, with its id as the user. */
+  /**
+   * An alternative to `keys` for tests on a loopback address: any access key is accepted, and its
+   * key id becomes the user name.
+   */
   anyKey: z.boolean().optional(),
   /** Allows IAM authentication on listeners without TLS. */
   allowPlaintext: z.boolean().optional(),
@@ -132,7 +138,10 @@ const schema = z.strictObject({
       sasl: mechanisms.default(['SCRAM-SHA-512']),
       /** The access keys for the mechanisms AWS_MSK_IAM and OAUTHBEARER. */
       iam: iam.optional(),
-      /** Files in PEM, PKCS12 or JKS. Their passwords are Kafka's `ssl.*` keys in `config`. */
+      /**
+       * The paths of the keystore and truststore, in PEM, PKCS12 or JKS format. Set their passwords
+       * in `config`, with Kafka's `ssl.*` configs.
+       */
       tls: z
         .strictObject({ keystore: z.string().min(1), truststore: z.string().min(1).optional() })
         .optional(),
@@ -174,8 +183,9 @@ export function provisionJsonSchema(): z.core.JSONSchema.BaseSchema {
 }
 
 /**
- * Throws a ConfigError with the problem, its location and a suggested correction. An unsupported
- * config that is already in the cluster's `stored` spec is dropped instead of rejected.
+ * Validates a spec. If it is invalid, throws a ConfigError with the problem, its location and a
+ * suggested correction. An unsupported config that is already in the cluster's `stored` spec is
+ * dropped instead of rejected.
  */
 export function checkProvision(spec: ProvisionSpec, stored?: StoredSpec): CheckedProvision {
   const parsed = schema.safeParse(spec)
@@ -190,7 +200,8 @@ export function checkProvision(spec: ProvisionSpec, stored?: StoredSpec): Checke
       'access.listeners: users and acls require a listener with authentication (SASL or SSL)',
     )
   }
-  // `config.listeners` overrides `access.listeners`, whose names then need not be unique.
+  // If `config.listeners` is set, it overrides `access.listeners`, so the names in
+  // `access.listeners` do not have to be unique.
   const named = config.listeners === undefined ? access.listeners : []
   for (const [what, names] of [
     ['access.listeners', access.listeners.map(each => `port ${each.port}`)],
@@ -284,16 +295,23 @@ export function withoutSecrets(spec: ProvisionSpec): Omit<ProvisionSpec, 'users'
   }
 }
 
-/** The name becomes a directory name, which is deleted with the cluster. Throws ConfigError. */
+/**
+ * Throws ConfigError if a cluster name is invalid. The check matters because the name is used as
+ * the name of a directory, which is deleted with the cluster.
+ */
 export function checkName(name: string): void {
   if (name === '') throw new ConfigError('name is required')
   if (!namePattern.test(name)) throw new ConfigError(`name ${nameRule}, got '${name.slice(0, 80)}'`)
 }
 
-/** Parses the text of a cluster.yaml; `checkProvision` validates the result. Throws ConfigError. */
+/**
+ * Parses the text of a cluster.yaml file, and throws ConfigError if that fails. Call
+ * `checkProvision` to validate the result.
+ */
 export function parseProvision(text: string): ProvisionSpec {
   const spec = readYaml(text, 'cluster', provisionJsonSchema()) as ProvisionSpec
-  // Principals match exactly, so a DENY for `user:alice` would silently apply to no one.
+  // Normalize the `User:` prefix. Principals are matched exactly, so a DENY for `user:alice` would
+  // silently apply to no one.
   for (const acl of Array.isArray(spec.acls) ? spec.acls : []) {
     if (typeof acl?.principal !== 'string') continue
     acl.principal = acl.principal.replace(/^user\s*:\s*/i, 'User:')

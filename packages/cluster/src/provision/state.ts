@@ -1,4 +1,5 @@
-// Derives the state of a cluster, named as in managed Kafka services. Pure.
+// Derives the state of a cluster from its operations. The state names follow those of managed Kafka
+// services.
 
 import type { Operation } from './journal.ts'
 
@@ -23,7 +24,8 @@ const whileRunning = {
 
 /** `STOPPED` means that the brokers are not running and `apply` starts them again. */
 export function stateOf(operations: readonly Operation[], isRunning: boolean): ClusterState {
-  // Other operations take precedence over automatic healing.
+  // If a `heal` operation (recovery from a broker crash) runs alongside another operation, the
+  // other operation determines the state.
   const running = operations
     .filter(({ state }) => state === 'running')
     .toSorted((a, b) => Number(a.kind === 'heal') - Number(b.kind === 'heal'))[0]

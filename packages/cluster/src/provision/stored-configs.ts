@@ -37,7 +37,10 @@ export function withoutStoredRejects(config: ConfigValues, stored: ConfigValues)
   )
 }
 
-/** One warning for each rejected config of a spec that has passed `checkProvision`. */
+/**
+ * Returns a warning for each unsupported config in the spec. The spec must have passed
+ * `checkProvision`, which tolerates such a config only if the cluster already has it.
+ */
 export function rejectWarnings({ config = {} }: Pick<ProvisionSpec, 'config'>): string[] {
   return Object.entries(config).flatMap(([name, value]) => {
     const rejection = staticConfigRejection(name, `${value}`)

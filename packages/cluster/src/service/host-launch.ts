@@ -1,4 +1,5 @@
-// Runs the broker of a service's instance in a worker thread or on the service's event loop.
+// Runs the broker that `startBroker` embeds in a service, either in a worker thread or on the
+// service's event loop.
 
 import { Worker } from 'node:worker_threads'
 import { createLogger, launchOptions, nodeClock } from '@klamm/base/node'
@@ -17,8 +18,8 @@ export interface HostThreadData {
 }
 
 /**
- * Adds a state query to a node's control messages, because a broker that is still waiting for the
- * other voters cannot respond to the usual `report` request yet.
+ * An additional control message that requests the broker's state. It is needed because a broker
+ * that is still waiting for the other voters cannot respond to the usual `report` request yet.
  */
 export type ToHost = { readonly kind: 'state' }
 export type FromHost = { readonly kind: 'state'; readonly state: NodeState }
@@ -31,15 +32,15 @@ export interface HostEvents {
 }
 
 export interface HostHandle {
-  /** Rejects if the broker crashes or stops first. */
+  /** Resolves when the broker is ready. Rejects if it crashes or stops before that. */
   ready(): Promise<void>
-  /** Never settles if the thread hangs or is stopped first. */
+  /** Requests the broker's state. Never settles if the thread hangs or stops before it responds. */
   state(): Promise<NodeState>
   /** Transfers leaderships, flushes and exits. */
   stop(): Promise<void>
 }
 
-/** How long a stopping broker on the service's event loop tries to transfer leaderships, in ms. */
+/** How long a broker in inline mode tries to transfer its leaderships at shutdown, in ms. */
 const handOverMs = 10_000
 
 /** Rejects with ConfigError for problems that the operator can fix. */

@@ -1,4 +1,4 @@
-// The broker of a service's instance in its worker thread.
+// The code that runs inside the worker thread of a broker that `startBroker` embeds in a service.
 
 import { ConfigError } from '@klamm/base/env'
 import type { BrokerSettings } from '../hosts/broker-settings.ts'

@@ -45,9 +45,9 @@ export interface ReadyOptions {
 const clientsTimeoutMs = 5_000
 
 /**
- * The delay between a consumer leaving its group and the leadership transfer, in ms. If the
- * coordinator moves during the rebalance, the group must rebalance again, which pauses its
- * partitions twice.
+ * During shutdown, how long to wait after a consumer has left its group before transferring
+ * leaderships, in ms. If the group coordinator moved during the resulting rebalance, the group
+ * would have to rebalance again, which would pause its partitions twice.
  */
 const rebalanceMs = 1_000
 
@@ -121,9 +121,9 @@ export class ServiceBroker implements AsyncDisposable {
   }
 
   /**
-   * Creates a client of the whole cluster, with all permissions. The client may be used before
-   * `ready`. `close` closes the producers, consumers and admins that are still open. After `close`,
-   * this method throws ConfigError.
+   * Creates a client that can reach the whole cluster and has all permissions. The client may be
+   * used before `ready()` resolves. Closing this broker also closes the client's producers,
+   * consumers and admins that are still open. After `close()`, this method throws ConfigError.
    */
   client(options: ServiceClientOptions = {}): Kafka {
     if (this.#clients.isClosed) this.#assertOpen('create a client')
@@ -179,9 +179,10 @@ export class ServiceBroker implements AsyncDisposable {
   }
 
   /**
-   * Closes the clients that are still open, transfers the broker's leaderships and stops it.
-   * Consumers get `timeoutMs` to finish their handlers, commit and leave their groups; producers
-   * then get the same to flush. May be called again, also from a handler.
+   * Closes the clients that are still open, transfers the broker's leaderships and stops the
+   * broker. Consumers have up to `timeoutMs` to finish their handlers, commit and leave their
+   * groups; producers then have another `timeoutMs` to flush. This method may be called more than
+   * once, and from inside a consumer's handler.
    */
   async close(options: { readonly timeoutMs?: number } = {}): Promise<void> {
     const { timeoutMs = clientsTimeoutMs } = options

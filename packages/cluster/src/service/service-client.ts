@@ -1,5 +1,6 @@
-// The client of one instance of a service that embeds a broker. It reaches every broker at its peer
-// address, with the credentials of the embedded broker, so the service needs no client listener.
+// The Kafka client for a service that embeds a broker. It connects to every broker at that broker's
+// inter-broker (peer) address, with the credentials of the embedded broker, so the service needs no
+// client listener.
 
 import { addressText, type Logger, type Network, NetworkError } from '@klamm/base/env'
 import { loadModule, nodeClock } from '@klamm/base/node'
@@ -43,7 +44,10 @@ export function watching(owner: ClientOwner, onConsumerClosed: () => void): Clie
   }
 }
 
-/** With Kafka's default session timeout, a killed instance's partitions would be idle for 45 s. */
+/**
+ * Gives a consumer a shorter default session timeout. With Kafka's default, the partitions of a
+ * killed service instance would not be consumed for 45 s.
+ */
 function withShortSession<K, V>(given: ConsumerOptions<K, V>): ConsumerOptions<K, V> {
   const { sessionTimeoutMs, heartbeatIntervalMs: interval, groupProtocol } = given ?? {}
   // Under KIP-848 the brokers set both the session timeout and the heartbeat interval.
@@ -72,7 +76,7 @@ export function clientNetwork(settings: BrokerSettings, log: Logger): Network {
     async listen(address) {
       throw new NetworkError(
         'unreachable',
-        `cannot listen on ${addressText(address)}: a client network can only connect`,
+        `cannot listen on ${addressText(address)}: this network is for outgoing connections only`,
       )
     },
     async connect(address, signal) {

@@ -4,10 +4,10 @@
 import type { SimWorld } from '@klamm/sim'
 import type { ClientFault } from './faults.ts'
 
-/** A machine that programs run on. */
+/** A simulated machine that runs a client program. */
 export interface ClientMachine {
   readonly name: string
-  /** Pauses the machine for this long. */
+  /** Pauses the machine for `durationMs`. */
   freeze(durationMs: number): void
   /** Resumes the machine if it is paused. */
   wake(): void

@@ -1,5 +1,5 @@
-// The fault schedule for a cluster and its clients. It is generated before a run starts, so that
-// the run can be repeated with any fault removed.
+// The fault schedule for a cluster and its clients. It is generated before a simulation run starts,
+// so that the run can be repeated with any of the faults removed.
 
 import type { Random } from '@klamm/base'
 
@@ -29,44 +29,47 @@ export type FaultKind = (typeof faultKinds)[number]
 export interface Fault {
   readonly atMs: number
   readonly kind: FaultKind
-  /** Broker ids. */
+  /**
+   * The id of the affected broker. For a network fault between two brokers, `other` is the id of
+   * the second one.
+   */
   readonly victim: number
   readonly other: number
   readonly durationMs: number
   /** How long a killed broker stays down. */
   readonly absenceMs: number
-  /** The intensity, in [0, 1). Its meaning depends on the kind. */
+  /** The intensity of the fault, in [0, 1). Its meaning depends on `kind`. */
   readonly share: number
 }
 
 /**
- * `ack`: records were acknowledged to a client. `deletion`: a deletion was acknowledged.
- * `election`: a broker became a partition's leader and may have unreplicated records. `join`: a
- * leader proposed adding a broker to the ISR.
+ * The kinds of event that can trigger a power cut. `ack`: records were acknowledged to a client.
+ * `deletion`: a deletion was acknowledged. `election`: a broker became a partition's leader and may
+ * have unreplicated records. `join`: a leader proposed adding a broker to the ISR.
  */
 export type Moment = 'ack' | 'deletion' | 'election' | 'join'
 
-/** A power cut timed just after a critical event. */
+/** A power cut that is timed to happen just after an event of the kind `after`. */
 export interface Cut {
   readonly after: Moment
   /** Which occurrence of the event triggers the power cut. */
   readonly count: number
   readonly delayMs: number
   /**
-   * The broker that loses power; undefined means all brokers. If the event has an elected or
-   * joining broker, that broker loses power instead of the one given here.
+   * The broker that loses power; undefined means all brokers. After an `election` or `join` event,
+   * the broker that was elected or is joining the ISR loses power instead of the one given here.
    */
   readonly victim: number | undefined
   readonly absenceMs: number
   /**
-   * For `join` (an ISR addition): how long the leader is isolated. Its proposal then arrives after
-   * the joining broker may have restarted, with a different broker epoch than the leader saw
-   * (KAFKA-14617).
+   * For `join` (an ISR addition): how long the leader is isolated. This delays the leader's
+   * proposal to expand the ISR. By the time it arrives, the joining broker may have restarted and
+   * have a different broker epoch than the one that the leader saw (KAFKA-14617).
    */
   readonly leaderAwayMs?: number
   /**
-   * For `join` (an ISR addition): if true, no broker loses power, and the leader's proposal is only
-   * delayed until after later changes.
+   * For `join` (an ISR addition): if true, no broker loses power. The only fault is that the
+   * leader's proposal to expand the ISR is delayed, so that it arrives after later changes.
    */
   readonly isSpared?: boolean
 }
@@ -101,13 +104,17 @@ export interface FaultSettings {
   /** The kinds of client faults. Default: all. */
   readonly clientFaults?: readonly ClientFaultKind[]
   readonly weights: { readonly [K in FaultKind]: number }
-  /** The probability of a power cut, of one broker or all, just after each kind of event. */
+  /**
+   * For each kind of event, the probability that one broker or all brokers lose power just after
+   * such an event.
+   */
   readonly cutProbabilities: Readonly<Record<Moment, number>>
 }
 
 /**
- * Enables bit flips and disables all faults that lose data. Corruption can stay undetected for
- * long, and the corrupt replica could become the only one if other replicas lost data meanwhile.
+ * Enables bit flips and disables all faults that lose data. Corruption can stay undetected for a
+ * long time, and if the other replicas lost data meanwhile, the corrupt replica could become the
+ * only copy.
  */
 export function withFlips<T extends FaultSettings>(settings: T): T {
   const harmless = { killProcess: 0, cutPower: 0, killAll: 0, failFlush: 0, replaceDisk: 0 }
@@ -126,7 +133,7 @@ export interface Conditions {
   readonly meanExtraFlushMs: readonly number[]
 }
 
-/** Upper bounds on the number of events in a run. */
+/** Upper bounds on the number of events of each kind in one simulation run. */
 const maxCounts: Record<Moment, number> = {
   ack: 100_000,
   deletion: 1_000,
@@ -195,7 +202,8 @@ function cutsOf(
       absenceMs: spanMs(random, settings.maxFaultMs),
     }
     if (after !== 'join') cuts.push(cut)
-    // Restart the broker almost immediately, because the cluster would detect a longer downtime.
+    // After a `join` event, restart the broker almost immediately, so that the cluster does not
+    // detect that it was down.
     else {
       const leaderAwayMs = random.float() * maxLeaderAwayMs
       const isSpared = cut.victim === undefined

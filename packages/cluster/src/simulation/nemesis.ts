@@ -1,4 +1,4 @@
-// Injects the planned faults into brokers until `heal`, which undoes them all.
+// Injects the scheduled faults into brokers until `heal` is called, which undoes them all.
 
 import type { Conditions, Cut, Fault, FaultSchedule, Moment } from './faults.ts'
 import type { SimCluster } from './sim-cluster.ts'
@@ -62,8 +62,8 @@ export class Nemesis {
   }
 
   /**
-   * Reports a critical event, which may trigger a power cut. For an election or a join, `broker` is
-   * the broker that was elected or is joining.
+   * Notifies the nemesis of an event that may trigger a power cut. For an `election` or a `join`,
+   * `broker` is the broker that was elected or is joining the ISR.
    */
   reached(moment: Moment, broker?: number, leader?: number): void {
     if (this.#isStopped) return
@@ -119,7 +119,8 @@ export class Nemesis {
         this.#partition([[a], this.#others(victim)], durationMs)
         break
       case 'lagBehind':
-        // Stall the disk, so the broker reconnects before it has persisted the leader changes.
+        // Isolate the broker until its partitions have new leaders. Then stall its disk, so that it
+        // is connected again before it has persisted the leader changes.
         this.#partition([[a], this.#others(victim)], replacedAfterMs)
         this.#later(replacedAfterMs, () => node.disk.stall(durationMs / 4))
         break
@@ -172,9 +173,9 @@ export class Nemesis {
   }
 
   /**
-   * Flips bits on the disk of one broker, the same one for the whole run: corruption is detected
-   * only on a read, so at most one replica may be corrupted. The broker is restarted, since it
-   * would otherwise serve the data from memory.
+   * Flips bits on the disk of one broker, the same one for the whole run. Corruption is detected
+   * only when the data is read, so corrupting several brokers could leave no intact replica. The
+   * broker is restarted, since it would otherwise serve the data from memory.
    */
   #flipBits(victim: number, count: number, absenceMs: number): void {
     if (!this.#cluster.isRedundant()) return

@@ -9,7 +9,7 @@ import type { ClientMachine } from './client-nemesis.ts'
 
 /** One process of a program, from its start until it is killed. */
 export interface ProgramProcess {
-  /** Counts the starts of the program, from 1. */
+  /** How many times the program has been started, including this start. */
   readonly incarnation: number
   /** The virtual clock. Node's own timers do not advance with it. */
   readonly clock: Clock

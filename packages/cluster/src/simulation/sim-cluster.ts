@@ -43,7 +43,10 @@ export class SimCluster {
   readonly #replaced = new Set<number>()
   /** Brokers whose last process shut down cleanly and recorded that it lost no data. */
   readonly #stoppedCleanly = new Set<number>()
-  /** For each broker, the number of its last incarnation that started after a clean shutdown. */
+  /**
+   * For each broker, the incarnation number (the count of starts) of its latest process that
+   * started after a clean shutdown.
+   */
   readonly #lastCleanStart = new Map<number, number>()
   readonly #stopping = new WeakSet<Broker>()
   /** Fatal errors that brokers reported, except disk errors. Each one is a bug. */
@@ -62,7 +65,7 @@ export class SimCluster {
     return present(this.#nodes.get(brokerId), 'no simulated machine has this broker id')
   }
 
-  /** The broker, while it runs. */
+  /** Returns the broker, or undefined if it is not running. */
   broker(brokerId: number): Broker | undefined {
     return this.#brokers.get(brokerId)
   }
@@ -134,8 +137,9 @@ export class SimCluster {
     const node = this.node(brokerId)
     const broker = this.#brokers.get(brokerId)
     this.#runs(brokerId, undefined)
-    // A broker that dies while opening its stores may still have the previous clean shutdown
-    // marker. A broker that dies while closing its stores may already have written the new marker.
+    // A crashed broker may still leave a clean shutdown marker on disk. If it dies while opening
+    // its stores, the previous marker may not have been removed yet. If it dies while closing them,
+    // it may already have written the new marker.
     const mayHaveProof =
       broker === undefined
         ? this.#lastCleanStart.get(brokerId) === node.incarnation
@@ -212,7 +216,7 @@ export class SimCluster {
 
   #failed(brokerId: number, incarnation: number, error: unknown): void {
     const node = this.node(brokerId)
-    // Ignore errors from an incarnation that was already killed.
+    // Ignore errors from a process that was already killed.
     if (!node.isUp || node.incarnation !== incarnation) return
     const isOfDisk = error instanceof StorageError && diskErrors.has(error.code)
     if (!isOfDisk) this.failures.push({ brokerId, error })

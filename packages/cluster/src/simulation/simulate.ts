@@ -11,7 +11,7 @@ export interface SimulationOptions {
   readonly seeds?: number
   /** Runs only this seed, to reproduce a failure. */
   readonly seed?: number
-  /** Default: 3. */
+  /** The number of brokers. Default: 3. */
   readonly brokers?: number
   /** Broker configs by Kafka's names. */
   readonly config?: Readonly<Record<string, string | number | boolean>>

@@ -47,8 +47,8 @@ const clientFaultOf: Partial<Record<FaultKind, ClientFaultKind>> = {
 }
 
 /**
- * Injects a fault every few seconds. Unless the kinds are given, most seeds disable some kinds, so
- * that the others coincide more often.
+ * Picks random fault settings that inject a fault every few seconds. Unless the caller chose the
+ * fault kinds, most seeds disable some kinds, so that the remaining kinds overlap more often.
  */
 function settingsOf(random: Random, asked: readonly FaultKind[] | undefined): FaultSettings {
   const faults = asked ?? faultKinds
@@ -126,8 +126,9 @@ export class Simulation {
   }
 
   /**
-   * Runs a program on its own machine. Until `heal`, it is killed and restarted at random, loses
-   * connections and is paused. State outside of `start` survives restarts, like a database.
+   * Runs a program on its own machine. Until `heal` is called, the program is randomly killed and
+   * restarted, disconnected and paused. Variables that are declared outside the `start` function
+   * survive restarts, so they can stand in for a database.
    */
   program(name: string, start: StartProgram): void {
     if (

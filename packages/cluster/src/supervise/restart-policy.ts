@@ -1,4 +1,4 @@
-// Decides whether and when a crashed broker is restarted. Pure.
+// Decides whether and when a crashed broker is restarted. Does no I/O.
 
 import { Backoff, type Random } from '@klamm/base'
 import { ConfigError } from '@klamm/base/env'

@@ -22,7 +22,10 @@ interface Supervised {
   error: Error | undefined
   /** The number of crashes. */
   breaks: number
-  /** The broker will not be restarted: the policy gave up, or it is being stopped. */
+  /**
+   * True if the broker will not be restarted, either because the restart policy gave up or because
+   * the broker is being stopped.
+   */
   isAbandoned: boolean
   timer: Timer | undefined
   /** The restart in progress, if any. Never rejects. */
@@ -70,7 +73,8 @@ export class Supervisor {
       ...fields,
       waitMs: Math.round(waitMs),
     })
-    // Both the broker and its launcher may report the same failure.
+    // Cancel any restart that is already scheduled, because the broker and its launcher may both
+    // report the same failure.
     entry.timer?.cancel()
     entry.timer = clock.setTimer(waitMs, () => {
       entry.starting = this.#start(brokerId)

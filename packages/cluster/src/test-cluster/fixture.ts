@@ -11,8 +11,9 @@ export type TestHooks =
   | { readonly before: Hook; readonly after: Hook; readonly afterEach: Hook }
 
 /**
- * A cluster for the tests of a file or `describe` block: it starts before the first test, is healed
- * after each, and closes after the last. The result can be used only inside tests and hooks.
+ * Provides a cluster for the tests of a file or `describe` block. The cluster starts before the
+ * first test and closes after the last. After each test, injected faults are removed and stopped
+ * brokers are restarted. The result can be used only inside tests and hooks.
  */
 export function useTestCluster(hooks: TestHooks, spec: TestClusterSpec = {}): TestCluster {
   const [before, after, afterEach] = checkedHooks(hooks)
@@ -33,7 +34,8 @@ export function useTestCluster(hooks: TestHooks, spec: TestClusterSpec = {}): Te
   return new Proxy({} as TestCluster, {
     get(_, name) {
       if (cluster === undefined) {
-        // Test runners and `await` probe objects for symbols and `then`, so these must not throw.
+        // Test runners and `await` probe objects for symbols and `then`, so reading those
+        // properties must not throw.
         if (typeof name === 'symbol' || name === 'then') return undefined
         throw new ConfigError(
           `cannot use cluster.${name}: the test cluster runs only during tests; use it inside a test or hook`,

@@ -9,7 +9,7 @@ export interface SeededTopic extends Omit<NewTopic, 'topic'> {
   readonly messages?: readonly (string | ProducerMessage)[] | undefined
 }
 
-/** By topic name. */
+/** The topics to create, by topic name. */
 export type SeededTopics = Readonly<Record<string, SeededTopic>>
 
 /** Catches misspelled options, which the client would ignore. The client validates the values. */

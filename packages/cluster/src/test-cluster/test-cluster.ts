@@ -31,13 +31,19 @@ interface TestHelpers {
     topics: string | readonly string[],
     options?: WaitOptions,
   ): Promise<void>
-  /** Removes all faults, and resumes or restarts every broker. Topics and groups stay. */
+  /**
+   * Removes all faults, and resumes or restarts every paused or stopped broker. Topics and groups
+   * are not deleted.
+   */
   heal(): Promise<void>
 }
 
 export type TestCluster = Cluster & TestHelpers
 
-/** Kafka's defaults make rebalances take seconds, and give each internal topic 50 partitions. */
+/**
+ * Overrides the Kafka defaults that would slow tests down: they make rebalances take seconds, and
+ * give each internal topic 50 partitions.
+ */
 const testConfig = {
   'group.initial.rebalance.delay.ms': 0,
   'group.min.session.timeout.ms': 100,
@@ -93,7 +99,7 @@ async function heal(cluster: Cluster): Promise<void> {
   const running = new Set(cluster.brokers.map(({ brokerId }) => brokerId))
   for (const brokerId of running) cluster.resume(brokerId)
   await cluster.faults.heal()
-  // Restart them concurrently, because no broker is ready until a majority is running.
+  // Restart the brokers concurrently, because none is ready until a majority is running.
   const stopped = cluster.brokerIds.filter(brokerId => !running.has(brokerId))
   await Promise.all(stopped.map(brokerId => cluster.restart(brokerId)))
   await cluster.ready()

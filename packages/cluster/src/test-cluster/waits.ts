@@ -15,7 +15,7 @@ export interface WaitOptions {
 export interface RecordQuery<K = string, V = string> extends WaitOptions {
   /** How many records to wait for. Default: 1. */
   readonly count?: number | undefined
-  /** Only records for which this is true count. */
+  /** A filter: only records for which it returns true are counted and returned. */
   readonly where?: ((message: Message<K, V>) => boolean) | undefined
   /** Deserializers. Default: UTF-8 strings. */
   readonly key?: Deserializer<K> | undefined
@@ -42,7 +42,7 @@ export async function waitForRecords<K = string, V = string>(
   const matches: Message<K, V>[] = []
   let read = 0
   const describe = (): string => {
-    const found = where === undefined ? `${read}` : `${matches.length} matching among ${read}`
+    const found = where === undefined ? `${read}` : `${matches.length} matching out of ${read} read`
     return `for ${count} record(s) in topic '${topic}': found ${found}`
   }
   await withDeadline(clock, timeoutMs, describe, async signal => {
@@ -128,7 +128,10 @@ async function lagsOf(
   return lags
 }
 
-/** Transaction markers and aborted records have offsets, which a consumer may never commit. */
+/**
+ * Whether the remaining lag consists only of transaction markers and aborted records. These occupy
+ * offsets but are never delivered, so a consumer may never commit past them.
+ */
 async function areOnlyMarkers(kafka: Kafka, lags: readonly Lag[], signal: AbortSignal) {
   const partitions = lags.map(({ topic, partition }) => ({ topic, partition }))
   await using consumer = kafka.consumer({ ...committedRecords, partitions })
@@ -146,7 +149,9 @@ function describeLags(lags: readonly Lag[]): string {
     const offset = committed < 0 ? 'no committed offset' : `committed offset ${committed}`
     return `${topic}-${partition} has ${offset} (end offset ${end})`
   })
-  if (lags.length > lines.length) lines.push(`${lags.length - lines.length} more partitions lag`)
+  if (lags.length > lines.length) {
+    lines.push(`${lags.length - lines.length} more partitions have lag`)
+  }
   return `${lines.join('; ')}. Most clients commit only every 5 s unless configured otherwise`
 }
 

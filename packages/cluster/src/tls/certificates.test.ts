@@ -289,7 +289,7 @@ test.each<[string, Config]>([
   ['keytool -importkeystore', trusting('trust.jceks', Buffer.from('cececece00000002', 'hex'))],
   [`unknown cipher suite '${tls12}5'`, { 'ssl.cipher.suites': `${tls13},${tls12}5` }],
   ["unknown cipher suite 'ECDHE-TYPO'", { 'ssl.cipher.suites': 'HIGH,ECDHE-TYPO' }],
-  ['cipher suite of TLSv1.2', { 'ssl.cipher.suites': tls13, 'ssl.enabled.protocols': 'TLSv1.2' }],
+  ['cipher suite for TLSv1.2', { 'ssl.cipher.suites': tls13, 'ssl.enabled.protocols': 'TLSv1.2' }],
   ["got 'TLS1.2,TLSv1.3'", { 'ssl.enabled.protocols': 'TLS1.2,TLSv1.3' }],
   ["got 'TLSv1.1'", { 'ssl.enabled.protocols': 'TLSv1.1' }],
 ])('the start fails with "%s"', (reason, config) => {

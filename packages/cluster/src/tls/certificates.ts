@@ -19,7 +19,10 @@ import {
   trustOptions,
 } from './index.ts'
 
-/** Throws ConfigError. The files are checked for changes every `checkMs`. */
+/**
+ * Returns the TLS options of a listener. Throws ConfigError if its TLS configs or stores are
+ * invalid. The store files are checked for changes every `checkMs`.
+ */
 export function certificatesOf(
   config: ReadonlyMap<string, string>,
   listener: string,
@@ -31,8 +34,9 @@ export function certificatesOf(
 }
 
 /**
- * Contents are compared, not modification times, so a change between the first read and the first
- * check is noticed too. Throws ConfigError.
+ * Loads the key and trust stores and watches their files. It compares file contents, not
+ * modification times, so that it also notices a change between the first read and the first check.
+ * Throws ConfigError if the first load fails.
  */
 export function tlsSourceOf(
   ssl: SslConfig,
@@ -48,7 +52,9 @@ export function tlsSourceOf(
       return options
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error)
-      throw new ConfigError(`TLS of listener ${listener}: ${reason}`, { cause: error })
+      throw new ConfigError(`cannot set up TLS for listener ${listener}: ${reason}`, {
+        cause: error,
+      })
     }
   }
   let seen = contentsOf(files)
@@ -85,7 +91,10 @@ export function tlsSourceOf(
   }
 }
 
-/** A file that cannot be read counts as empty; loading it reports the reason. */
+/**
+ * Returns the files' contents, to detect changes. A file that cannot be read counts as empty here;
+ * the read error is reported later, when the stores are loaded.
+ */
 function contentsOf(files: readonly (string | undefined)[]): string {
   const texts = files.map(file => {
     try {

@@ -1,5 +1,5 @@
-// Kafka's `ssl.*` configs as options of Node's TLS, for brokers and the command line. Import it
-// dynamically: the libraries that read key stores take tens of ms to load.
+// Converts Kafka's `ssl.*` configs into Node's TLS options, for brokers and the command line.
+// Import this module dynamically: the libraries that read key stores take tens of ms to load.
 
 export { negotiationOptions } from './negotiation.ts'
 export {

@@ -1,5 +1,6 @@
-// Turns `ssl.enabled.protocols` and `ssl.cipher.suites` into options of Node's TLS. Cipher suites
-// have Java's names or OpenSSL's. OpenSSL skips a name that it does not know, so each is checked.
+// Converts `ssl.enabled.protocols` and `ssl.cipher.suites` into Node's TLS options. Cipher suites
+// may be given by their Java or OpenSSL names. Each name is checked here, because OpenSSL silently
+// skips unknown names.
 
 import { ConfigError } from '@klamm/base/env'
 import { nodeModule } from '@klamm/base/node'
@@ -28,7 +29,10 @@ const obsoleteSuites = new RegExp(
 /** Not a real cipher suite: a renegotiation signal (RFC 5746) that Java lists as one. */
 const renegotiationSignal = 'TLS_EMPTY_RENEGOTIATION_INFO_SCSV'
 
-/** Throws ConfigError. `warn` is called for configured values that will be ignored. */
+/**
+ * Returns the TLS versions and cipher suites to use. Throws ConfigError if the configs are invalid.
+ * `warn` is called for configured values that will be ignored.
+ */
 export function negotiationOptions(
   config: SslConfig,
   warn: (message: string) => void,
@@ -39,7 +43,7 @@ export function negotiationOptions(
   const usable = enabled.filter(version => names.length === 0 || offers(version, names, suites))
   const [minVersion] = usable
   if (minVersion === undefined) {
-    const needed = `a supported cipher suite of ${enabled.join(' or ')}`
+    const needed = `a supported cipher suite for ${enabled.join(' or ')}`
     throw new ConfigError(`ssl.cipher.suites must include ${needed}, got '${names}'`)
   }
   for (const version of enabled.filter(each => !usable.includes(each))) {
@@ -83,7 +87,8 @@ function versionsOf(text: string | undefined, warn: (message: string) => void): 
 
 /** Returns undefined for an obsolete cipher suite, which is skipped. */
 function opensslName(name: string, warn: (message: string) => void): string | undefined {
-  // Operators of OpenSSL's cipher lists, such as `!aNULL`, select nothing on their own.
+  // Pass OpenSSL cipher list operators, such as `!aNULL`, through unchecked. They select no suite
+  // on their own, so they would fail the check below.
   if (/^[!+@-]/.test(name)) return name
   const candidate = isJavaName(name) ? translated(name.toUpperCase()) : name
   if (isSupported(candidate)) return candidate

@@ -28,7 +28,10 @@ const pollMs = 200
 /** Every password is stored for both mechanisms, so that clients can use either. */
 const mechanisms = ['scram-sha-256', 'scram-sha-512'] as const
 
-/** Executes one step. The provisioner handles `create` and `start`, when no cluster runs yet. */
+/**
+ * Executes one step on a running cluster. The `create` and `start` steps are excluded: no cluster
+ * is running at that point, so `Provisioner` executes them itself.
+ */
 export async function carryOut(
   step: Exclude<Step, { readonly kind: 'create' | 'start' }>,
   site: Site,

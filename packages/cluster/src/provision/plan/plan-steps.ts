@@ -1,5 +1,5 @@
-// Plans the steps from a cluster's actual state to its desired state. Pure: progress is not stored,
-// so an interrupted operation resumes by planning again.
+// Plans the steps from a cluster's actual state to its desired state. The planner does no I/O and
+// stores no progress, so an interrupted operation is resumed by planning again.
 
 import { unreachable } from '@klamm/base'
 import type { Acl, FeatureUpdate } from '@klamm/client'
@@ -16,7 +16,7 @@ export interface ConfigChange {
 export interface DesiredTopic {
   readonly name: string
   readonly partitions: number
-  /** Used only at creation; undefined means the cluster's default. */
+  /** The replication factor, used only at creation. Undefined means the cluster's default. */
   readonly replicas?: number | undefined
   readonly config: Configs
 }
@@ -33,7 +33,7 @@ export interface DesiredCluster {
   readonly live: Configs
   readonly volumeBytes: number
   readonly topics: readonly DesiredTopic[]
-  /** Password fingerprints by user name. */
+  /** Password fingerprints (salted hashes) by user name. */
   readonly users: Configs
   readonly acls: readonly FullAcl[]
   /** The desired metrics port; undefined keeps the current one. */
@@ -44,10 +44,10 @@ export interface FoundCluster {
   readonly brokers: readonly FoundBroker[]
   /** Dynamic cluster-wide broker configs. */
   readonly live: Configs
-  /** Undefined: limited only by the disk. */
+  /** The size of each broker's volume, or undefined if it is limited only by the disk. */
   readonly volumeBytes: number | undefined
   readonly topics: readonly Omit<DesiredTopic, 'replicas'>[]
-  /** Only the provisioned users; others are ignored. */
+  /** Password fingerprints by user name. Users that were not provisioned are omitted. */
   readonly users: Configs
   readonly acls: readonly FullAcl[]
   readonly metricsPort: number | undefined
@@ -122,7 +122,8 @@ export function planSteps(wanted: DesiredCluster, found: FoundCluster): readonly
     // Brokers are removed last, so that their capacity is available for the other steps.
     ...surplus,
   ]
-  // A feature upgrade cannot be undone, so it runs after all else has succeeded on the new version.
+  // A feature upgrade cannot be undone, so it is planned only after all other steps have succeeded
+  // on the new version.
   if (steps.length > 0 || found.upgradable.length === 0) return steps
   return [{ kind: 'upgradeFeatures', updates: found.upgradable }]
 }
@@ -166,8 +167,8 @@ function brokerSteps({ zones, brokersPerZone }: DesiredCluster, brokers: readonl
 }
 
 /**
- * Plans a rebalance if a broker has no replicas. Adding a broker always ends with a rebalance, so
- * an empty broker means that the rebalance was interrupted.
+ * Plans a partition rebalance if a broker has no replicas. Adding a broker always ends by moving
+ * partitions to it, so an empty broker means that this move was interrupted.
  */
 function balanceSteps(brokers: readonly FoundBroker[]): readonly Step[] {
   const total = brokers.reduce((sum, { replicas }) => sum + replicas, 0)
@@ -208,8 +209,8 @@ function topicSteps(topic: DesiredTopic, topics: FoundCluster['topics']): readon
 }
 
 /**
- * Plans the ACL and user changes. New ACLs are created before users, and additions come before
- * removals, so that no user briefly has extra access.
+ * Plans the ACL and user changes. New ACLs are created first and old ACLs are deleted last, so that
+ * a user never exists, even briefly, without the deny ACLs that restrict it.
  */
 function accessSteps(wanted: DesiredCluster, found: FoundCluster): readonly Step[] {
   const isIn = (acls: readonly FullAcl[]) => {

@@ -1,4 +1,4 @@
-// Translates a provisioning spec into the inputs of `startCluster` and of the planner. Pure.
+// Translates a provisioning spec into the inputs of `startCluster` and of the planner. Does no I/O.
 
 import { isLiveConfig } from '@klamm/broker/config'
 import type { ClusterSpec } from '../../spec.ts'
@@ -8,11 +8,12 @@ import type { DesiredCluster } from './plan-steps.ts'
 
 const authorization = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-  // The cluster's owner has full access anyway, so no user needs to be a super user.
+  // `super.users` must be set before users can be created. It names the cluster's owner, which has
+  // full access anyway, so that no user has to be made a super user.
   'super.users': 'Owner:CLUSTER',
 }
 
-/** The spec that the brokers are started with. */
+/** Returns the `ClusterSpec` that the brokers are started with. */
 export function startSpec(spec: CheckedProvision, dataDirectory: string): ClusterSpec {
   const { subnets } = spec.network
   const host = sharedHost(Object.values(subnets))
@@ -88,7 +89,10 @@ export function listenerName(listener: { name?: string | undefined; protocol: st
   return (listener.name ?? listener.protocol).toUpperCase()
 }
 
-/** With authentication, ACLs are enforced. */
+/**
+ * Returns the broker configs for the `access` section of the spec. If any listener authenticates
+ * clients, the authorizer is enabled too, so that ACLs are enforced.
+ */
 function accessConfig({ access }: CheckedProvision): Readonly<Record<string, string>> {
   const { listeners, sasl, tls, iam } = access
   const protocols = listeners.map(each => `${listenerName(each)}:${each.protocol}`).join(',')

@@ -23,7 +23,10 @@ export interface AskedPlan {
   readonly version: string
 }
 
-/** Request bodies are not validated here: they come from control.ts, which has the types. */
+/**
+ * Handles one request. Request bodies are not validated here, because they come from control.ts,
+ * where they are type-checked.
+ */
 type Answer = (body: unknown) => unknown
 
 export class ControlServer implements AsyncDisposable {

@@ -1,5 +1,5 @@
-// The cluster restarts crashed brokers automatically. This records each recovery in the journal as
-// a `heal` operation, which completes when no partition is under-replicated.
+// The cluster restarts crashed brokers automatically. This module records each recovery in the
+// journal as a `heal` operation, which completes when no partition is under-replicated.
 
 import type { Admin } from '@klamm/client'
 import type { Cluster } from '../../cluster.ts'

@@ -1,5 +1,6 @@
 // Log file rotation. A supervisor and its brokers share one log file for the life of the cluster.
-// So that it cannot fill the disk, it is rotated at a size limit, keeping one previous file.
+// To keep that file from filling the disk, it is rotated at a size limit, and one previous file is
+// kept.
 
 import { copyFile, rm, stat, truncate } from 'node:fs/promises'
 import { type Clock, type Logger, TaskScope } from '@klamm/base/env'
@@ -44,14 +45,14 @@ export class LogRotation implements AsyncDisposable {
   }
 
   /**
-   * Copies and truncates, because all processes have the file open in append mode. Lines written
-   * between the two steps are lost.
+   * Copies the file and then truncates it. Renaming would not work, because all processes keep the
+   * file open in append mode. Lines written between the two steps are lost.
    */
   async #rotate(): Promise<void> {
     const { path, log } = this.#options
     const aside = `${path}.1`
     await copyFile(path, aside).catch(async (error: unknown) => {
-      // On a full disk, free space matters more than old log lines.
+      // Truncate anyway: on a full disk, free space matters more than old log lines.
       log.warn(`log file rotation failed: truncating ${path} without keeping a copy`, { error })
       await rm(aside, { force: true })
     })

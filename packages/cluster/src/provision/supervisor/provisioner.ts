@@ -53,7 +53,7 @@ export interface ProvisionStatus {
   readonly state: ClusterState
   readonly clusterId: string | undefined
   readonly brokers: Cluster['brokers']
-  /** Oldest first. */
+  /** The history of provisioning operations, oldest first. */
   readonly operations: readonly Operation[]
   /** The last applied spec, without passwords. */
   readonly spec: Journal['facts']['spec']
@@ -61,7 +61,10 @@ export interface ProvisionStatus {
   readonly expandedBytes?: number | undefined
 }
 
-/** Planning must converge; more rounds than this indicate a bug. */
+/**
+ * `apply` plans and executes steps in rounds until no steps remain. Needing more rounds than this
+ * indicates a bug.
+ */
 const maxRounds = 5
 
 /** Interval between checks for crashed brokers and full volumes, in ms. */
@@ -91,7 +94,10 @@ export class Provisioner implements AsyncDisposable {
   /** The static settings that each broker was started with, and its zone. */
   readonly #revisions = new Map<number, Readonly<Record<string, string>>>()
   readonly #zones = new Map<number, string>()
-  /** Serializes operations. Never rejects. */
+  /**
+   * Settles when the last queued operation has finished, so that operations run one at a time.
+   * Never rejects.
+   */
   #turn: Promise<unknown> = Promise.resolve()
   #isBusy = false
   #isOver = false
@@ -157,7 +163,7 @@ export class Provisioner implements AsyncDisposable {
     return this.#enqueue(async () => {
       const { cluster, admin } = this.#running()
       const ids = cluster.brokers.filter(broker => broker.zone === zone).map(each => each.brokerId)
-      if (ids.length === 0) throw new ConfigError(`no broker runs in ${zone}`)
+      if (ids.length === 0) throw new ConfigError(`no broker is running in zone ${zone}`)
       return this.#journal.whole('cut', [
         [
           `${zone} is cut off for ${durationMs / 1_000} s`,
@@ -172,7 +178,10 @@ export class Provisioner implements AsyncDisposable {
     })
   }
 
-  /** Restarts a broker while all replicas are in sync. Resolves when they are in sync again. */
+  /**
+   * Waits until all replicas are in sync, then restarts a broker. Resolves when all replicas are in
+   * sync again.
+   */
   restartBroker(brokerId: number): Promise<Operation> {
     return this.#enqueue(async () => {
       const { cluster, admin } = this.#running()
@@ -192,9 +201,9 @@ export class Provisioner implements AsyncDisposable {
   }
 
   /**
-   * Hands the running brokers over to a supervisor of another version. Resolves with the object
-   * that must keep serving the new supervisor's requests. If the new supervisor cannot start,
-   * throws ConfigError, and this supervisor stays in charge.
+   * Hands the running brokers over to a supervisor of another version. Resolves with the
+   * `BrokerProcesses`, which must keep serving the new supervisor's requests. If the new supervisor
+   * cannot start, this method throws ConfigError and this supervisor stays in charge.
    */
   handOver(program: SupervisorProgram): Promise<BrokerProcesses | undefined> {
     return this.#enqueue(async () => {
@@ -277,7 +286,8 @@ export class Provisioner implements AsyncDisposable {
     checkChange(this.#journal.facts.spec, spec)
     let steps = await this.#plan(wanted)
     if (steps.length === 0) {
-      // `storage.autoExpand` needs no step: it takes effect by being stored.
+      // Store the spec even though there are no steps: a change to `storage.autoExpand` takes
+      // effect just by being stored.
       await this.#journal.remember({ spec: shown })
       return undefined
     }
@@ -295,7 +305,7 @@ export class Provisioner implements AsyncDisposable {
       for (let round = 1; steps.length > 0; round++) {
         assert(
           round <= maxRounds,
-          `the cluster still differs from its spec after ${maxRounds} rounds`,
+          `the cluster still differs from its spec after ${maxRounds} planning rounds`,
         )
         if (round > 1) await this.#journal.extend(operation, steps.map(textOfStep))
         for (const step of steps) {
@@ -363,7 +373,8 @@ export class Provisioner implements AsyncDisposable {
   }
 
   async #start(spec: CheckedProvision, { revision }: DesiredCluster): Promise<void> {
-    // Close a cluster that never became ready or has lost all its brokers.
+    // First close the previous `Cluster`, if one is left that never became ready or has lost all
+    // its brokers.
     await this.#closeCluster()
     const keeper = new BrokerProcesses(await ProcessLauncher.open())
     await this.#run(keeper, this.#startSpec(spec), () => revision)
@@ -426,7 +437,10 @@ export class Provisioner implements AsyncDisposable {
     return Object.fromEntries(entries)
   }
 
-  /** Records broker recoveries and expands volumes, as operations in the journal. */
+  /**
+   * Periodically checks for crashed brokers and expands volumes that are filling up. Recoveries and
+   * expansions are recorded as operations in the journal.
+   */
   async #watch(cluster: Cluster, admin: Admin, signal: AbortSignal): Promise<void> {
     const healing = new Healing(cluster, admin, this.#journal)
     const volumes = new Volumes(admin, this.#journal, this.#clock)

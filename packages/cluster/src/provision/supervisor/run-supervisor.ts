@@ -19,7 +19,8 @@ const passingLimitMs = 10_000
 export async function runSupervisor(directory: string): Promise<void> {
   collectByAllMemory()
   const log = createLogger({ level: 'info' })
-  // Computed at startup, because an upgrade may replace the files later.
+  // Compute the version at startup, because it includes a hash of the installed files, which an
+  // upgrade may replace later.
   const version = installedVersion()
   const isSuccessor = process.connected
   const inherited = isSuccessor ? await inherit(directory) : undefined

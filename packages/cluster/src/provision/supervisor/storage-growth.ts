@@ -1,4 +1,4 @@
-// Decides when volumes are auto-expanded, and by how much. Pure.
+// Decides when volumes are auto-expanded, and by how much. Does no I/O.
 
 export interface GrowthRule {
   /** The utilization that triggers an expansion, in percent. */

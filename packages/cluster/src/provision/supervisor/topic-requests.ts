@@ -1,5 +1,6 @@
-// Topic requests that the supervisor runs as the cluster's owner, for callers that have no
-// credentials for its listeners. Requests and results are plain JSON.
+// Admin requests for topics (list, create, delete and so on). The supervisor runs them as the
+// cluster's owner, for callers that have no credentials for the cluster's listeners. Requests and
+// results are plain JSON.
 
 import { type Admin, KafkaError } from '@klamm/client'
 
@@ -20,7 +21,7 @@ const topicRequests = {
     })
   },
 
-  /** The effective values. */
+  /** Returns the effective values of the topic's configs, including defaults. */
   async configs(admin: Admin, name: string): Promise<Configs> {
     return Object.fromEntries((await configsOf(admin, name)).map(each => [each.name, each.value]))
   },

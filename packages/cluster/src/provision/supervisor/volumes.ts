@@ -19,7 +19,7 @@ export class Volumes {
     this.#clock = clock
   }
 
-  /** Checks the volumes, unless less than `checkEvery` has passed since the last check. */
+  /** Checks the volumes, at most once per `checkEvery` interval. */
   async check(): Promise<void> {
     const { spec, grownMs } = this.#journal.facts
     if (spec === undefined) return

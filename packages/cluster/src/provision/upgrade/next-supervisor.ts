@@ -25,8 +25,9 @@ export const logName = 'supervisor.log'
 export const dependentFlag = '--dependent'
 
 /**
- * Spawns a detached supervisor process whose output goes to the log file. A `successor` gets a
- * channel for the handover, and a `dependent` one stops when this process exits.
+ * Spawns a detached supervisor process whose output goes to the log file. With the role
+ * `successor`, the process gets an IPC channel for the handover. With the role `dependent`, it
+ * stops when this process exits.
  */
 export function spawnSupervisor(
   { node, main }: SupervisorProgram,
@@ -50,7 +51,8 @@ export function spawnSupervisor(
 }
 
 /**
- * Resolves when the new supervisor is ready. Otherwise throws ConfigError, with nothing changed.
+ * Spawns the new supervisor and resolves when it is ready to take over. If it cannot take over,
+ * throws ConfigError and leaves the cluster unchanged.
  */
 export async function startSuccessor(
   program: SupervisorProgram,

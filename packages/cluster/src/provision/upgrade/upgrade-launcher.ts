@@ -102,7 +102,8 @@ export class UpgradeLauncher implements ProcessStarter {
 
   async #startedByOld(brokerId: number): Promise<readonly number[] | undefined> {
     if (this.#turns.get(brokerId) !== 'theirs') return undefined
-    // If the old supervisor fails too, the new one makes the next attempt.
+    // If the old supervisor also fails to start the broker, the new supervisor makes the next
+    // attempt.
     this.#turns.set(brokerId, 'ours')
     const ports = (await this.#ask(brokerId, 'launch')) as readonly number[]
     this.#running.set(brokerId, ports)
