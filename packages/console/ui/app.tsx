@@ -1,4 +1,5 @@
-// The frame of every page: the session, the navigation, and the screen that the URL names.
+// The shell around every page: loads the session, and renders the navigation and the screen that
+// the URL selects.
 
 import type { ComponentChildren } from 'preact'
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from 'preact/hooks'

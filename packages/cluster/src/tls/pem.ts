@@ -1,5 +1,6 @@
-// Reads certificates and private keys in PEM. Like Kafka, and unlike OpenSSL, it accepts a block
-// on one line, which is what a continued line of a properties file becomes.
+// Reads certificates and private keys in PEM format. Like Kafka, and unlike OpenSSL, this reader
+// accepts a PEM block on a single line, because a multi-line value in a properties file is joined
+// into one line.
 
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import type { StoreContents } from './store-contents.ts'
@@ -9,7 +10,10 @@ interface Block {
   readonly pem: string
 }
 
-/** Throws when a block is truncated or a certificate is malformed. Other text is skipped. */
+/**
+ * Throws when a PEM block is truncated or a certificate is malformed. Text that is neither a
+ * certificate nor a private key is skipped.
+ */
 export function readPem(text: string): StoreContents {
   const blocks = blocksOf(text)
   const certificates = blocks

@@ -1,6 +1,7 @@
 // Reads PKCS12 stores (RFC 7292). Node's `pfx` option is no substitute: it trusts the CAs in the
 // store, needs a private key, and lacks RC2, which keytool used up to Java 11. node-forge supplies
-// ASN.1 and the old ciphers; its own PKCS12 reader has one password and re-encodes certificates.
+// only the ASN.1 parser and the legacy ciphers. Its own PKCS12 reader is not used, because it
+// accepts only one password for both the store and the key, and it re-encodes certificates.
 
 import {
   createDecipheriv,
@@ -44,7 +45,7 @@ const macDigests: ReadonlyMap<string, 'sha1' | 'sha256' | 'sha384' | 'sha512'> =
 
 const hmacWithSha1 = '1.2.840.113549.2.7'
 
-/** The digests and ciphers of PBES2 (RFC 8018), by Node's names. */
+/** Maps the OID of each PBES2 (RFC 8018) digest and cipher to its name in Node. */
 const pbes2Algorithms: ReadonlyMap<string, string> = new Map([
   [hmacWithSha1, 'sha1'],
   ['1.2.840.113549.2.8', 'sha224'],
@@ -82,8 +83,8 @@ export function readPkcs12(bytes: Buffer, password: string | undefined): StoreCo
       const certificate = new X509Certificate(bufferOf(octetsOf(at(bag, 1, 0, 1, 0))))
       const attributes = childrenOf(childrenOf(bag)[2]).map(attribute => oidOf(at(attribute, 0)))
       const isEntry = [oids.trustedKeyUsage, oids.localKeyId].some(oid => attributes.includes(oid))
-      // OpenSSL sets neither attribute in a store without keys, so trust every certificate in such
-      // a store.
+      // In a store without private keys, OpenSSL sets neither `trustedKeyUsage` nor `localKeyId`,
+      // so trust every certificate in such a store.
       return stored(certificate, isEntry || key === undefined)
     })
   return { certificates, privateKey: key && (keyPassword => keyOf(key, keyPassword)) }
@@ -108,7 +109,7 @@ function verifyMac(macData: Asn1, content: string, password: string): void {
   if (!mac.equals(bufferOf(octetsOf(at(macData, 0, 1))))) throw new StorePasswordError()
 }
 
-/** The SafeBags of one ContentInfo, which is plain or encrypted. */
+/** Returns the SafeBags of one ContentInfo, decrypting them if the ContentInfo is encrypted. */
 function bagsOf(info: Asn1, password: string): readonly Asn1[] {
   if (oidOf(at(info, 0)) === oids.data) return childrenOf(parse(octetsOf(at(info, 1, 0))))
   const encrypted = at(info, 1, 0, 1)
@@ -162,7 +163,7 @@ function algorithmOf(oid: string): string {
 function iterationsOf(count: Asn1 | undefined): number {
   const iterations = forge.asn1.derToInteger(octetsOf(count))
   if (iterations <= maxIterations) return iterations
-  throw new Error(`its key derivation has ${iterations} iterations; the limit is ${maxIterations}`)
+  throw new Error(`key derivation needs ${iterations} iterations; the limit is ${maxIterations}`)
 }
 
 function keyOf(bag: Asn1, passphrase = ''): KeyObject {
@@ -183,7 +184,7 @@ function childrenOf(node: Asn1 | undefined): readonly Asn1[] {
   return Array.isArray(node?.value) ? node.value : []
 }
 
-/** The descendant at a path of child indexes. */
+/** Returns the descendant of `node` that is reached by following the child indexes in `path`. */
 function at(node: Asn1 | undefined, ...path: readonly number[]): Asn1 {
   const found = path.reduce((parent, index) => childrenOf(parent)[index], node)
   if (found === undefined) throw new Error('a required field is missing')

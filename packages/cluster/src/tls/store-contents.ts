@@ -4,7 +4,10 @@ import type { KeyObject, X509Certificate } from 'node:crypto'
 
 export interface StoredCertificate {
   readonly certificate: X509Certificate
-  /** Keeps the trust settings of OpenSSL's `TRUSTED CERTIFICATE`, which X509Certificate drops. */
+  /**
+   * The certificate as PEM text. Unlike X509Certificate, the text preserves the trust settings of
+   * OpenSSL's `TRUSTED CERTIFICATE` format.
+   */
   readonly pem: string
   /**
    * Whether this certificate is trusted when the file is used as a trust store. Java does not trust
@@ -15,7 +18,7 @@ export interface StoredCertificate {
 
 export interface StoreContents {
   readonly certificates: readonly StoredCertificate[]
-  /** Decrypts the first private key, or throws. Undefined: the store has no private key. */
+  /** Decrypts the first private key, or throws. Undefined if the store has no private key. */
   readonly privateKey: ((password: string | undefined) => KeyObject) | undefined
 }
 

@@ -1,5 +1,6 @@
-// Turns Kafka's key store and trust store configs into options of Node's TLS. The format of a file
-// is detected from its content. Everything is converted to PEM, so that only `ca` confers trust.
+// Converts Kafka's key store and trust store configs into Node's TLS options. The format of a file
+// is detected from its content. Everything is converted to PEM, so that only the certificates in
+// the `ca` option are trusted (Node's `pfx` option would also trust the CAs in a key store).
 
 import { type KeyObject, X509Certificate } from 'node:crypto'
 import { ConfigError } from '@klamm/base/env'
@@ -22,7 +23,7 @@ export interface SslConfig {
 }
 
 interface Store extends StoreContents {
-  /** For messages: the config, and the path if there is one. */
+  /** Identifies the store in messages: the config name, followed by the file path if any. */
   readonly name: string
   /** JKS and PKCS12 protect a key with the store password, unless the key has its own password. */
   readonly password?: string | undefined
@@ -33,7 +34,7 @@ export const maxStoreBytes = 4 * 1024 * 1024
 
 /** The private key and its chain; undefined when none is configured. Throws ConfigError. */
 export function identityOptions(config: SslConfig): { key: string; cert: string } | undefined {
-  // A store that has only one password also opens if that password is set as `ssl.key.password`.
+  // If the store and its key share one password, that password may be set as `ssl.key.password`.
   const file = fileStore(config, 'ssl.keystore', config('ssl.key.password'))
   const keyStore = either(config, 'ssl.keystore.key', () => file)
   const chainStore = either(config, 'ssl.keystore.certificate.chain', () => file)
@@ -133,7 +134,8 @@ function privateKeyOf({ name, privateKey, password }: Store, config: SslConfig):
 /** The leaf and its issuers. A store may also hold unrelated certificates, which are not sent. */
 function chainOf(leaf: X509Certificate, all: readonly X509Certificate[]): X509Certificate[] {
   const chain = new Map([[leaf.fingerprint256, leaf]])
-  // The loop also visits the entries that it adds. A cross-signed CA has several certificates.
+  // The loop also visits the entries that it adds to `chain`. All matching issuers are added,
+  // because a cross-signed CA has several certificates.
   for (const certificate of chain.values()) {
     for (const issuer of all) {
       if (certificate.checkIssued(issuer)) chain.set(issuer.fingerprint256, issuer)

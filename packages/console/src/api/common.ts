@@ -28,13 +28,13 @@ export type ConsoleErrorCode =
   | 'CLOSED'
   | 'INTERNAL'
 
-/** The query parameters of every list. `Key` is the names of the columns that it can sort by. */
+/** The query parameters of every list route. `Key` is the union of the sortable column names. */
 export interface PageQuery<Key extends string = string> {
-  /** A substring of the name, in any case. */
+  /** Returns only the items whose name contains this text, ignoring case. */
   readonly search?: string
-  /** `-name` sorts in descending order. */
+  /** The column to sort by. A leading `-`, as in `-name`, sorts in descending order. */
   readonly sort?: Key | `-${Key}`
-  /** Starts at 1. A page after the last one returns the last one. */
+  /** The page number, starting at 1. A number beyond the last page returns the last page. */
   readonly page?: number
   /** Default: 50. At most 500. */
   readonly pageSize?: number

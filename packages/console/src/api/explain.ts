@@ -1,4 +1,5 @@
-// Explain: why a group, queue or topic is stuck. `klamm explain --json` prints the same object.
+// Types of the Explain route, which reports why a group, queue or topic is stuck. The command
+// `klamm explain --json` prints the same object as the route returns.
 
 export type ExplainKind = 'group' | 'queue' | 'topic'
 
@@ -21,13 +22,19 @@ export interface Explanation {
 
 export interface Finding {
   readonly code: FindingCode
-  /** `unknown`: nothing was found, but an essential check was not possible. */
+  /** `unknown` means that no problem was found, but an essential check could not be run. */
   readonly severity: 'ok' | 'unknown' | 'warning' | 'problem'
-  /** One sentence. Like all texts here, it may contain any name, key or error text. */
+  /**
+   * One sentence. Like every text in an explanation, it may contain arbitrary names, record keys or
+   * error messages.
+   */
   readonly summary: string
   /** The observed facts, one sentence each. */
   readonly evidence: readonly string[]
-  /** Commands and config names are in backticks. Null if there is nothing to do. */
+  /**
+   * The recommended action, with commands and config names in backticks. Null if there is nothing
+   * to do.
+   */
   readonly nextStep: string | null
 }
 

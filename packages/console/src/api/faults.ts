@@ -18,7 +18,7 @@ export interface FaultyBroker {
   readonly actions: readonly FaultAction[]
 }
 
-/** `heal` ends the isolation. */
+/** `heal` undoes `isolate`: it reconnects the broker to the other brokers. */
 export type FaultAction = 'kill' | 'restart' | 'pause' | 'resume' | 'isolate' | 'heal'
 
 /** POST /api/v1/faults. Responds with the new `Faults`. */

@@ -1,4 +1,5 @@
-// Consumer groups and share groups. A group id can be any string, so it is never part of a path.
+// Types of the routes for consumer groups and share groups. A group id can be any string, so it is
+// never part of a URL path.
 
 /** `consumer` is the KIP-848 protocol. A cluster may report other types, such as `streams`. */
 export type GroupType = 'classic' | 'consumer' | 'share' | (string & {})
@@ -33,11 +34,11 @@ export interface GroupDetail extends GroupSummary {
   readonly assignor: string
   /** Null for a classic group. */
   readonly groupEpoch: number | null
-  /** The first 1,000 topics in which the group has offsets, by name. */
+  /** The lag per topic in which the group has offsets. Sorted by name; at most 1,000 topics. */
   readonly topicLags: readonly TopicLag[]
   /**
-   * The lag history, oldest first, with at most 360 points. A point is added when this group is
-   * requested here or in the group list, at most once every 2 s. Poll to extend the history.
+   * The lag history, oldest first, with at most 360 points. A point is added whenever this route or
+   * the group list returns the group, at most once every 2 s. Poll to extend the history.
    */
   readonly history: readonly LagPoint[]
 }
@@ -103,7 +104,10 @@ export interface ResetPreviewQuery {
   readonly value?: string
 }
 
-/** POST /api/v1/group/reset -> {}: sets the offsets of a preview, in a group without members. */
+/**
+ * POST /api/v1/group/reset -> {}: applies the offsets that a `ResetPreview` proposed. The group
+ * must have no members.
+ */
 export interface ResetRequest {
   readonly groupId: string
   readonly topic: string

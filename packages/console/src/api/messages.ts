@@ -6,7 +6,7 @@ export type Format = 'json' | 'text' | 'msgpack' | 'hex'
 
 /** A key, a value or a header value, as text. */
 export interface Payload {
-  /** `hex` if the bytes are not valid in the requested format; `problem` then says so. */
+  /** `hex` if the bytes are not valid in the requested format; `problem` then gives the reason. */
   readonly format: Format
   /**
    * JSON is shown exactly as produced, and msgpack is converted to JSON. Hex is lower case without
@@ -15,7 +15,8 @@ export interface Payload {
   readonly text: string
   readonly sizeBytes: number
   /**
-   * Whether the text was truncated: at 4,096 characters in lists, and 1,048,576 for one message.
+   * Whether the text was truncated. The limit is 4,096 characters in a list of messages, and
+   * 1,048,576 characters when a single message is requested.
    */
   readonly isTruncated: boolean
   readonly problem?: string
@@ -43,7 +44,10 @@ export interface Filter {
    * `items.0.price`.
    */
   readonly path?: string
-  /** `contains` ignores case. `lt` and `gt` compare numbers. A tombstone has no value. */
+  /**
+   * `contains` ignores case. `lt` and `gt` compare numbers. `exists` is false for the value of a
+   * tombstone.
+   */
   readonly op: 'contains' | 'equals' | 'startsWith' | 'lt' | 'gt' | 'exists'
   /** Required, except for `exists`. At most 256 characters. */
   readonly value?: string
@@ -60,9 +64,9 @@ export interface FormatQuery {
 export interface TailQuery extends FormatQuery {
   /** Default: all partitions. */
   readonly partition?: number
-  /** A substring of the key, the value or a header, in any case. */
+  /** Returns only records whose key, value or headers contain this text, ignoring case. */
   readonly search?: string
-  /** JSON of up to ten `Filter`s, all of which must match. */
+  /** A JSON array of up to ten `Filter`s, all of which must match. */
   readonly filters?: string
   /** Also shows records of open and aborted transactions. */
   readonly uncommitted?: boolean
@@ -70,7 +74,10 @@ export interface TailQuery extends FormatQuery {
 
 /** GET /api/v1/topics/:topic/messages */
 export interface MessagesQuery extends TailQuery {
-  /** `newest`, the default, reads backwards and lists the newest first. Others read forwards. */
+  /**
+   * Where to start reading. `newest`, the default, reads backwards and lists the newest record
+   * first. The other values read forwards.
+   */
   readonly from?: 'newest' | 'oldest' | 'offset' | 'time'
   readonly offset?: Offset
   readonly time?: number
@@ -96,12 +103,15 @@ export interface Scanned {
   readonly bytes: number
 }
 
-/** The data of each event, by its name. After `end` or `failure`, close the EventSource. */
+/**
+ * The data of each server-sent event, by event name. After `end` or `failure`, the client must
+ * close the EventSource.
+ */
 export interface TailEvents {
   /**
-   * Oldest first. The first event has no items and means that the tail has started; an idle tail
-   * sends an empty one every few seconds. `skipped` is the total of offsets that were not shown
-   * because records arrived faster than the tail shows them.
+   * New records, oldest first. The first event has no items and means that the tail has started; an
+   * idle tail sends an empty event every few seconds. `skipped` is the total number of offsets that
+   * were skipped because records arrived faster than the tail sends them.
    */
   readonly messages: {
     readonly items: readonly Message[]
@@ -129,7 +139,7 @@ export interface PayloadInput {
 
 /** POST /api/v1/topics/:topic/messages. Responds with status 201 and `Produced`. */
 export interface ProduceRequest {
-  /** Default: chosen by the key, as by Kafka's Java producer. */
+  /** By default, the partition is chosen from the key, as Kafka's Java producer does. */
   readonly partition?: number
   readonly key?: PayloadInput | null
   /** Null for a tombstone. */

@@ -5,7 +5,7 @@ export interface Quorum {
   readonly leaderId: number
   readonly leaderEpoch: number
   readonly highWatermark: string
-  /** Voters, then observers, each by id. */
+  /** The voters first, then the observers, each sorted by broker id. */
   readonly replicas: readonly QuorumReplica[]
 }
 
@@ -72,7 +72,7 @@ export interface AbortRequest {
 }
 
 export interface AbortResponse {
-  /** False if the id had no open transaction, so that nothing was changed. */
+  /** False if the transactional id had no open transaction, in which case nothing was changed. */
   readonly isFenced: boolean
   /** The state before the request. */
   readonly state: string

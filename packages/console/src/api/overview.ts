@@ -1,6 +1,6 @@
 // The overview of the cluster and its charts.
 
-/** GET /api/v1/overview. Responds with status 200 also when the cluster is unreachable. */
+/** GET /api/v1/overview. Responds with status 200 even if the cluster is unreachable. */
 export interface Overview {
   /** Null if no broker responds. */
   readonly clusterId: string | null
@@ -40,22 +40,31 @@ export interface Zone {
 
 export interface Broker {
   readonly brokerId: number
-  /** `host:port`; null for a broker that is known only from its replicas. */
+  /** `host:port`; null for a broker that appears only in the replica lists of partitions. */
   readonly address: string | null
-  /** `fenced`: the controller gets no heartbeats from it. `unreachable`: it did not respond. */
+  /**
+   * `fenced`: the controller receives no heartbeats from the broker. `unreachable`: the broker did
+   * not respond to the console.
+   */
   readonly state: 'up' | 'fenced' | 'unreachable'
   readonly leaders: number
   readonly replicas: number
-  /** The broker's disk space; null if its volumes have no size, or the user may not see it. */
+  /**
+   * The broker's disk space. Null if its file system reports no real size (an in-memory or elastic
+   * one, for example), or if the user is not authorized to see the size.
+   */
   readonly disk: { readonly totalBytes: number; readonly freeBytes: number } | null
 }
 
 /**
- * GET /api/v1/series. Sampling starts with the first request, and stops 15 minutes after the last.
- * Poll it every `intervalMs`.
+ * GET /api/v1/series: the chart data. Sampling starts with the first request and stops 15 minutes
+ * after the last request. Poll this route every `intervalMs`.
  */
 export interface Series {
-  /** `metrics`: the brokers' metrics. `protocol`: derived from Kafka requests of the console. */
+  /**
+   * The source of the samples. `metrics`: the brokers' Prometheus metrics. `protocol`: the
+   * responses to Kafka requests that the console sends.
+   */
   readonly source: 'metrics' | 'protocol'
   readonly intervalMs: number
   /** When each sample was taken, oldest first; at most 450. */

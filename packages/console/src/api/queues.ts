@@ -19,7 +19,10 @@ export interface QueueSummary {
   readonly error: string | null
 }
 
-/** GET /api/v1/queues/:name -> QueueDetail. The workers are the members of the group `name`. */
+/**
+ * GET /api/v1/queues/:name -> QueueDetail. The queue's workers are the members of the share group
+ * that has the same name as the queue.
+ */
 export interface QueueDetail extends QueueSummary {
   readonly settings: QueueSettings | null
 }
@@ -43,8 +46,8 @@ export interface QueueSettings {
 }
 
 /**
- * `waiting` also lists the jobs that are active or wait up to a minute for a retry: brokers report
- * their number, but not which they are.
+ * The `waiting` list also includes active jobs and jobs that wait up to a minute for a retry,
+ * because brokers report only how many such jobs there are, not which ones.
  */
 export type JobState = 'waiting' | 'delayed' | 'dead'
 
@@ -108,8 +111,8 @@ export interface CancelRequest {
 
 export interface CancelResponse {
   /**
-   * `removed`: the job was delayed and will not run. `requested`: a worker will drop or abort it,
-   * and it is listed as waiting until then.
+   * `removed`: the job was delayed and will not run. `requested`: a worker will drop or abort the
+   * job, which is listed as waiting until then.
    */
   readonly results: readonly { readonly id: string; readonly result: 'removed' | 'requested' }[]
 }

@@ -1,4 +1,5 @@
-// SCRAM users and ACLs. Names are in the query or the body, because they can contain any character.
+// Types of the routes for SCRAM users and ACLs. Names are passed in the query string or the body
+// rather than in the URL path, because they can contain any character.
 
 import type { Page, PageQuery } from './common.ts'
 

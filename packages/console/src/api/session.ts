@@ -5,9 +5,13 @@
  * status 401 and TOKEN_REQUIRED or LOGIN_REQUIRED.
  */
 export interface Session {
-  /** `token`: open the URL that the console printed, or post its token. `login`: log in. */
+  /**
+   * How the user must authenticate; null if no authentication is pending. `token`: open the URL
+   * that the console printed, or POST the token from that URL. `login`: log in with a user name and
+   * password.
+   */
   readonly needs: 'token' | 'login' | null
-  /** The user who logged in, and can log out; null if the console has no login. */
+  /** The name of the logged-in user; null if the console does not use logins. */
   readonly user: string | null
   readonly isReadOnly: boolean
   /** True on a development cluster, if the user may inject faults. */

@@ -21,8 +21,8 @@ export interface Topic {
   /** Partitions without a leader. */
   readonly offline: number
   /**
-   * End offsets minus start offsets, which also counts transaction markers and compacted records.
-   * Null if a leader did not respond in time.
+   * The sum of end offset minus start offset over all partitions, so it also counts transaction
+   * markers and records removed by compaction. Null if a leader did not respond in time.
    */
   readonly records: number | null
   /**
@@ -53,7 +53,10 @@ export interface Partition {
   readonly sizeBytes: number | null
 }
 
-/** GET /api/v1/topics/:topic/configs. Configs set on the topic come first, then by name. */
+/**
+ * GET /api/v1/topics/:topic/configs. The configs that are set on the topic come first, then the
+ * others. Each of the two groups is sorted by name.
+ */
 export interface TopicConfigs {
   readonly configs: readonly Config[]
 }
@@ -62,7 +65,10 @@ export interface Config {
   readonly name: string
   /** Null if unset or sensitive. */
   readonly value: string | null
-  /** `topic` if set on the topic; otherwise such as `default` or `static-broker`. */
+  /**
+   * `topic` if the config is set on the topic; otherwise, for example, `default` or
+   * `static-broker`.
+   */
   readonly source: string
   readonly isReadOnly: boolean
   readonly isSensitive: boolean

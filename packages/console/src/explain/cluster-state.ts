@@ -41,7 +41,7 @@ export async function readCoordinatorReplicas(
   return all.filter(({ partition }) => partition === shardPartition(groupId, all.length))
 }
 
-/** Reads `min.insync.replicas` only where a replica is out of sync. */
+/** Adds `min.insync.replicas`, which is read only for topics that have an out-of-sync replica. */
 export async function withMinIsr(
   observer: Observer,
   states: readonly ReplicaState[],
@@ -66,7 +66,7 @@ export async function withMinIsr(
 
 export interface Disks {
   readonly full: readonly FullDisk[]
-  /** The size of each partition's largest replica, by `keyOf`. */
+  /** The size of each partition's largest replica, keyed by `topic-partition`. */
   readonly sizes: ReadonlyMap<string, number>
 }
 
@@ -84,7 +84,8 @@ export async function readDisks(
   for (const { key: brokerId, value, error } of results ?? []) {
     if (error !== undefined) observer.couldNotCheck(what, error)
     for (const { error, usableBytes, isCordoned, replicas } of value?.logDirs ?? []) {
-      // Only Klamm cordons a directory because it is full; in Apache Kafka an operator does that.
+      // A cordoned directory indicates a full disk only on Klamm, which cordons full directories
+      // automatically. In Apache Kafka, directories are cordoned by an operator.
       if (error !== undefined) observer.couldNotCheck(`a disk of broker ${brokerId}`, error)
       else if (usableBytes < 0)
         observer.couldNotCheck('disk space', 'the cluster does not report it')

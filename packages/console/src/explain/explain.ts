@@ -1,5 +1,6 @@
-// Explains a group, queue or topic: observes it through the Kafka protocol for a short window, and
-// passes the observations to `diagnose`. It only reads, and takes all time from the client's Env.
+// Explains a group, queue or topic: observes it through the Kafka protocol for a short time, and
+// passes the observations to `diagnose`. This code changes nothing in the cluster, and uses only
+// the clock of the client's `Env`.
 
 import { KafkaError } from '@klamm/client'
 import type { ClientCore, QueueInspector } from '@klamm/client/internal'
@@ -31,7 +32,10 @@ export interface ExplainRequest {
   readonly signal?: AbortSignal | undefined
 }
 
-/** Rejects with UNKNOWN_TOPIC_OR_PARTITION or GROUP_ID_NOT_FOUND if the subject does not exist. */
+/**
+ * Rejects with UNKNOWN_TOPIC_OR_PARTITION or GROUP_ID_NOT_FOUND if the group, queue or topic does
+ * not exist.
+ */
 export async function explain(core: ClientCore, request: ExplainRequest): Promise<Explanation> {
   const { kind, name, windowMs = defaultWindowMs, signal } = request
   if (!(windowMs >= minWindowMs && windowMs <= maxWindowMs)) {
@@ -93,7 +97,7 @@ async function observe(
   }
 }
 
-/** The level of `klamm.version`; 0 on Apache Kafka. */
+/** The level of the `klamm.version` feature; 0 on Apache Kafka. */
 async function klammLevel(observer: Observer): Promise<number> {
   const features = await observer.check('the features of the cluster', () =>
     observer.admin.describeFeatures(),

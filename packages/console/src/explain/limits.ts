@@ -1,4 +1,4 @@
-// The limits of one explanation, each with its reason.
+// The limits that apply to one `explain` call, each with its reason.
 
 /**
  * The default observation window: twice the usual commit interval of 5 s, so that a working
@@ -10,19 +10,28 @@ export const minWindowMs = 1_000
 /** The longest observation window: twice the 30 s commit interval of Kafka Streams. */
 export const maxWindowMs = 60_000
 
-/** The window is divided into this many intervals, with a sample at both ends of each. */
+/**
+ * The observation window is divided into this many intervals. A sample is taken at the start and
+ * the end of each interval.
+ */
 export const intervals = 10
 
-/** The maximum number of partitions that are sampled, which equals the limit for one topic. */
+/**
+ * The maximum number of partitions that are sampled. It equals the maximum number of partitions in
+ * one topic.
+ */
 export const maxPartitions = 10_000
 
 /**
- * A share group's records are counted by state only if it has at most this many partitions, because
- * that takes one request per partition.
+ * A share group's records are counted by state (waiting, active or backing off) only if the group
+ * has at most this many partitions, because counting takes one request per partition.
  */
 export const maxCountedPartitions = 500
 
-/** The maximum number of partitions whose records or producers are read. A fetch is up to 1 MiB. */
+/**
+ * The maximum number of partitions in which `probe` reads records or describes producers. Each
+ * fetch returns up to 1 MiB.
+ */
 export const maxProbedPartitions = 20
 
 /**
@@ -34,8 +43,14 @@ export const maxProbeFetches = 3
 /** The maximum number of delayed jobs that are checked for retries and for being overdue. */
 export const maxDelayedJobs = 100
 
-/** Keys, job ids and errors come from any client, and are shortened to this many characters. */
+/**
+ * Record keys, job ids and error messages are truncated to this many characters, because any client
+ * can write arbitrarily long ones.
+ */
 export const maxQuotedLength = 200
 
-/** Apache Kafka does not report a full disk; with less free space than this, it counts as full. */
+/**
+ * Apache Kafka does not report a full disk, so a disk with less free space than this is treated as
+ * full.
+ */
 export const minFreeBytes = 16 * 1024 * 1024

@@ -23,7 +23,7 @@ export class Observer {
     return [...this.#unchecked.values()]
   }
 
-  /** Keeps the first reason for each check. */
+  /** Records that a check could not be run. Only the first reason is kept for each check. */
   couldNotCheck(what: string, why: KafkaError | string, { isEssential = false } = {}): void {
     const reason = typeof why === 'string' ? why : reasonOf(why)
     if (!this.#unchecked.has(what)) this.#unchecked.set(what, { what, reason, isEssential })

@@ -1,5 +1,5 @@
-// Examines the few partitions that the samples point to: the record that a group does not get past,
-// the transaction that holds a last stable offset, and the keys of a hot partition.
+// Examines the few partitions whose samples look suspicious. Looks up the record at which a group
+// is stuck, the transaction that blocks a last stable offset, and the keys of a hot partition.
 
 import { Buffer, isUtf8 } from 'node:buffer'
 import { readPage } from '@klamm/client/internal'

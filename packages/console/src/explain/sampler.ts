@@ -1,4 +1,5 @@
-// Samples the offsets of partitions and the members of a group at intervals over a window.
+// Samples the offsets of partitions and the members of a group at regular intervals during the
+// observation window.
 
 import { KafkaError } from '@klamm/client'
 import { describeSharePartition, pause } from '@klamm/client/internal'
@@ -30,7 +31,10 @@ export interface SamplePlan {
   readonly subject: Subject
   readonly partitions: readonly ReplicaState[]
   readonly windowMs: number
-  /** Whether the cluster counts a share group's records by state. */
+  /**
+   * Whether the brokers report how many of a share group's records are waiting, active or backing
+   * off.
+   */
   readonly countsRecords: boolean
 }
 
@@ -43,7 +47,7 @@ export interface Samples {
 interface Round {
   readonly atMs: number
   readonly group: AnyGroup | undefined
-  /** In the order of the plan's partitions. */
+  /** One entry per partition, in the order of `SamplePlan.partitions`. */
   readonly samples: readonly (PartitionSample | KafkaError | undefined)[]
 }
 
@@ -81,7 +85,10 @@ export async function sample(observer: Observer, plan: SamplePlan): Promise<Samp
   }
 }
 
-/** Reads the log's offsets before the group's, so that a delay can only understate the lag. */
+/**
+ * Takes one sample of every partition. Reads the log offsets before the group's offsets, so that a
+ * delay between the two reads can only understate the lag.
+ */
 async function takeRound(observer: Observer, plan: SamplePlan, atMs: number): Promise<Round> {
   const { admin } = observer
   const { subject, partitions } = plan
@@ -152,7 +159,8 @@ async function countRecords(
 
 function groupOf({ subject }: SamplePlan, rounds: readonly Round[]): ObservedGroup | undefined {
   if (subject.group === undefined) return undefined
-  // A queue has no group until its first worker joins.
+  // A queue's share group does not exist until the first worker joins, so treat a missing group as
+  // empty.
   const samples = rounds.map(
     ({ group }): GroupSample => ({
       state: group?.state ?? 'Empty',
@@ -167,7 +175,10 @@ function memberOf({ memberId, clientId, clientHost }: AnyGroup['members'][number
   return { memberId, clientId, host: clientHost.replace(/^\//, '') }
 }
 
-/** Omits partitions without the first or last sample, since rates refer to the whole window. */
+/**
+ * Omits partitions that lack the first or the last sample, because rates are computed over the
+ * whole observation window.
+ */
 function partitionsOf(
   observer: Observer,
   plan: SamplePlan,

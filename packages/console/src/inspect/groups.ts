@@ -47,7 +47,10 @@ export async function findGroup(
   return result?.value
 }
 
-/** A queue's share group exists once the first worker has joined. */
+/**
+ * Returns 0 if the queue's share group does not exist, which is the case until the first worker
+ * joins.
+ */
 export async function countWorkers(
   admin: Admin,
   queue: string,
@@ -132,7 +135,7 @@ export function keyOf({ topic, partition }: TopicPartition): string {
   return `${topic}-${partition}`
 }
 
-/** The members that each partition is assigned to, by `keyOf`. */
+/** The members that each partition is assigned to, keyed by `topic-partition`. */
 export function membersByPartition(group: AnyGroup): Map<string, AnyGroup['members'][number][]> {
   const members = new Map<string, AnyGroup['members'][number][]>()
   for (const member of group.members) {

@@ -1,8 +1,9 @@
-// Turns the failure of one part of a result into a value, so that the other parts can be shown.
+// Returns a KafkaError as a value instead of throwing it, so that one failed query does not prevent
+// the results of other queries from being shown.
 
 import { KafkaError } from '@klamm/client'
 
-/** Errors that affect the whole call instead of one part of the result, and so are rethrown. */
+/** Errors that affect every query of the operation rather than just one. They are rethrown. */
 const fatalCodes = ['ERR_ABORTED', 'ERR_CLOSED', 'SASL_AUTHENTICATION_FAILED']
 
 export async function orError<T>(work: Promise<T>): Promise<T | KafkaError> {

@@ -1,5 +1,5 @@
-// A view of a client whose calls give up early, so that one offline partition does not hold up an
-// answer about many.
+// Wraps a client so that its requests use a short timeout. One offline partition then does not
+// delay a result that covers many partitions.
 
 import type { ClientCore } from '@klamm/client/internal'
 

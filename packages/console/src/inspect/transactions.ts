@@ -3,9 +3,9 @@
 import type { Admin, AdminCallOptions } from '@klamm/client'
 
 /**
- * Checks for an open transaction first, because fencing has side effects: it creates the
- * transactional id if it does not exist, and it stops a producer that is merely idle. `state` is
- * the state before the call.
+ * Aborts the transaction by fencing its producer. Checks for an open transaction first, because
+ * fencing has side effects: it creates the transactional id if it does not exist, and it stops a
+ * producer that is merely idle. The returned `state` is the transaction's state before the call.
  */
 export async function abortOpenTransaction(
   admin: Admin,

@@ -1,6 +1,9 @@
 // Runs a task for each item, a limited number at a time.
 
-/** Resolves with the results in the order of the items. The first failure starts no more tasks. */
+/**
+ * Resolves with the results in the order of the items. After the first failure, no more tasks are
+ * started.
+ */
 export async function concurrently<T, R>(
   items: readonly T[],
   limit: number,

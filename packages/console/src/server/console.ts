@@ -8,15 +8,18 @@ import { type ConsoleOptions, settingsOf } from './options.ts'
 export interface WebConsole extends AsyncDisposable {
   /** The access token, which visitors pass as `?token=`; undefined with `token: false`. */
   readonly token: string | undefined
-  /** Handles a request of `node:http`, Express or Connect. Never rejects. */
+  /** Handles a request from `node:http`, Express or Connect. Never rejects. */
   readonly handler: (request: IncomingMessage, response: ServerResponse) => Promise<void>
-  /** Handles a request of a framework with the Fetch API, such as Hono or Next.js. */
+  /** Handles a request from a framework that uses the Fetch API, such as Hono or Next.js. */
   readonly fetch: (request: Request) => Promise<Response>
-  /** Ends the tails and closes the connections to the brokers. Later requests get status 503. */
+  /**
+   * Ends all live tails of topics and closes the connections to the brokers. Later requests get
+   * status 503.
+   */
   close(): Promise<void>
 }
 
-/** Does not connect. Throws ConfigError if an option is invalid. */
+/** Does not connect to the cluster yet. Throws ConfigError if an option is invalid. */
 export function createConsole(options: ConsoleOptions): WebConsole {
   const settings = settingsOf(options)
   let loading: Promise<App> | undefined
@@ -35,7 +38,8 @@ export function createConsole(options: ConsoleOptions): WebConsole {
       try {
         await (await app()).handle(request, response)
       } catch (error) {
-        // The console's code did not load. A server would crash on a rejected handler.
+        // The console's code failed to load. Respond with an error instead of rejecting, because
+        // the unhandled rejection would crash the server.
         if (!response.headersSent) response.writeHead(500, { 'content-type': 'text/plain' })
         response.end(`the console failed to load: ${error}\n`)
       }

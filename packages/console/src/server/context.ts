@@ -1,5 +1,6 @@
-// What a route gets for each request, as `c.var.context`. Before a route runs, the console has
-// checked the session, the origin and read-only mode, which rejects every method but GET.
+// The context that a route receives with each request, as `c.var.context`. Before a route runs, the
+// console has checked the session and the origin, and in read-only mode it has rejected every
+// method except GET and HEAD.
 
 import type { Clock } from '@klamm/base/env'
 import type { Admin, Kafka } from '@klamm/client'

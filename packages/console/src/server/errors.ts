@@ -1,4 +1,4 @@
-// Errors of the HTTP API. A route throws an ApiError or lets a KafkaError pass.
+// Errors of the HTTP API. A route throws an ApiError or lets a KafkaError propagate.
 
 import { ConfigError } from '@klamm/base/env'
 import { KafkaError } from '@klamm/client'
@@ -47,7 +47,8 @@ export function isDenied(error: unknown): boolean {
 }
 
 /**
- * A `catch` handler for optional data: if Kafka does not return it, the page is shown without it.
+ * A `catch` handler for optional data. Turns a KafkaError into undefined, so that the page is shown
+ * without that data. Rethrows other errors, and the Kafka errors listed in `endsRequest`.
  */
 export function unlessKafkaError(error: unknown): undefined {
   const isEnded = KafkaError.is(error) && endsRequest.includes(error.code)

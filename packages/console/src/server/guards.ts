@@ -1,4 +1,4 @@
-// The checks that protect the console from other web pages, and read-only mode.
+// Middleware that protects the console from other web pages and enforces read-only mode.
 
 import { isIP } from 'node:net'
 import type { Context, MiddlewareHandler } from 'hono'
@@ -64,7 +64,8 @@ export function checkOrigin(allowedHosts: readonly string[]): MiddlewareHandler 
       const message = `the console accepts requests only from its own pages, got one from ${origin ?? 'another origin'}`
       throw new ApiError('FORBIDDEN', message)
     }
-    // POST is the only method with a body that a page can send elsewhere without a preflight.
+    // POST is the only method with a body that a page can send to another origin without a CORS
+    // preflight. Requiring a JSON content type forces that preflight.
     const type = c.req.header('content-type') ?? ''
     if (c.req.method === 'POST' && !/^application\/json\s*(?:;|$)/i.test(type)) {
       throw new ApiError('INVALID_REQUEST', `Content-Type must be application/json, got '${type}'`)
@@ -73,7 +74,10 @@ export function checkOrigin(allowedHosts: readonly string[]): MiddlewareHandler 
   }
 }
 
-/** The only place that enforces read-only mode: routes that change anything do not use GET. */
+/**
+ * The only place that enforces read-only mode. Checking the method is enough, because no route that
+ * changes anything uses GET.
+ */
 export function rejectChanges(isReadOnly: boolean): MiddlewareHandler {
   return async (c, next) => {
     if (isReadOnly && c.req.method !== 'GET' && c.req.method !== 'HEAD') {

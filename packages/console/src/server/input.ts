@@ -50,7 +50,7 @@ export function parseJson(text: string, what: string): unknown {
   try {
     return JSON.parse(text)
   } catch {
-    // The parser's message quotes the text, which may contain a password.
+    // Omit the parser's error message: it quotes the input, which may contain a password.
     throw new ApiError('INVALID_REQUEST', `${what} must be valid JSON`)
   }
 }

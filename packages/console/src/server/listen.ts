@@ -45,7 +45,8 @@ export async function startConsole(options: ConsoleServerOptions): Promise<Conso
     const message = `the console cannot listen on ${host}:${port ?? defaultPort}: ${reason}`
     throw new ConfigError(message, { cause: error })
   }
-  // A failed accept must not end the process, which may also run brokers.
+  // Ignore errors such as a failed accept(): they must not crash the process, which may also run
+  // brokers.
   server.on('error', () => {})
   const address = addressText({
     kind: 'tcp',

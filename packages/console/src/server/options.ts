@@ -14,7 +14,8 @@ export interface ConsoleOptions {
   readonly kafka?: Kafka | KafkaOptions | undefined
   /**
    * With `kafka`, the SASL mechanism with which users log in under their own names. A `cluster`
-   * with users requires a login by default; `false` gives every visitor the owner's access instead.
+   * with users requires a login by default. Set `false` to disable the login: every visitor then
+   * gets the access of the process that started the cluster, which bypasses ACLs.
    */
   readonly login?: PasswordSasl['mechanism'] | false | undefined
   /**
@@ -45,7 +46,10 @@ export interface Settings extends Omit<ConsoleOptions, 'token' | 'login'> {
   readonly token: string | undefined
   /** The SASL mechanism for logins; undefined if the console has no login. */
   readonly login: PasswordSasl['mechanism'] | undefined
-  /** Whether visitors get the access of `cluster`'s owner without an explicit `login: false`. */
+  /**
+   * True if visitors get unrestricted access to `cluster` (the access of the process that started
+   * it) by default, rather than because `login: false` was set explicitly.
+   */
   readonly isOwnerByDefault: boolean
 }
 
@@ -133,6 +137,6 @@ function loginOf({ cluster, kafka, login }: ConsoleOptions): Settings['login'] {
   throw new ConfigError(
     'the console cannot log users in, because no listener of the cluster accepts passwords: ' +
       "set the option 'kafka' to client options, or set login: false to give every visitor " +
-      "the cluster owner's access",
+      'unrestricted access',
   )
 }

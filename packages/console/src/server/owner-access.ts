@@ -1,6 +1,7 @@
-// Without a login, the console of an embedded cluster acts as the cluster's owner, bypassing ACLs.
-// This check denies that access if the cluster enforces ACLs. It has to query a broker: the options
-// show only the static config, but stored users or a dynamic config also enable ACLs.
+// Without a login, the console of an embedded cluster acts as the cluster's owner (the process that
+// started the cluster), and so bypasses ACLs. This check denies that access if the cluster enforces
+// ACLs. It has to query a broker: the options show only the static config, but stored users or a
+// dynamic config also enable ACLs.
 
 import { once } from 'node:events'
 import { Deadline } from '@klamm/base/env'

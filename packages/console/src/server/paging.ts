@@ -16,7 +16,10 @@ const pageQuery = z.object({
 export interface Columns<T> {
   /** The text that `search` looks in. */
   readonly search: (item: T) => string
-  /** The sort keys by name. The first is the default, and breaks ties. */
+  /**
+   * Maps each sortable column name to a function that returns an item's sort key. The first entry
+   * is the default sort order, and also breaks ties.
+   */
   readonly sort: Readonly<Record<string, (item: T) => string | number>>
 }
 

@@ -12,7 +12,7 @@ export interface Permissions {
   readonly canAlter: boolean
 }
 
-/** The bits of Kafka's authorized operations. */
+/** Bits in the `clusterAuthorizedOperations` field of a DescribeCluster response. */
 const alterBit = 1 << 7
 const describeBit = 1 << 8
 

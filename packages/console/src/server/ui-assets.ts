@@ -46,7 +46,8 @@ function assetOf(name: string, text: string): Asset {
 
 async function readFiles(): Promise<ReadonlyMap<string, string>> {
   if (new URL(import.meta.url).pathname.endsWith('.ts')) {
-    // The import path is computed to keep the UI's bundler out of the published package.
+    // The import path is computed at run time, so that the package build does not include
+    // ui-build.ts and its bundler dependency in the published package.
     const builder = new URL('ui-build.ts', import.meta.url).href
     const module = (await import(builder)) as { buildUi: typeof buildUi }
     return (await module.buildUi()).files

@@ -1,4 +1,4 @@
-// Buttons. One that changes the cluster is disabled in read-only mode.
+// Buttons. `ChangeButton`, for actions that change the cluster, is disabled in read-only mode.
 
 import type { ComponentChildren } from 'preact'
 import { session } from '../lib/api.ts'

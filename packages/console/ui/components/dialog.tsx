@@ -34,7 +34,7 @@ interface DialogProps {
   title: ComponentChildren
   /** The label of the submit button. */
   action: string
-  /** The label of the other button. Default: Cancel. */
+  /** The label of the button that closes the dialog without submitting. Default: Cancel. */
   dismiss?: string
   isDestructive?: boolean
   isWide?: boolean
@@ -97,7 +97,8 @@ export function Dialog(props: DialogProps) {
 function useSubmit(onSubmit: DialogProps['onSubmit']) {
   const [state, setState] = useState<{ isBusy: boolean; error?: Error }>({ isBusy: false })
   const submit = async (form: FormData): Promise<void> => {
-    // The user can close the dialog, and open another, while the request is in flight.
+    // Remember which dialog submitted: the user can close it, and open another one, while the
+    // request is in flight.
     const own = open.value
     setState({ isBusy: true })
     try {

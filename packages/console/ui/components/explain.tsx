@@ -67,7 +67,7 @@ function OpenPanel({ kind, name, seconds }: Subject & { seconds: number }) {
         {isLoading && (
           <>
             <p class="muted">
-              Observing the {kind} for {seconds} s to see what moves and what does not…
+              Observing the {kind} for {seconds} s to measure its progress…
             </p>
             <span key={seconds} class="meter info countdown">
               <i style={{ animationDuration: `${seconds}s` }} />

@@ -49,7 +49,10 @@ export function TextArea({ label, hint, ...attributes }: TextAreaProps) {
 }
 
 interface SelectProps<T extends string> extends Labelled {
-  /** The label of each value, or a list of pairs if the values are not fixed. */
+  /**
+   * An object that maps each value to its label, or a list of `[value, label]` pairs if the values
+   * are not fixed.
+   */
   options: Readonly<Record<T, string>> | readonly (readonly [T, string])[]
   /** If omitted, the select is uncontrolled and its first option is preselected. */
   value?: T

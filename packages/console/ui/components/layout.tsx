@@ -12,7 +12,7 @@ export type Tone = 'good' | 'warn' | 'bad' | 'info' | 'neutral'
 
 interface HeaderProps {
   title: string
-  /** The label of the list that this page belongs to. */
+  /** The label of the breadcrumb link to the list page that this page belongs to. */
   parent?: string
   subtitle?: ComponentChildren
   /** The page's action buttons. */
@@ -63,7 +63,7 @@ export function Card({ title, aside, children }: CardProps) {
   )
 }
 
-/** The tab in the URL; by default the first. */
+/** Returns the tab that the URL selects, or the first tab by default. */
 export function tabOf<T extends string>(route: Route, tabs: Readonly<Record<T, string>>): T {
   const names = Object.keys(tabs) as T[]
   return names.find(name => name === route.query.get('tab')) ?? (names[0] as T)

@@ -28,7 +28,7 @@ export function Plain({ text, maxLength = 300, isMultiline = false }: PlainProps
 interface BlockProps {
   text: string
   label: string
-  /** Colours keys, numbers and literals. */
+  /** If true, JSON keys, numbers and literals are syntax-highlighted. */
   isJson?: boolean
 }
 

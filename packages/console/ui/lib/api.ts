@@ -56,7 +56,10 @@ export function noteErrorCode(code: string): void {
   if (code === 'TOKEN_REQUIRED') session.set({ ...session.value, needs: 'token' })
 }
 
-/** Sends a request that changes the cluster. Even a failed request may have had an effect. */
+/**
+ * Sends a request that changes the cluster, and then reloads the visible data. The data is also
+ * reloaded after a failure, because even a failed request may have had an effect.
+ */
 export async function change<T>(method: Method, url: string, body?: unknown): Promise<T> {
   try {
     return await request<T>(method, url, { body })

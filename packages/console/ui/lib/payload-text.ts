@@ -1,4 +1,4 @@
-// Lays out JSON and hex for reading.
+// Formats JSON and hex payloads for display.
 
 const jsonToken = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s"{}[\],:]+/g
 
@@ -6,8 +6,9 @@ const jsonToken = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s"{}[\]
 const maxIndent = 16
 
 /**
- * Indents valid JSON token by token. Parsing it would round 64-bit numbers, reorder integer keys
- * and drop repeated ones. Other text is returned unchanged.
+ * Indents valid JSON token by token, because parsing and re-serializing it would round 64-bit
+ * numbers, reorder integer keys and drop duplicate keys. Text that is not JSON is returned
+ * unchanged.
  */
 export function indentJson(text: string): string {
   if (!isJson(text)) return text

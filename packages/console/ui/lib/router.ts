@@ -15,7 +15,10 @@ export function navigate(url: string): void {
   location.hash = url
 }
 
-/** Changes parameters without adding a history entry, as while typing a search. */
+/**
+ * Changes query parameters without adding a history entry, for example while the user types a
+ * search.
+ */
 export function setQuery(changes: Query): void {
   history.replaceState(null, '', withQuery(current.value, changes))
   current.set(parseRoute(location.hash))

@@ -16,8 +16,8 @@ export interface Resource<T> {
 const defaultRefreshMs = 5_000
 
 /**
- * Requests `url` again `refreshMs` after each response, while the tab is visible, and after each
- * change made through the console. A `refreshMs` of 0 loads it only once.
+ * Loads `url`. Reloads it `refreshMs` after each response while the browser tab is visible, and
+ * also after each change made through the console. If `refreshMs` is 0, `url` is loaded only once.
  */
 export function useApi<T>(url: string, refreshMs = defaultRefreshMs): Resource<T> {
   const [state, setState] = useState<{ url?: string; data?: T | undefined; error?: Error }>({})

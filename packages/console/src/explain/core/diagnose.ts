@@ -1,5 +1,5 @@
-// Turns observations into one diagnosis: the most severe finding, and among equally severe ones
-// the likeliest cause of the others.
+// Turns observations into findings and picks one as the diagnosis: the most severe finding or, if
+// several are equally severe, the one that most likely causes the others.
 
 import type { Explanation, Finding, FindingCode } from '../../api/explain.ts'
 import { consumed, lagOf, last, produced, sum } from './measures.ts'
@@ -111,7 +111,10 @@ function without(observed: Observations, excluded: Observations['partitions']): 
   return { ...observed, partitions: observed.partitions.filter(each => !set.has(each)) }
 }
 
-/** A group that ends the window in a rebalance, and made no progress, cannot be judged yet. */
+/**
+ * Reports the severity `unknown` for a group that made no progress and is rebalancing at the end of
+ * the observation window, because its health cannot be judged yet.
+ */
 function settling(observed: Observations): Finding | undefined {
   const { group, partitions } = observed
   if (group === undefined || !isRebalancing(last(group.samples))) return undefined

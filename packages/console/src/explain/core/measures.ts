@@ -1,5 +1,5 @@
-// Quantities that are derived from samples. The collector uses them too, to decide which
-// partitions to examine further.
+// Quantities that are derived from samples. explain.ts, which collects the observations, also uses
+// them to decide which partitions to examine further.
 
 import { present } from '@klamm/base'
 import type { ObservedPartition, Progress } from './observations.ts'
@@ -36,12 +36,12 @@ export function progressOf({ samples }: Sampled): Progress[] {
   return samples.flatMap(({ progress }) => progress ?? [])
 }
 
-/** Records written during the window, transaction markers included. */
+/** The number of records written during the observation window, including transaction markers. */
 export function produced({ samples }: Sampled): number {
   return Math.max(0, last(samples).high - first(samples).high)
 }
 
-/** Records that the group finished during the window. */
+/** The number of records that the group finished processing during the observation window. */
 export function consumed(partition: Sampled): number {
   const progress = progressOf(partition)
   return Math.max(0, (progress.at(-1)?.finished ?? 0) - (progress[0]?.finished ?? 0))
@@ -51,13 +51,13 @@ export function lagOf({ samples }: Sampled): number {
   return last(samples).progress?.lag ?? 0
 }
 
-/** The records that were waiting for a consumer when the window began. */
+/** The number of records that were waiting for a consumer when the observation window began. */
 export function backlogOf({ samples }: Sampled): number {
   const { progress } = first(samples)
   return progress?.records?.waiting ?? progress?.lag ?? 0
 }
 
-/** Whether the group had lag at the start, and its position never moved. */
+/** Whether the group had lag in the first sample, and its position never moved afterwards. */
 export function isUnmoved({ samples }: Sampled): boolean {
   const { progress } = first(samples)
   if (progress === undefined || progress.lag === 0) return false
@@ -65,9 +65,9 @@ export function isUnmoved({ samples }: Sampled): boolean {
 }
 
 /**
- * Whether a record waited at the group's position for the whole window. A lag of 1 alone does not
- * prove that: many clients commit the offset after the last record, so a transaction marker that
- * follows the record counts as lag.
+ * Whether a record waited at the group's position for the whole observation window. A lag of 1
+ * alone does not prove that: many clients commit the offset after the last record, so a transaction
+ * marker that follows the record counts as lag.
  */
 export function isStuck(partition: ObservedPartition): boolean {
   if (!isUnmoved(partition) || partition.nextRecord === null) return false
@@ -75,15 +75,19 @@ export function isStuck(partition: ObservedPartition): boolean {
 }
 
 /**
- * Whether records that were waiting at the start were still waiting at the end. Unlike a
- * comparison of two lags, this does not depend on when the consumer last committed.
+ * Whether records that were waiting at the start of the observation window were still waiting at
+ * its end. Unlike comparing the lag at those two times, this check does not depend on when the
+ * consumer last committed.
  */
 export function isBehind(partition: ObservedPartition): boolean {
   if (partition.nextRecord === null) return false
   return consumed(partition) < backlogOf(partition) && lagOf(partition) > 1
 }
 
-/** Whether one transaction held the last stable offset for the whole window. */
+/**
+ * Whether an open transaction kept the last stable offset from advancing for the whole observation
+ * window.
+ */
 export function isHeld({ samples }: Sampled): boolean {
   const { lastStable, high } = first(samples)
   return lastStable < high && last(samples).lastStable === lastStable
@@ -95,7 +99,10 @@ const hotFactor = 4
 /** A partition is never hot if it receives fewer records than this in the observation window. */
 const minHotRecords = 100
 
-/** The partition of a topic that received most records throughout the window, if there is one. */
+/**
+ * Returns the hot partition of a topic, if any: the partition that received far more records than
+ * the others throughout the observation window.
+ */
 export function hotPartition<P extends Sampled>(ofTopic: readonly P[]): P | undefined {
   const [top, ...others] = ofTopic.toSorted((a, b) => produced(b) - produced(a))
   if (top === undefined || others.length === 0 || produced(top) < minHotRecords) return undefined

@@ -1,4 +1,4 @@
-// Findings about the members of a group: there are none, or they do not finish rebalancing.
+// Findings about group membership: the group has no members, or does not finish rebalancing.
 
 import type { Finding } from '../../api/explain.ts'
 import { changes, consumed, isStuck, lagOf, last, produced, sum } from './measures.ts'
@@ -44,7 +44,8 @@ export function noMembers(observed: Observations): Finding | undefined {
     nextStep:
       kind === 'queue'
         ? 'Start a worker. If one is running, its `error` event says why it cannot join.'
-        : 'Start a consumer. If one is running, check its group id, and its log for the reason why it cannot join.',
+        : 'Start a consumer. If one is running, check its group id, and look in its log ' +
+          'for the reason why it cannot join.',
   }
 }
 
@@ -94,7 +95,10 @@ export function rebalanceLoop(observed: Observations): Finding | undefined {
       ...sentences(stuck, each => stuckText(each, observed)),
     ],
     nextStep:
-      'Unless you are restarting the consumers, read their logs for crashes and timeouts. A member is removed if it blocks for longer than `session.timeout.ms` or `max.poll.interval.ms`. If it always stops at the same offset, that record is the likely cause.',
+      'Unless you are restarting the consumers, read their logs for crashes and timeouts. ' +
+      'A member is removed if it blocks for longer than `session.timeout.ms` or ' +
+      '`max.poll.interval.ms`. If a member always stops at the same offset, the record at that ' +
+      'offset is the likely cause.',
   }
 }
 
@@ -105,9 +109,17 @@ export function longRebalance(observed: Observations): Finding | undefined {
   return {
     code: 'rebalancing',
     severity: 'warning',
-    summary: `${capitalized(subjectText(observed))} was rebalancing for all of ${durationText(windowMs)}.`,
-    evidence: [`Its state is ${state}, with ${listed([...new Set(members.map(memberText))])}.`],
-    nextStep: `A rebalance waits for a member that has crashed until its session times out, and for a busy one until its handlers return. Find that member with \`klamm group describe ${shellWord(name)}\`.`,
+    summary:
+      `${capitalized(subjectText(observed))} was rebalancing during the whole observation ` +
+      `(${durationText(windowMs)}).`,
+    evidence: [
+      `Its state is ${state}, and its members are: ` +
+        `${listed([...new Set(members.map(memberText))])}.`,
+    ],
+    nextStep:
+      'A rebalance waits for a crashed member until its session times out, and for a busy ' +
+      'member until its handlers return. Find the crashed or busy member with ' +
+      `\`klamm group describe ${shellWord(name)}\`.`,
   }
 }
 

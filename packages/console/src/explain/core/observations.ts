@@ -1,4 +1,4 @@
-// The facts that the collector observes, from which `diagnose` derives its findings.
+// The observations that explain.ts collects, from which `diagnose` derives its findings.
 
 import type { ExplainKind, Unchecked } from '../../api/explain.ts'
 
@@ -9,7 +9,7 @@ export interface Observations {
   readonly windowMs: number
   /** The wall-clock time after the last sample. */
   readonly nowMs: number
-  /** Undefined for a topic, and for a group that could not be described. */
+  /** Undefined when a topic is being explained, or if the group could not be described. */
   readonly group: ObservedGroup | undefined
   readonly queue: ObservedQueue | undefined
   /** The partitions for which at least two samples exist. */
@@ -37,7 +37,7 @@ export interface ObservedGroup {
 
 export interface GroupSample {
   readonly state: string
-  /** Undefined for a classic group, whose generation brokers do not report. */
+  /** Undefined for a classic group, because brokers do not report its generation. */
   readonly epoch: number | undefined
   readonly members: readonly Member[]
 }
@@ -67,7 +67,7 @@ export interface ObservedPartition extends TopicPartition {
    * undefined if the record was not read.
    */
   readonly nextRecord?: { readonly offset: number; readonly timestamp: number } | null | undefined
-  /** The transaction that holds the last stable offset, if it was looked up. */
+  /** The open transaction that blocks the last stable offset, if that transaction was looked up. */
   readonly transaction?: Transaction | undefined
   /** A sample of record keys. Set only for a hot partition whose records were read. */
   readonly keys?: KeySample | undefined
@@ -78,7 +78,7 @@ export interface PartitionSample {
   readonly lastStable: number
   /** The high watermark. */
   readonly high: number
-  /** Undefined for a topic, and where the group has no offset. */
+  /** Undefined when a topic is being explained, or if the group has no offset in the partition. */
   readonly progress?: Progress | undefined
 }
 
@@ -103,7 +103,10 @@ export interface ShareRecords {
 
 export interface Transaction {
   readonly producerId: number
-  /** Undefined if no coordinator lists the producer for this user. */
+  /**
+   * The transaction as its coordinator describes it. Undefined if no transaction coordinator lists
+   * the producer id to the current user.
+   */
   readonly coordinated?:
     | { readonly transactionalId: string; readonly startMs: number; readonly timeoutMs: number }
     | undefined
@@ -136,7 +139,9 @@ export interface FullDisk {
 export interface Quota {
   readonly user: string | null | undefined
   readonly clientId: string | null | undefined
-  /** `producer_byte_rate` for a topic, otherwise `consumer_byte_rate`. */
+  /**
+   * The `producer_byte_rate` when a topic is being explained, otherwise the `consumer_byte_rate`.
+   */
   readonly bytesPerSecond: number
 }
 
@@ -145,7 +150,10 @@ export interface ObservedQueue {
   readonly isOrdered: boolean
   /** The dead letters that were neither redriven nor removed. */
   readonly dead: number | undefined
-  /** The number of dead letters written during the window. `lastDead` is the most recent one. */
+  /**
+   * The number of dead letters written during the observation window. `lastDead` is the most recent
+   * one.
+   */
   readonly newlyDead: number
   readonly lastDead?: { readonly id: string; readonly error: string } | undefined
   /** The delayed jobs that are due first. */

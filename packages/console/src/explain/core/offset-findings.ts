@@ -35,7 +35,9 @@ export function offsetOutOfRange(observed: Observations): Finding | undefined {
     severity: 'problem',
     summary:
       below.length > 0
-        ? `${subject} is below the log start offset: up to ${counted(sum(below, deletedUnread), 'record')} that it had not committed no longer exist.`
+        ? `${subject} has committed offsets below the log start offset: ` +
+          `up to ${counted(sum(below, deletedUnread), 'record')} ` +
+          'that it had not committed no longer exist.'
         : `${subject} has committed offsets beyond the end of the log, which was probably truncated or re-created.`,
     evidence: sentences(found, rangeText),
     nextStep: below.length > 0 ? `${reset} Raise \`retention.ms\` to prevent a repeat.` : reset,
@@ -77,8 +79,9 @@ function deletedUnread({ samples }: ObservedPartition): number {
 }
 
 /**
- * Whether the group's position is beyond the end of the log. Compares with the last sample's end
- * offset, because each sample reads the position after the end offset.
+ * Whether the group's position is beyond the end of the log. Every position is compared with the
+ * last sample's end offset: a sample reads the end offset first and the position later, so a valid
+ * position can exceed the end offset of its own sample.
  */
 function isBeyondEnd({ samples }: ObservedPartition): boolean {
   const { high } = last(samples)
@@ -101,7 +104,9 @@ export function openTransaction(observed: Observations): Finding | undefined {
   return {
     code: 'open_transaction',
     severity: ageOf(oldest) >= longTransactionMs ? 'problem' : 'warning',
-    summary: `An open transaction holds the last stable offset, which keeps ${counted(hidden, nounsOf(observed).record)} from ${readers}.`,
+    summary:
+      'An open transaction blocks the last stable offset, which hides ' +
+      `${counted(hidden, nounsOf(observed).record)} from ${readers}.`,
     evidence: [
       ...sentences(oldestFirst, each => heldText(each, ageOf(each))),
       ...(isAssumed ? [assumption] : []),
@@ -111,8 +116,8 @@ export function openTransaction(observed: Observations): Finding | undefined {
 }
 
 /**
- * Whether an open transaction holds the last stable offset, and the group has received every record
- * before that offset and none after it.
+ * Whether an open transaction blocks the last stable offset, and the group has received every
+ * record before that offset and none after it.
  */
 export function waitsForTransaction(partition: ObservedPartition): boolean {
   const { progress, lastStable } = last(partition.samples)
@@ -132,7 +137,11 @@ function heldText(partition: ObservedPartition, ageMs: number): string {
   if (transaction === undefined) return offsets
   const { producerId, coordinated } = transaction
   if (coordinated === undefined) {
-    return `${offsets} The transaction belongs to producer id ${producerId}, which no coordinator lists: it is hanging, or you may not describe its transactional id.`
+    return (
+      `${offsets} The transaction belongs to producer id ${producerId}, ` +
+      'which no coordinator lists: either the transaction is hanging, or you lack Describe ' +
+      'permission on its transactional id.'
+    )
   }
   return `${offsets} The transaction of ${coordinated.transactionalId} has been open for ${durationText(ageMs)}; its timeout is ${durationText(coordinated.timeoutMs)}.`
 }

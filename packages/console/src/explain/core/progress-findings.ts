@@ -30,8 +30,8 @@ import {
 } from './text.ts'
 
 /**
- * After this time a commit is overdue: twice the longest common commit interval, which is the 30 s
- * of Kafka Streams.
+ * A commit is overdue after this time. The value is twice the longest commit interval in common
+ * use, the 30 s of Kafka Streams.
  */
 const overdueMs = 60_000
 
@@ -76,7 +76,10 @@ export function stalledMember(observed: Observations): Finding | undefined {
   }
 }
 
-/** Reports records that waited for the whole window although the group makes progress. */
+/**
+ * Reports whether a group is catching up or falling behind, if it makes progress but some records
+ * waited for the whole observation window.
+ */
 export function lagTrend(observed: Observations): Finding | undefined {
   const { partitions, windowMs } = observed
   const behind = partitions.filter(isBehind)
@@ -129,7 +132,7 @@ function troughs(partition: ObservedPartition): [number, number] {
 function addCapacity({ kind, group, queue, partitions }: Observations): string {
   if (kind === 'queue') {
     const keys = queue?.isOrdered
-      ? ' The queue is ordered, so jobs with one key still run one at a time.'
+      ? ' The queue is ordered, so jobs with the same key still run one at a time.'
       : ''
     return `Add workers, raise their \`concurrency\`, or make the handler faster.${keys}`
   }
@@ -146,8 +149,9 @@ function byMember({ partitions }: Observations): ObservedPartition[][] {
 }
 
 /**
- * Whether a member committed repeatedly, and has no backlog in the partitions where it committed. A
- * member that is merely slow may work through one partition's backlog before it starts on the next.
+ * Whether a member committed repeatedly, and has no backlog in the partitions where it committed.
+ * The second condition excludes a member that is merely slow, which may work through one
+ * partition's backlog before it starts on the next partition.
  */
 function keepsUp(own: readonly ObservedPartition[]): boolean {
   const moving = own.filter(each => consumed(each) > 0)

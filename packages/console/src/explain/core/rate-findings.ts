@@ -1,5 +1,6 @@
-// Findings about throughput: a partition that gets most of the records, and a rate that matches a
-// quota. Brokers report throttling only to the throttled client, so a quota is inferred.
+// Findings about throughput: a partition that receives most of the records, and a rate that matches
+// a quota. Brokers report throttling only to the throttled client, so throttling has to be inferred
+// from the observed rate.
 
 import type { Finding } from '../../api/explain.ts'
 import {
@@ -24,7 +25,11 @@ import {
   subjectText,
 } from './text.ts'
 
-/** A sticky partitioner may send this many small records without a key to one partition. */
+/**
+ * Unless records with keys were sampled, a partition is reported as hot only if it received at
+ * least this many records. A sticky partitioner may send that many small keyless records to one
+ * partition.
+ */
 const minKeylessRecords = 10_000
 
 /**
@@ -68,7 +73,7 @@ function keysText({ records, top }: KeySample): string {
   return `The most frequent key is ${JSON.stringify(top.key)}, in ${numberText(top.records)} of ${counted(records, 'sampled record')}.`
 }
 
-/** The partitions of one broker whose traffic counts against one quota together. */
+/** Partitions with the same leader, whose combined traffic counts against one quota. */
 interface QuotaUse {
   readonly quota: Quota
   readonly partitions: readonly ObservedPartition[]
@@ -97,17 +102,19 @@ export function quotaReached(observed: Observations): Finding | undefined {
     ? `The producers of ${subjectText(observed)}`
     : capitalized(subjectText(observed))
   const doubt = isTopic
-    ? 'Brokers do not report which users and client ids write to a topic, so the quota may not be theirs.'
-    : 'Brokers do not report the user of a member, so the quota may not be theirs.'
+    ? 'Brokers do not report which users and client ids write to a topic, ' +
+      'so the quota may not apply to these producers.'
+    : 'Brokers do not report which user a member runs as, so the quota may not apply to this group.'
   return {
     code: 'quota',
     severity: applies ? 'problem' : 'warning',
     summary: `${clients} ${applies ? 'is probably' : 'may be'} throttled by the quota of ${entityText(quota)}.`,
     evidence: [
-      `Its \`${config}\` is ${numberText(quota.bytesPerSecond)} bytes per second on each broker.`,
+      `The quota's \`${config}\` is ${numberText(quota.bytesPerSecond)} ` +
+        'bytes per second on each broker.',
       `The rate ${isTopic ? 'to' : 'from'} broker ${first(partitions).leaderId} was about ${numberText(ratio * quota.bytesPerSecond)} bytes per second, estimated from the average record size.`,
       ...(applies
-        ? [`The lag in those partitions is ${numberText(sum(partitions, lagOf))}.`]
+        ? [`The lag in the affected partitions is ${numberText(sum(partitions, lagOf))}.`]
         : [doubt]),
     ],
     nextStep: `To confirm this, check the clients' throttle time metric. If the limit is not intended, raise it: \`klamm quota set ${entityFlags(quota)} ${config}=BYTES\`.`,

@@ -1,4 +1,5 @@
-// Findings about the brokers that store the subject's partitions: leaders, replicas and disks.
+// Findings about the leaders, replicas and disks of the partitions that the explained group, queue
+// or topic uses.
 
 import type { Finding } from '../../api/explain.ts'
 import type { Observations, ReplicaState } from './observations.ts'

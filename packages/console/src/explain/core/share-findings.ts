@@ -1,4 +1,5 @@
-// Findings about the records of a share group, and so about the jobs of a queue.
+// Findings about the records of a share group. They also apply to the jobs of a queue, whose
+// workers form a share group.
 
 import type { Finding } from '../../api/explain.ts'
 import {
@@ -24,7 +25,7 @@ import {
   subjectText,
 } from './text.ts'
 
-/** A delayed job is overdue after this long, which allows for clocks that differ. */
+/** A delayed job is overdue this long after its due time. The margin allows for clock skew. */
 const overdueMs = 60_000
 
 export function failingJobs(observed: Observations): Finding | undefined {
@@ -102,10 +103,11 @@ export function stalledShareGroup(observed: Observations): Finding | undefined {
   const isIdle = isKnown && active === 0
   const activity = isIdle
     ? `The ${member}s are connected, but did not acquire any ${record}s.`
-    : `The ${member}s held up to ${counted(active, record)}.`
+    : `The ${member}s had at most ${counted(active, record)} in progress.`
   const slow =
     kind === 'queue'
-      ? 'Unless the jobs normally take this long, give the worker a `timeout` for handlers that hang; otherwise add workers or raise their `concurrency`.'
+      ? 'If the jobs normally take this long, add workers or raise their `concurrency`. ' +
+        'Otherwise give the worker a `timeout` for handlers that hang.'
       : 'Unless the records normally take this long, look for handlers that hang.'
   return {
     code: 'stalled',
@@ -133,7 +135,9 @@ export function overdueJobs(observed: Observations): Finding | undefined {
       overdue,
       ({ id, runAt }) => `Job ${id} was due ${durationText(nowMs - runAt)} ago.`,
     ),
-    nextStep: `The log output of the leader of ${name}.later says why a job is blocked. Also compare the clock of this host with that broker's.`,
+    nextStep:
+      `The broker that leads the topic ${name}.later logs why a job is blocked. ` +
+      "Also compare the clock of this host with that broker's.",
   }
 }
 
@@ -142,7 +146,8 @@ function statesOf(partition: ObservedPartition): ShareRecords[] {
 }
 
 /**
- * Whether the oldest record did not finish, and a record waited for a retry for most of the window.
+ * Whether the oldest unfinished record never finished, and some record was waiting for a retry
+ * during most of the observation window.
  */
 function isRetrying(partition: ObservedPartition): boolean {
   const backingOff = statesOf(partition).filter(each => each.backingOff > 0).length
@@ -151,7 +156,8 @@ function isRetrying(partition: ObservedPartition): boolean {
 
 /**
  * Whether the share group finished any record in the partition. On Apache Kafka, `finished` is
- * computed from two separate requests, so it fluctuates while records arrive.
+ * computed from two separate requests and fluctuates while records arrive, so this function checks
+ * the start offset and the lag instead.
  */
 function hasFinished(partition: ObservedPartition): boolean {
   const progress = progressOf(partition)

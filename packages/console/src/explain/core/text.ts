@@ -9,7 +9,7 @@ export function numberText(value: number): string {
   return Math.round(value).toLocaleString('en-US')
 }
 
-/** `1 record`, `2,000 records`. */
+/** Formats a count with its noun, such as `1 record` or `2,000 records`. */
 export function counted(count: number, noun: string): string {
   return `${numberText(count)} ${noun}${count === 1 ? '' : 's'}`
 }
@@ -33,7 +33,7 @@ export function memberText({ clientId, host }: Member): string {
   return `client ${clientId} on ${host}`
 }
 
-/** `group billing`, `queue mail`. */
+/** Names the explained group, queue or topic, such as `group billing` or `queue mail`. */
 export function subjectText({ kind, name }: Pick<Observations, 'kind' | 'name'>): string {
   return `${kind} ${name}`
 }
@@ -56,19 +56,22 @@ export function sentences<T>(items: readonly T[], sentence: (item: T) => string)
   return [...items.slice(0, maxNamed).map(sentence), ...rest]
 }
 
-/** `a, b, c and 7 more`. */
+/** Formats a list and abbreviates a long one, such as `a, b, c, d, e and 7 more`. */
 export function listed(items: readonly (string | number)[]): string {
   const more = items.length - maxNamed
   return `${items.slice(0, maxNamed).join(', ')}${more > 0 ? ` and ${numberText(more)} more` : ''}`
 }
 
-/** `broker 1`, `brokers 1, 2`. */
+/** Formats broker ids, such as `broker 1` or `brokers 1, 2`. */
 export function brokersText(ids: readonly number[]): string {
   const unique = [...new Set(ids)].sort((a, b) => a - b)
   return `${unique.length === 1 ? 'broker' : 'brokers'} ${listed(unique)}`
 }
 
-/** Quotes a name for a shell: other clients choose the names, and users paste the commands. */
+/**
+ * Quotes a name for a shell. Any Kafka client can choose such a name, and users paste the suggested
+ * commands that contain it into their shell.
+ */
 export function shellWord(name: string): string {
   return /^\w[\w.:@/-]*$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`
 }

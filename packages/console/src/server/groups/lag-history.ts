@@ -1,5 +1,6 @@
-// The recent total lag of groups, for charts. Points come from the user's own requests, so the
-// console polls nothing in the background and shows no user a group that ACLs hide.
+// The recent total lag of groups, for charts. Data points are recorded from each user's own
+// requests, so the console needs no background polling, and a user never sees a group that ACLs
+// hide from them.
 
 import type { LagPoint } from '../../api/groups.ts'
 

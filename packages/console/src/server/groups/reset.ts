@@ -74,7 +74,10 @@ export async function applyReset(
     : admin.setOffsets(request, call))
 }
 
-/** The start and end offsets of the `selected` partitions in that order, or of all partitions. */
+/**
+ * Returns the start and end offsets of the `selected` partitions, in the order given. If `selected`
+ * is undefined, returns those of all partitions.
+ */
 async function logsOf(
   admin: Admin,
   topic: string,

@@ -31,7 +31,7 @@ export function eventStream(options: EventStream): ReadableStream<Uint8Array> {
   }
   const send = (to: ReadableStreamDefaultController<Uint8Array>, event: TailEvent): void => {
     if (abort.signal.aborted) return
-    // JSON has no raw line ends, so a record cannot forge an event.
+    // Serialized JSON contains no raw newlines, so a record's content cannot inject another event.
     to.enqueue(Buffer.from(`event: ${event.name}\ndata: ${JSON.stringify(event.data)}\n\n`))
     if (event.name === 'messages') return
     release()

@@ -1,8 +1,8 @@
 // Converts MessagePack from any producer to JSON.
 //
-// msgpackr cannot turn off its own extensions, and they are unsafe for such input: records compile
-// code from it, and string bundles expand one megabyte to many gigabytes. So the bytes are checked
-// for extensions before the library sees them.
+// msgpackr cannot turn off its own extensions, and they are unsafe for untrusted input: its record
+// extension compiles code from the input, and its string bundle extension can expand one megabyte
+// to many gigabytes. So the bytes are checked for extensions before they are passed to msgpackr.
 
 import { Buffer } from 'node:buffer'
 import { Unpackr } from 'msgpackr'
@@ -39,7 +39,7 @@ function skipToken(bytes: Buffer, at: number): number {
   const afterData = (size: number): number => next + size + bytes.readUIntBE(next, size)
   const checkExtension = (position: number): void => {
     const extension = bytes.readInt8(position)
-    if (!safeExtensions.includes(extension)) throw new RangeError(`extension type ${extension}`)
+    if (!safeExtensions.includes(extension)) throw new RangeError(`unsafe extension ${extension}`)
   }
   if (isIn(0xa0, 0xbf)) return next + type - 0xa0
   if (type <= 0xc3 || type >= 0xe0) return next

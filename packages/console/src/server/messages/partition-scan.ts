@@ -1,8 +1,10 @@
-// The progress of a search in one partition, forwards or backwards. It performs no I/O: the caller
-// alternates between `nextFetch` and `receive`, `decodeBatch`, and `take`.
+// Tracks the progress of a search in one partition, forwards or backwards. The scan performs no
+// I/O. The caller repeats three steps: fetch batches (`nextFetch`, then `receive`), decode a batch
+// (`decodeBatch`), and take its matching records (`take`).
 //
 // Kafka can only read forwards. To read backwards, a scan fetches a window of offsets that ends at
-// its position. A window that does not fit in one fetch is dropped and tried again smaller.
+// its current position. If the window does not fit in one fetch, the scan discards the result and
+// retries with a smaller window.
 
 import type { FetchedBatch } from '@klamm/client/internal'
 import { openedBytes, RecordCursor, RecordsError, type StoredRecord } from '@klamm/protocol'
@@ -107,7 +109,8 @@ export class PartitionScan {
     this.#fetchBytes = Math.max(this.#fetchBytes, partialBatchBytes)
     if (reached === undefined) {
       if (problem !== undefined) this.giveUp(problem)
-      // The log was truncated, or the new leader has not caught up yet.
+      // If the leader's end offset is below the end of the range, shrink the range: the log was
+      // truncated, or a new leader has not caught up yet.
       this.#end = Math.min(this.#end, endOffset < 0 ? this.#end : endOffset)
       return
     }

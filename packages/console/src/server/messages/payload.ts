@@ -6,7 +6,10 @@ import type { Format, Payload, PayloadInput } from '../../api/messages.ts'
 import { ApiError } from '../errors.ts'
 import { msgpackAsJson } from './msgpack.ts'
 
-/** Larger payloads are not parsed: parsing blocks the event loop, and multiplies their size. */
+/**
+ * Larger payloads are not parsed, because parsing blocks the event loop and the parsed value takes
+ * several times as much memory as the payload.
+ */
 export const maxParsedBytes = 4 * 1024 * 1024
 
 /** A record key or value, parsed lazily and at most once however many filters read it. */
@@ -60,7 +63,7 @@ export class Decoded {
 const names = { json: 'JSON', text: 'UTF-8', msgpack: 'MessagePack', hex: 'hex' } as const
 
 /** Control characters other than tab, line feed, carriage return and escape suggest binary data. */
-// biome-ignore lint/suspicious/noControlCharactersInRegex: they are what it looks for
+// biome-ignore lint/suspicious/noControlCharactersInRegex: the regex must match them
 const binary = /[\x00-\x08\x0b\x0c\x0e-\x1a\x1c-\x1f]/
 
 function decode(bytes: Buffer, format: Format | 'auto') {
@@ -94,7 +97,7 @@ function attempt<T>(parse: () => T): T | undefined {
   }
 }
 
-/** Does not split a surrogate pair. */
+/** Truncates `text` to at most `maxChars` characters, without splitting a surrogate pair. */
 export function cut(text: string, maxChars: number): string {
   if (text.length <= maxChars) return text
   const last = text.charCodeAt(maxChars - 1)

@@ -1,4 +1,5 @@
-// Reads one page of a search: merges the partitions by timestamp, within a budget.
+// Reads one page of search results. Merges the records of all partitions by timestamp, within a
+// byte limit and a time limit.
 
 import type { Clock } from '@klamm/base/env'
 import type { KafkaError } from '@klamm/client'
@@ -116,7 +117,8 @@ async function refill(
     const { scan, partition, offset } = key
     if (error === undefined) return scan.receive(value)
     rethrowUnlessOfPartition(error)
-    // Retention has deleted records since the search started.
+    // OFFSET_OUT_OF_RANGE can mean that retention has deleted records since the search started. In
+    // that case, continue at the new log start offset.
     const start = error.code === 'OFFSET_OUT_OF_RANGE' ? await startOf(partition) : undefined
     if (start !== undefined && start > offset) return scan.skipTo(start)
     scan.giveUp(error.message)
@@ -124,7 +126,10 @@ async function refill(
   await Promise.all(results)
 }
 
-/** Rethrows `error` unless it affects only one partition, so that the others can still be read. */
+/**
+ * Rethrows `error` unless it affects only one partition. Such an error is not thrown, so that the
+ * other partitions can still be read.
+ */
 export function rethrowUnlessOfPartition(error: KafkaError): void {
   if (isDenied(error) || error.code === 'UNKNOWN_TOPIC_OR_PARTITION') throw error
   unlessKafkaError(error)

@@ -1,4 +1,4 @@
-// Samples a source at intervals, and keeps the last samples for the charts.
+// Takes chart samples from a `Source` at regular intervals, and keeps the most recent ones.
 
 import type { Clock, Logger } from '@klamm/base/env'
 import type { Chart, ChartEvent, Series } from '../../api/overview.ts'
@@ -19,7 +19,10 @@ export const maxSamples = 450
 const minIntervalMs = 2_000
 const maxIntervalMs = 30_000
 
-/** The target fraction of time spent sampling. On a large cluster the interval grows to meet it. */
+/**
+ * The target fraction of time spent sampling. On a large cluster, where a sample takes longer, the
+ * sampling interval grows to stay within this fraction.
+ */
 const busyShare = 0.05
 
 export class History {

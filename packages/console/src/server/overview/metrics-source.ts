@@ -7,20 +7,20 @@ const charts: Source['charts'] = [
   {
     id: 'records',
     title: 'Records in',
-    description: 'Records that the leaders appended, without internal topics.',
+    description: 'Records that the leaders appended, excluding internal topics.',
     unit: 'records/s',
   },
   {
     id: 'bytes',
     title: 'Throughput',
-    description: 'Bytes of records produced and consumed, without internal topics and replication.',
+    description: 'Record bytes produced and consumed, excluding internal topics and replication.',
     unit: 'bytes/s',
   },
   {
     id: 'latency',
     title: 'Produce latency',
     description:
-      "Time of Produce requests in the brokers, estimated from their histograms' buckets.",
+      'Time that the brokers take to handle Produce requests, estimated from histogram buckets.',
     unit: 'ms',
   },
   {

@@ -89,8 +89,8 @@ function healthOf(
 }
 
 /**
- * Klamm cordons a log directory when it is full. In Apache Kafka, only an operator cordons one, and
- * may do so for any reason.
+ * A cordoned disk counts as full only if it is also low on space. Klamm cordons a log directory
+ * when it is full, but in Apache Kafka an operator may cordon a directory for any reason.
  */
 function diskProblem(disk: Disk): [HealthReason['severity'], string] | undefined {
   const { totalBytes, freeBytes, isCordoned } = disk

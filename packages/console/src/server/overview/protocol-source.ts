@@ -1,4 +1,5 @@
-// Charts for any Kafka cluster, from the Kafka protocol: end offsets, round trips and volumes.
+// Chart data for any Kafka cluster, obtained through the Kafka protocol: end offsets, request
+// round-trip times and disk usage.
 
 import type { UserContext } from '../context.ts'
 import { offsetsOf } from '../topics.ts'
@@ -48,7 +49,8 @@ export function protocolSource(user: UserContext): Source {
       const end = offsets[i]
       if (end === undefined) continue
       now.ends.set(key, end)
-      // A partition counts only if both samples have it. A re-created topic starts again at 0.
+      // Count a partition only if both samples include it. Clamp the growth at zero, because the
+      // offsets of a re-created topic start again at 0.
       added += Math.max(0, end - (last.ends.get(key) ?? end))
     }
     const isKnown = last.atMs > 0 && failure === undefined

@@ -20,7 +20,10 @@ export interface Survey {
   /** If no broker responded, this is the reason, and `brokers` lists the last known brokers. */
   readonly failure: string | undefined
   readonly brokers: readonly SurveyedBroker[]
-  /** `none`: no controller responds. `unknown`: the cluster does not report it to this user. */
+  /**
+   * The controller's broker id. `none`: no controller responds. `unknown`: the cluster does not
+   * report the controller to this user.
+   */
   readonly controller: number | 'none' | 'unknown'
   readonly topics: readonly SurveyedTopic[]
 }
@@ -82,7 +85,8 @@ export function surveyOf(user: UserContext): Promise<Survey> {
 
 async function survey(user: UserContext): Promise<Survey> {
   const { core } = user
-  // The client detects a hung broker after two seconds, so the retry goes to a different broker.
+  // The timeout exceeds the two seconds after which the client detects a hung broker, so that the
+  // retry below goes to a different broker.
   const anyBroker = () => requestMetadata(user, 'any', [], optionalTimeoutMs + 200)
   const first = (await anyBroker().catch(unlessKafkaError)) ?? (await anyBroker())
   core.brokers.learn(first.brokers.map(({ nodeId, ...rest }) => ({ id: nodeId, ...rest })))
@@ -164,7 +168,8 @@ async function controllerOf({ core }: UserContext, via: number): Promise<Survey[
   const body = {
     topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }],
   }
-  // The broker responds only once it has reached a controller, so use a separate connection.
+  // The broker responds only once it has reached a controller. Use a separate connection, so that
+  // this wait does not delay other requests.
   const options = { timeoutMs: optionalTimeoutMs, lane: 'coordinator' } as const
   try {
     const response = await core.brokers.request(via, DescribeQuorum, body, options)

@@ -21,8 +21,8 @@ const request: z.ZodType<FaultRequest> = z.strictObject({
 })
 
 /**
- * A logged-in user needs Alter permission on the cluster to inject faults. That permission already
- * lets the user change any ACL.
+ * A logged-in user needs Alter permission on the cluster to inject faults. This grants no new
+ * power, because that permission already lets the user change any ACL.
  */
 export async function mayInjectFaults(settings: Settings, user: UserContext): Promise<boolean> {
   if (settings.faults !== true || settings.readOnly === true) return false
@@ -52,8 +52,8 @@ export function faultRoutes(settings: Settings, events: ChartEvent[], log: Logge
       if (events.length > maxEvents) events.shift()
       const done = allowed.inject(action, brokerId)
       done.catch((error: unknown) => log.warn(`the console failed to ${label}`, { error }))
-      // Limit the wait: a restarted broker needs a quorum, for which the user may have to restart
-      // other brokers first.
+      // Limit the wait: a restart finishes only once the controller quorum is available, and for
+      // that the user may have to restart other brokers first.
       using deadline = new Deadline(clock, optionalTimeoutMs, label)
       const late = new Promise(resolve => deadline.signal.addEventListener('abort', resolve))
       await Promise.race([done, late])
@@ -129,7 +129,7 @@ class Injector {
   }
 }
 
-/** Only an inline cluster has a clock that can be advanced. */
+/** Only a cluster in inline mode has a `clock`; in the other modes the getter throws. */
 function isInline(cluster: Cluster): boolean {
   try {
     return cluster.clock !== undefined

@@ -1,4 +1,5 @@
-// Consumer groups and share groups: their list, members and lag, and resets of their offsets.
+// Routes that list consumer groups and share groups, show their members and lag, and reset their
+// offsets.
 
 import { type GroupOverview, KafkaError } from '@klamm/client'
 import { type Context, Hono } from 'hono'

@@ -1,4 +1,4 @@
-// Job queues: their counts and jobs, and redriving and cancelling jobs.
+// Routes that show the job counts and the jobs of queues, redrive dead letters, and cancel jobs.
 
 import { Buffer, isUtf8 } from 'node:buffer'
 import { KafkaError, type Queue, type Serde, type StoredJob } from '@klamm/client'
@@ -129,8 +129,8 @@ async function summaryOf(
 const openQueues = () => ({ count: 0 })
 
 /**
- * Runs `use` with an open queue, and closes the queue if the browser disconnects. Closing aborts a
- * job listing, but a change that is in progress continues.
+ * Runs `use` with an open queue. If the browser disconnects during a GET request, the queue is
+ * closed, which aborts the job listing. A change that is in progress continues.
  */
 async function withQueue<T>(
   c: Context<ConsoleEnv>,
