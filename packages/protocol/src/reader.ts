@@ -40,7 +40,10 @@ export class Reader {
     return this.#end - this.#offset
   }
 
-  /** Adds `count` array elements to the total. Throws DecodeError if that exceeds `maxItems`. */
+  /**
+   * Adds `count` to the total number of array elements read. Throws DecodeError if the total
+   * exceeds `maxItems`.
+   */
   list(count: number): void {
     this.#itemsLeft -= count
     if (this.#itemsLeft < 0) throw new DecodeError('too many array elements', this.#offset)
@@ -116,7 +119,10 @@ export class Reader {
     throw new DecodeError('varint longer than 32 bits', start)
   }
 
-  /** 16 bytes as base64url without padding: 22 characters, as Kafka prints them. */
+  /**
+   * Reads a 16-byte UUID and returns it in Kafka's text form: 22 characters of base64url without
+   * padding.
+   */
   uuid(): string {
     return uuidFromBytes(this.#bytes, this.#take(16))
   }
@@ -142,7 +148,10 @@ export class Reader {
     return text
   }
 
-  /** U+FFFD takes three bytes, so invalid input could yield a string that no Writer accepts. */
+  /**
+   * Decodes a long string and checks its size again. An invalid byte is replaced with U+FFFD, which
+   * takes three bytes, so the result could be too long for a `Writer` to encode.
+   */
   #longUtf8(start: number, end: number): string {
     const text = this.#bytes.toString('utf8', start, end)
     if (3 * text.length <= maxStringBytes || Buffer.byteLength(text) <= maxStringBytes) return text
@@ -164,8 +173,8 @@ export class Reader {
   }
 
   /**
-   * Limits reading to the next `byteLength` bytes, for a size-prefixed part. Returns the previous
-   * limit, to pass to `leave`.
+   * Limits reading to the next `byteLength` bytes, in order to read a size-prefixed value. Returns
+   * the previous limit, which the caller passes to `leave`.
    */
   enter(byteLength: number): number {
     if (byteLength > this.#end - this.#offset) throw this.#short(byteLength)
@@ -174,7 +183,10 @@ export class Reader {
     return outerEnd
   }
 
-  /** Restores the limit that `enter` returned. Throws DecodeError if the part has unread bytes. */
+  /**
+   * Restores the limit that `enter` returned. Throws DecodeError if there are unread bytes before
+   * the current limit.
+   */
   leave(outerEnd: number): void {
     if (this.#offset !== this.#end) {
       throw new DecodeError(`${this.remaining} unexpected trailing bytes`, this.#offset)

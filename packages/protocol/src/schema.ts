@@ -1,5 +1,6 @@
 // The building blocks of message schemas. A schema is a table of the fields in every version of a
-// message. `Message` derives its type, and `compile` builds its codec for one version.
+// message. `Message` derives the TypeScript type from a schema, and `compile` builds the codec for
+// one version.
 
 import { zeroUuid } from '@klamm/base'
 import type { ApiName } from './api-keys.ts'
@@ -35,11 +36,14 @@ export interface Field<T> {
   readonly since: number
   /** Last version that carries the field; Infinity when it was never removed. */
   readonly until: number
-  /** First version in which it may be null on the wire; Infinity when never. */
+  /** First version in which the field may be null on the wire; Infinity if it is never nullable. */
   readonly nullableSince: number
   /** Tag number when the field lives in the tagged section (flexible versions only). */
   readonly tag: number | undefined
-  /** Value read when the version, or the tagged section, does not carry the field. */
+  /**
+   * The value that decoding returns if the version does not have the field, or if a tagged field is
+   * absent.
+   */
   readonly default: T
 }
 
@@ -53,9 +57,9 @@ export type Message<F extends Fields> = {
 }
 
 /**
- * Record batches or other opaque bytes, as the concatenation of the chunks. Encoding accepts any
- * number of chunks without joining them. Decoding returns one view of the frame, or no chunks if
- * the length is 0.
+ * Record batches or other opaque bytes, as a list of chunks whose concatenation is the data.
+ * Encoding accepts any number of chunks without joining them. Decoding returns one view of the
+ * frame, or no chunks if the length is 0.
  */
 export type RecordsData = readonly Uint8Array[] | null
 
@@ -65,7 +69,7 @@ export { zeroUuid }
 export interface Options<T> {
   /** First version that carries the field; 0 when omitted. */
   readonly since?: number
-  /** Last version that carries the field; never removed when omitted. */
+  /** Last version that carries the field. Omit this option if the field was never removed. */
   readonly until?: number
   readonly tag?: number
   /** The field's default value. If omitted, it is zero, false, empty or null. */
@@ -108,7 +112,10 @@ export const string = (options: Options<string> = {}) => scalar<string>('string'
 export const nullableString = (options: NullableOptions<string | null> = {}) =>
   nullable(scalar<string | null>('string', options, null), options)
 
-/** 22 characters of base64url, as Kafka prints ids; `zeroUuid` unless set. */
+/**
+ * A UUID, represented as 22 characters of base64url, as Kafka prints ids. The default is
+ * `zeroUuid`.
+ */
 export const uuid = (options: Options<string> = {}) => scalar<string>('uuid', options, zeroUuid)
 
 /**
@@ -121,7 +128,7 @@ export const bytes = (options: Options<Uint8Array> = {}) =>
 export const nullableBytes = (options: NullableOptions<Uint8Array | null> = {}) =>
   nullable(scalar<Uint8Array | null>('bytes', options, null), options)
 
-/** In a version where the field is not nullable, null is written as no bytes. */
+/** In a version where the field is not nullable, null is written as an empty byte string. */
 export const records = (options: NullableOptions<RecordsData> = {}) =>
   nullable(scalar<RecordsData>('records', options, null), options)
 
@@ -158,7 +165,7 @@ export interface ApiSchema<
   Name extends ApiName = ApiName,
 > {
   readonly key: number
-  /** Kafka's name, without Request or Response. */
+  /** Kafka's name for the API, without the suffix Request or Response. */
   readonly name: Name
   /** The first and last version that this schema describes. */
   readonly versions: readonly [number, number]
@@ -179,7 +186,7 @@ export function apiSchema<Req extends Fields, Res extends Fields, Name extends A
 
 /** A message that is not a request or response, and is prefixed with its own version. */
 export interface DataSchema<F extends Fields = Fields> {
-  /** Kafka's name. */
+  /** Kafka's name for the message. */
   readonly name: string
   readonly versions: readonly [number, number]
   /** First flexible version (KIP-482); Infinity when there is none. */

@@ -1,5 +1,6 @@
-// Keys and values of the records of share groups (KIP-932): their members in __consumer_offsets, in
-// Kafka's format, and their state in __share_group_state, in Klamm's own (decision 46).
+// Keys and values of the records that store share groups (KIP-932). Group membership is stored in
+// __consumer_offsets in Kafka's format. The state of share partitions is stored in
+// __share_group_state in Klamm's own format (decision 46).
 
 import { ownTag, RecordType } from './consumer-group-records.ts'
 import { array, bool, bytes, int32, int64, nullableString, string, uuid } from './schema.ts'
@@ -40,8 +41,8 @@ export const shareGroupRecordTypes = {
 /** The fields that describe one share partition's state, in records and in the ShareState API. */
 export const sharePartitionFields = {
   /**
-   * Identifies the most recent load of the state by a partition leader. Only that leader may write
-   * the state.
+   * Changes each time a partition leader loads the state. Only the leader that loaded the state
+   * most recently may write it.
    */
   stateEpoch: int64(),
   /** The leader epoch of the data partition when its leader loaded the state. */
@@ -53,12 +54,16 @@ export const sharePartitionFields = {
    */
   startOffset: int64(),
   startWallMs: int64(),
-  /** The number of finished offsets above the start offset. */
+  /** The number of offsets above the start offset that are already acknowledged or archived. */
   finishedCount: int64(),
-  /** The state of the offsets from the start offset on. Only partition leaders decode it. */
+  /**
+   * The encoded delivery state of the records at and after the start offset. Only partition leaders
+   * decode it.
+   */
   ranges: bytes(),
   /**
-   * How long the partition leader may deliver records, counted from the start of its last write.
+   * How long the partition leader may deliver records, measured from the start of its last
+   * successful write of this state.
    */
   leaseMs: int32({ tag: 0 }),
 }
@@ -70,6 +75,9 @@ export const shareStateRecordTypes = {
     { groupId: string(), topicId: uuid(), partition: int32() },
     sharePartitionFields,
   ),
-  /** The last state epoch that the shard has issued, and the group that it was issued for. */
+  /**
+   * The last state epoch issued by the coordinator of this __share_group_state partition, and the
+   * group that the epoch was issued for.
+   */
   epoch: new RecordType('ShareStateEpoch', 10_001, {}, { epoch: int64(), groupId: string() }),
 } as const

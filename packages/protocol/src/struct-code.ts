@@ -1,6 +1,7 @@
 // Generates the code that reads and writes the untagged fields of a frequently used struct. A loop
-// over field names makes V8 look up every property by name; this code names each property. Its
-// source contains only the field names of a schema, never received data.
+// over field names forces V8 to look up every property dynamically, whereas the generated code
+// accesses each property by a constant name. The generated source contains only the field names of
+// a schema, never received data.
 
 import type { Codec } from './codec.ts'
 import type { Reader } from './reader.ts'

@@ -49,7 +49,8 @@ const TransactionLogValue = dataSchema({
     /** Klamm-specific, ignored by Kafka's tools: the producer epoch before the last epoch bump. */
     previousProducerEpoch: int16({ since: 1, tag: ownTag, default: -1 }),
     /**
-     * Klamm-specific: the cause of the last epoch bump. 0 InitProducerId, 1 EndTxn, 2 a timeout.
+     * Klamm-specific: the cause of the last epoch bump. 0: an InitProducerId request; 1: an EndTxn
+     * request; 2: a transaction timeout.
      */
     bumpCause: int8({ since: 1, tag: ownTag + 1, default: 0 }),
   },

@@ -12,7 +12,10 @@ export function uvarintByteLength(value: number): number {
   return value < 0x10000000 ? 4 : maxUvarintBytes
 }
 
-/** Writes the unsigned value at `offset`, which must have enough space. Returns the next offset. */
+/**
+ * Writes the unsigned value at `offset`. The caller must ensure that `bytes` has enough space.
+ * Returns the offset after the value.
+ */
 export function putUvarint(bytes: Uint8Array, offset: number, value: number): number {
   let rest = value
   let at = offset

@@ -22,7 +22,10 @@ export class Writer {
   #chunks: Uint8Array[] = []
   /** Bytes in `#chunks`. */
   #chunkBytes = 0
-  /** The number of open size-prefixed parts. While any is open, all output stays in `#block`. */
+  /**
+   * The number of `openPart` calls that have no matching `closePart` call yet. While it is above 0,
+   * all output stays in `#block`.
+   */
   #openParts = 0
 
   /** `blockBytes` is the initial buffer size; the buffer grows as needed. */
@@ -91,7 +94,10 @@ export class Writer {
     writeUuid(value, this.#block, at)
   }
 
-  /** Length as uvarint plus one (compact) or int16, then UTF-8. */
+  /**
+   * Writes the string's length in bytes, followed by its UTF-8 encoding. The compact form encodes
+   * the length plus one as a uvarint; the other form encodes the length as an int16.
+   */
   string(value: string, compact: boolean): void {
     if (value.length <= shortStringLength && this.#shortAscii(value, compact)) return
     const byteLength = Buffer.byteLength(value)
@@ -115,12 +121,15 @@ export class Writer {
     this.#block.set(value, at)
   }
 
-  /** Starts a part prefixed with its size as a uvarint. Pass the result to `closePart`. */
+  /**
+   * Starts a section of the output that is prefixed with its size as a uvarint. After writing the
+   * section, pass the result to `closePart`, which fills in the size.
+   */
   openPart(): number {
     this.#openParts += 1
     this.#reserve(1)
     // The returned position is relative to #start, so it stays valid if the block is reallocated.
-    // #start itself does not advance, because no chunk is emitted while a part is open.
+    // #start itself does not advance, because no chunk is emitted before `closePart` is called.
     return this.#offset - this.#start
   }
 
@@ -138,7 +147,7 @@ export class Writer {
 
   /** Returns all chunks in order. The writer must not be used afterwards. */
   finish(): Uint8Array[] {
-    assert(this.#openParts === 0, 'finish() was called while a size-prefixed part was still open')
+    assert(this.#openParts === 0, 'finish() was called between openPart() and closePart()')
     this.#cut()
     return this.#chunks
   }

@@ -120,7 +120,10 @@ export const entries: Field<readonly Entry[]> = {
   unpack: wire => items(wire).map(one => entry.unpack(one)),
 }
 
-/** Checks that `wire` is an array, of exactly `length` items if given, and returns it. */
+/**
+ * Returns `wire` after checking that it is an array and, if `length` is given, that it has exactly
+ * that many items.
+ */
 export function items(wire: unknown, length?: number): readonly unknown[] {
   if (!Array.isArray(wire) || (length !== undefined && wire.length !== length)) {
     throw new RaftDecodeError(

@@ -37,7 +37,10 @@ type Layout<M> = {
   readonly [Name in Exclude<keyof M, 'kind' | 'term'>]: Field<M[Name]>
 }
 
-/** Code and fields of every kind of message, in wire order. Codes are never reused. */
+/**
+ * For each kind of message, the number that identifies it on the wire and its fields in wire order.
+ * The numbers are never reused.
+ */
 const layouts: {
   readonly [Kind in Message['kind']]: {
     readonly code: number

@@ -1,5 +1,6 @@
-// Appending to the leader's log and advancing the commit index. A commit may also start postponed
-// reads, or make a removed leader step down.
+// Appends to the leader's log and advances the commit index. A commit may also start linearizable
+// reads that were waiting for the first commit of the term, or make a leader step down if it was
+// removed from the voter set.
 
 import { assert } from '@klamm/base'
 import type { RaftCore } from './core.ts'
@@ -42,14 +43,20 @@ export function appendOwn(core: RaftCore, body: EntryBody): LogPosition {
   return position
 }
 
-/** Starts replicating to every current voter. A removed voter keeps replicating as an observer. */
+/**
+ * Starts replicating to every current voter. The leader also continues to replicate to a removed
+ * voter, which becomes an observer.
+ */
 export function followVoters(core: RaftCore, leadership: Leadership, lastIndex: LogIndex): void {
   for (const voter of core.membership.voters) {
     if (!sameVoter(voter, core.id)) leadership.follow(voter, lastIndex, core.nowMs)
   }
 }
 
-/** Returns one value per voter in the quorum, including the leader's own if it is a voter. */
+/**
+ * Returns one value for each voter that counts toward the quorum: `own` for the leader (if it is a
+ * voter), and `other(voter)` for the others.
+ */
 export function voterValues(
   core: RaftCore,
   own: number,
@@ -61,7 +68,7 @@ export function voterValues(
 
 /**
  * Commits the highest entry that is durable on a majority, if it is from the current term. The
- * leader may step down as a result.
+ * leader steps down if this commits its own removal from the voter set.
  */
 export function maybeCommit(core: RaftCore): void {
   const { leadership, log, rules } = core
@@ -98,8 +105,9 @@ function retire(core: RaftCore, leadership: Leadership): void {
 }
 
 /**
- * The other voter with the highest match index, ignoring inactive voters. Ties go to the most
- * recent contact, because on an idle log a dead voter has the same match index as a live one.
+ * Returns the voter (other than this node) with the highest match index, ignoring inactive voters.
+ * A tie goes to the voter that responded most recently, because when no entries are being appended,
+ * a dead voter has the same match index as a live one.
  */
 export function mostUpToDate(core: RaftCore, leadership: Leadership): VoterId | undefined {
   let best: Progress | undefined

@@ -4,11 +4,12 @@ import { assert } from '@klamm/base'
 
 export interface RaftConfig {
   /**
-   * A voter starts an election after no leader contact for a random time between one and two of
-   * these timeouts. Within one timeout of leader contact, it does not vote for other candidates.
+   * A voter starts an election if it has not heard from a leader for a random time between one and
+   * two times this timeout. It does not vote for other candidates until this timeout has passed
+   * since the leader's last message.
    */
   readonly electionTimeoutMs: number
-  /** The leader's heartbeat interval. Several heartbeats must fit in one election timeout. */
+  /** The leader's heartbeat interval. It must be at most half of `electionTimeoutMs`. */
   readonly heartbeatMs: number
   /**
    * A leader steps down after this long without contact with a majority: it may have been replaced.
@@ -46,8 +47,8 @@ export interface RaftConfig {
   /** Maximum number of pending linearizable reads. */
   readonly pendingReadsMax: number
   /**
-   * The maximum lag of a node that is being added as a voter. It is limited because a new voter
-   * counts toward the quorum immediately.
+   * A node can be added as a voter only if it lags behind the leader by at most this many entries.
+   * A new voter counts toward the quorum immediately, so a lagging one could delay commits.
    */
   readonly newVoterLagMaxEntries: number
 }

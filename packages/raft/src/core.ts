@@ -61,11 +61,14 @@ export class RaftCore {
   leadership: Leadership | undefined
   /** The snapshot being received in chunks. */
   partialSnapshot: PartialSnapshot | undefined
-  /** The round-robin position of the next node that an observer asks who the leader is. */
+  /**
+   * An observer that is looking for the leader queries the other nodes in round-robin order. This
+   * counter selects the next node.
+   */
   nextContact = 0
   /**
-   * Whether this node may contact a leader that another node has named. This node does so at most
-   * once per timeout.
+   * Whether this node may contact a leader that it knows of only from another node's response (see
+   * `followHint`). This is allowed at most once each time the election timer expires.
    */
   mayFollowHint = false
 

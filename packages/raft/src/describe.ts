@@ -1,5 +1,5 @@
-// Formats Raft values as text for script tests, logs and the CLI. Data is shown as text if it is
-// printable, otherwise as its length.
+// Formats Raft values as text for data-driven test scripts, logs and the CLI. Only the first 16
+// bytes of an entry's data are shown, with unprintable bytes escaped.
 
 import { readableBytes } from '@klamm/base'
 import type { Message, Packet } from './message.ts'
@@ -93,7 +93,10 @@ function describeDetails(message: Message): string {
   }
 }
 
-/** One line per part of the `Ready`, in the order documented there. */
+/**
+ * Formats a `Ready` with one line for each role change, packet, write, snapshot, list of entries to
+ * apply, and read.
+ */
 export function describeReady(ready: Ready): string {
   const lines: string[] = []
   if (ready.role !== undefined) {
@@ -121,7 +124,7 @@ export function describeWrite(write: Write): string {
   return parts.join('; ')
 }
 
-/** The node on one line, then a line per follower. */
+/** Formats the node's own status on the first line, followed by one line per follower. */
 export function describeStatus(status: Status): string {
   const lines = [
     `${describeVoter(status.id)} ${status.role} term=${status.term}` +

@@ -1,5 +1,5 @@
-// Leader election: the pre-vote phase (thesis §9.6), campaigning in a new term, and granting or
-// rejecting votes.
+// Leader election: the pre-vote phase (Raft thesis §9.6), campaigning in a new term, and granting
+// or rejecting votes.
 
 import type { RaftCore } from './core.ts'
 import { becomeLeader } from './leader.ts'
@@ -48,7 +48,8 @@ export function forgetLeader(core: RaftCore): void {
 }
 
 /**
- * Starts a new term and votes for itself. Vote requests are held until term and vote are durable.
+ * Starts a new term in which this node votes for itself. The vote requests are not sent until the
+ * new term and the vote are durable.
  */
 export function campaign(core: RaftCore, options: { readonly transfer: boolean }): void {
   core.term += 1
@@ -93,7 +94,8 @@ export function onPreVote(core: RaftCore, from: VoterId, message: PreVote): void
     granted,
     leader: core.leader,
   })
-  // Resend the vote request: the sender may have been down when it was first sent.
+  // Resend this node's vote request: the sender of the pre-vote may have been down when the request
+  // was first sent.
   const isMissing = core.role === 'candidate' && !core.votes.has(voterKey(from))
   if (isMissing && core.membership.isVoter(from)) requestVote(core, from, false)
 }

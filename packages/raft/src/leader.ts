@@ -109,7 +109,10 @@ export function broadcastHeartbeat(core: RaftCore, leadership: Leadership): void
   }
 }
 
-/** Sends the appends and read heartbeats accumulated since the last `Ready`, batched. */
+/**
+ * Sends, in one batch, the appends that have accumulated since the last `Ready`, and a round of
+ * heartbeats if a linearizable read is waiting for one.
+ */
 export function flushLeader(core: RaftCore): void {
   const { leadership } = core
   if (leadership === undefined) return

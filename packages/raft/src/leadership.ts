@@ -54,7 +54,10 @@ export class Leadership {
     return this.#followers.get(voterKey(id))
   }
 
-  /** Starts replicating to a node, probing from `lastIndex` because its log is unknown. */
+  /**
+   * Starts replicating to a node. The leader does not know yet how much of the log the node has, so
+   * it probes backwards from `lastIndex`.
+   */
   follow(id: VoterId, lastIndex: LogIndex, nowMs: number): Progress {
     const present = this.follower(id)
     if (present !== undefined) return present

@@ -1,5 +1,6 @@
 // The in-memory Raft log: the entries since the last compaction, the commit index, and the last
-// index passed to storage. Metadata logs are small, so the disk is read only at startup.
+// index passed to storage. The metadata log is small enough to stay in memory, so the disk is read
+// only at startup.
 
 import { assert, present } from '@klamm/base'
 import {
@@ -13,7 +14,7 @@ import {
 } from './types.ts'
 
 /**
- * Invariants: start <= snapshot.index <= commitIndex <= lastIndex; handedIndex <= lastIndex;
+ * Invariants: start <= snapshot.index <= commitIndex <= lastIndex; issuedIndex <= lastIndex;
  * committed entries never change.
  */
 export class RaftLog {

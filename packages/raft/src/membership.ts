@@ -1,5 +1,6 @@
-// Tracks the active configuration: the latest one in the log, committed or not. It takes effect
-// when its entry is appended and is reverted if that entry is truncated (thesis §4.1).
+// Tracks the active configuration (the set of voters), which is the latest one in the log,
+// committed or not. A configuration takes effect when its entry is appended and is reverted if that
+// entry is truncated (Raft thesis §4.1).
 
 import { present } from '@klamm/base'
 import type { ConfigChange, ConfigRefusal } from './results.ts'
@@ -47,7 +48,7 @@ export class Membership {
   /**
    * Whether the node may campaign. It must be a voter in the active configuration, or in an earlier
    * configuration that a truncation could restore. A voter whose removal is uncommitted may have
-   * the only complete log, so that voter keeps campaigning (thesis §4.2.2).
+   * the only complete log, so that voter keeps campaigning (Raft thesis §4.2.2).
    */
   isElectable(id: VoterId, commitIndex: LogIndex): boolean {
     if (this.isVoter(id)) return true

@@ -4,7 +4,8 @@
 import type { Configuration, Entry, LogIndex, Term, VoterId } from './types.ts'
 
 /**
- * Asks whether the receiver would vote in `candidateTerm`, without changing its term (thesis §9.6).
+ * Asks whether the receiver would vote for the sender in `candidateTerm`. The request does not
+ * change the receiver's term (Raft thesis §9.6).
  */
 export interface PreVote {
   readonly kind: 'preVote'
@@ -20,7 +21,10 @@ export interface PreVoteResponse {
   readonly term: Term
   readonly candidateTerm: Term
   readonly granted: boolean
-  /** The leader that the responder follows, so that a removed voter knows which node to observe. */
+  /**
+   * The leader that the responder follows. If the candidate has been removed from the voter set, it
+   * uses this field to contact the leader and replicate as an observer.
+   */
   readonly leader: VoterId | undefined
 }
 
@@ -30,7 +34,8 @@ export interface Vote {
   readonly lastIndex: LogIndex
   readonly lastTerm: Term
   /**
-   * Set for a leadership transfer: voters respond even though the leader is alive (thesis §3.10).
+   * Set for a leadership transfer: voters then consider the request even though they are in contact
+   * with a live leader (Raft thesis §3.10).
    */
   readonly transfer: boolean
 }
@@ -41,13 +46,19 @@ export interface VoteResponse {
   readonly granted: boolean
 }
 
-/** Replicates the entries after `prevIndex`. An empty append probes or updates the commit index. */
+/**
+ * Replicates the entries after `prevIndex`. An append without entries either checks whether the
+ * follower's log matches at `prevIndex`, or updates the follower's commit index.
+ */
 export interface Append {
   readonly kind: 'append'
   readonly term: Term
   readonly prevIndex: LogIndex
   readonly prevTerm: Term
-  /** The leader's commit index. The receiver caps it at the last index this message verifies. */
+  /**
+   * The leader's commit index. The receiver caps it at the last index up to which this message
+   * proves that the two logs match.
+   */
   readonly commit: LogIndex
   /** Contiguous from `prevIndex + 1`. Terms are non-decreasing and at most `term`. */
   readonly entries: readonly Entry[]
@@ -90,7 +101,8 @@ export interface HeartbeatResponse {
 }
 
 /**
- * One chunk of a snapshot. Each chunk carries the snapshot metadata, so it can be checked alone.
+ * One chunk of a snapshot. Each chunk carries the snapshot's metadata, so that the receiver can
+ * check it without having seen any other chunk.
  */
 export interface SnapshotChunk {
   readonly kind: 'snapshotChunk'
@@ -112,7 +124,10 @@ export interface SnapshotChunkResponse {
   readonly offset: number
 }
 
-/** Makes an up-to-date voter campaign immediately, for a leadership transfer (thesis §3.10). */
+/**
+ * Tells an up-to-date voter to start an election immediately, for a leadership transfer (Raft
+ * thesis §3.10).
+ */
 export interface TimeoutNow {
   readonly kind: 'timeoutNow'
   readonly term: Term

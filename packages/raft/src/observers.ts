@@ -1,4 +1,5 @@
-// Observers replicate without voting. Covers leader discovery and registration with the leader.
+// An observer replicates the log but does not vote. This module lets an observer find the leader
+// and register with it.
 
 import type { RaftCore } from './core.ts'
 import { followHint } from './election.ts'
@@ -8,7 +9,8 @@ import { sendAppends } from './replication.ts'
 import { anyDirectory, sameVoter, type VoterId } from './types.ts'
 
 /**
- * Sends `observe` to the next known node in turn. Called when an observer has no leader contact.
+ * Sends an `observe` message to the next known node, in round-robin order. Called when an observer
+ * has no contact with a leader.
  */
 export function announce(core: RaftCore): void {
   // The target may be down too, so try the next node after a short delay.

@@ -63,6 +63,6 @@ describe('a follower', () => {
   test('never gets a second snapshot on top of one', () => {
     const follower = progress(5)
     follower.becomeSnapshot(snapshot, 0)
-    expect(() => follower.becomeSnapshot(snapshot, 0)).toThrow('illegal progress transition')
+    expect(() => follower.becomeSnapshot(snapshot, 0)).toThrow('illegal follower state change')
   })
 })

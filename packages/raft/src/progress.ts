@@ -34,13 +34,17 @@ export class Progress {
   #matchIndex: LogIndex = 0
   #nextIndex: LogIndex
   #transfer: SnapshotTransfer | undefined
-  /** In `probe`: an append is in flight, so wait for its response or a heartbeat response. */
+  /**
+   * In the `probe` state, true while an append is in flight. The leader sends the next append only
+   * after it receives a response to that append or to a heartbeat.
+   */
   isProbing = false
   /** The highest commit index sent to the follower, to avoid sending it twice. */
   sentCommit: LogIndex = 0
   /**
-   * `matchIndex` at the last heartbeat response. If it has not advanced since then, a message was
-   * probably lost.
+   * The value of `matchIndex` when the previous heartbeat response arrived. If the follower is
+   * behind and `matchIndex` has not advanced by the next heartbeat response, an append or its
+   * response was probably lost.
    */
   matchAtHeartbeat: LogIndex = 0
   /** The latest heartbeat round the follower acknowledged. */
@@ -131,7 +135,7 @@ export class Progress {
 
   #transition(to: ProgressState): void {
     const allowed: readonly ProgressState[] = transitions[this.#state]
-    assert(allowed.includes(to), 'illegal progress transition', () => `${this.#state} to ${to}`)
+    assert(allowed.includes(to), 'illegal follower state change', () => `${this.#state} to ${to}`)
     this.#state = to
     this.isProbing = false
     this.inflights.clear()

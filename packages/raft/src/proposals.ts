@@ -43,8 +43,9 @@ export function proposeConfigChange(core: RaftCore, change: ConfigChange): Confi
 }
 
 /**
- * A new voter counts as soon as its entry is appended. Adding one that is lagging or down would
- * enlarge the majority without helping to reach it (thesis §4.2.1).
+ * A new voter counts toward the quorum as soon as the configuration entry that adds it is appended.
+ * Adding a voter that is lagging or down would increase the number of acknowledgements needed for a
+ * commit, without supplying any of them (Raft thesis §4.2.1).
  */
 function isCaughtUp(core: RaftCore, voter: VoterId): boolean {
   const progress = core.leadership?.follower(voter)

@@ -1,4 +1,5 @@
-// Quorum arithmetic: the value reached by a majority, and the outcome of a vote.
+// Quorum arithmetic: the highest value (such as a match index) that a majority of voters has
+// reached, and the result of an election.
 
 import { assert } from '@klamm/base'
 

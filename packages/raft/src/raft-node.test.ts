@@ -217,7 +217,7 @@ describe('a node with unusable state', () => {
   const cases = [
     { name: 'unreadable', state: { unreadable: 'checksum' }, reason: 'checksum' },
     { name: 'a gap in the log', state: gap, reason: 'entry 1 is missing' },
-    { name: 'a log ahead of the term', state: ahead, reason: 'ahead of the stored term' },
+    { name: 'a log ahead of the term', state: ahead, reason: 'later term than the stored' },
   ]
   for (const { name, reason, state } of cases) {
     test(`takes no part: ${name}`, () => {

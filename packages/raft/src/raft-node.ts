@@ -44,8 +44,9 @@ export interface RaftNodeOptions {
   readonly id: VoterId
   readonly config: RaftConfig
   /**
-   * The state read from disk, or `Unreadable` if it is corrupt. An unreadable node never sends a
-   * message, and its directory must be reformatted with a new directoryId (RAFT-16).
+   * The state read from disk, or `Unreadable` if it is corrupt. A node whose state is unreadable
+   * never sends a message, and its directory must be reformatted with a new directoryId (invariant
+   * RAFT-16).
    */
   readonly state: PersistedState | Unreadable
   /** The ids of nodes to contact in order to find the leader while the log lists no voters. */
@@ -59,7 +60,7 @@ export interface RaftNodeOptions {
 export let coreOf: (node: RaftNode) => RaftCore
 
 /**
- * A Raft node. Its state machine starts from the snapshot in the stored state. The driver's loop:
+ * A Raft node. Its state machine starts from the stored snapshot. The caller runs this loop:
  *
  * ```
  * after any input:
@@ -105,7 +106,8 @@ export class RaftNode {
   }
 
   /**
-   * Advances time and handles expired timeouts. Call it by `nextWakeMs`; earlier calls are cheap.
+   * Advances time and handles expired timeouts. Call it no later than the time that `nextWakeMs`
+   * returns; earlier calls are cheap.
    */
   tick(nowMs: number): void {
     this.#core.advanceTime(nowMs)
@@ -131,14 +133,17 @@ export class RaftNode {
   }
 
   /**
-   * Appends an entry (leader only). `Ready.apply` reports the outcome. `data` is not copied, so the
-   * caller must not modify it afterwards.
+   * Appends an entry (leader only). A later `Ready.apply` shows whether the entry was committed.
+   * `data` is not copied, so the caller must not modify it afterwards.
    */
   propose(data: Uint8Array): ProposeResult {
     return propose(this.#core, data)
   }
 
-  /** Adds or removes one voter (leader only). The outcome is reported as for `propose`. */
+  /**
+   * Adds or removes one voter (leader only). As with `propose`, a later `Ready.apply` shows whether
+   * the change was committed.
+   */
   proposeConfigChange(change: ConfigChange): ConfigChangeResult {
     return proposeConfigChange(this.#core, change)
   }
@@ -168,8 +173,8 @@ export class RaftNode {
 
   /**
    * Reports that the leader's process has exited. Without this call, a voter rejects all candidates
-   * within `electionTimeoutMs` of the leader's last message. A false report costs at most an
-   * election, because safety depends only on votes.
+   * until `electionTimeoutMs` has passed since the leader's last message. A false report causes at
+   * most an unnecessary election, because Raft's safety depends on votes, not on failure detection.
    */
   forgetLeader(nodeId: number): void {
     if (this.#core.leader?.nodeId === nodeId) forgetLeader(this.#core)
@@ -181,7 +186,7 @@ export class RaftNode {
 
   /** Returns and clears the work that has accumulated since the last call. */
   ready(): Ready {
-    assert(this.#core.role !== 'unreadable', 'ready() must not be called on an unreadable node')
+    assert(this.#core.role !== 'unreadable', 'cannot call ready(): the Raft state is unreadable')
     this.#readyCount += 1
     return takeReady(this.#core, this.#readyCount)
   }
@@ -209,7 +214,8 @@ export class RaftNode {
 
   /**
    * Returns the index to pass to `compact` if at least `afterBytes` were appended since the last
-   * snapshot, otherwise undefined. Cheaper than `status`, because it is called after every input.
+   * snapshot, otherwise undefined. The caller checks this after every input, so it is provided as a
+   * cheaper alternative to `status`.
    */
   compactableIndex(afterBytes: number): LogIndex | undefined {
     const { log, appliedIndex } = this.#core

@@ -1,7 +1,7 @@
-// The leader's pending linearizable reads (ReadIndex, thesis §6.4). A read waits until a majority
-// acknowledges a heartbeat round that started after the read arrived, which proves that no newer
-// leader had committed anything by then. Leases are not used: they are unsafe if the process is
-// paused.
+// The leader's pending linearizable reads (ReadIndex, Raft thesis §6.4). A read waits until a
+// majority acknowledges a heartbeat round that started after the read arrived, which proves that no
+// newer leader had committed anything when the read arrived. Leader leases are not used, because
+// they are unsafe if the process is paused.
 
 import type { ReadState } from './ready.ts'
 import type { LogIndex } from './types.ts'
@@ -18,7 +18,10 @@ export class ReadQueue {
    * known yet.
    */
   #postponed: number[] = []
-  /** Oldest first, so rounds are non-decreasing. */
+  /**
+   * The reads that are waiting for a majority to acknowledge their heartbeat round. The oldest is
+   * first, so the round numbers never decrease.
+   */
   #waiting: WaitingRead[] = []
   #round = 0
   #needsRound = false
@@ -32,7 +35,10 @@ export class ReadQueue {
     return this.#round
   }
 
-  /** Whether a read is waiting for a round that has not started. Several reads share one round. */
+  /**
+   * Whether a read is waiting for a heartbeat round that has not started yet. One round can confirm
+   * several reads.
+   */
   get needsRound(): boolean {
     return this.#needsRound
   }
@@ -60,7 +66,10 @@ export class ReadQueue {
     this.#needsRound = false
   }
 
-  /** Removes and returns the oldest reads, up to the first whose round is not confirmed. */
+  /**
+   * Removes and returns the oldest reads, stopping at the first read whose heartbeat round is not
+   * confirmed yet.
+   */
   takeConfirmed(isConfirmed: (round: number) => boolean): ReadState[] {
     let count = 0
     while (count < this.#waiting.length && isConfirmed(this.#waiting[count]?.round ?? 0)) count += 1

@@ -13,8 +13,8 @@ export function requestRead(core: RaftCore, requestId: number): ReadIndexResult 
   if (reads.count + core.confirmedReads.length >= core.config.pendingReadsMax) {
     return { ok: false, reason: 'busy', leader: core.leader }
   }
-  // Until an entry of its own term is committed, a leader does not know how far its predecessors
-  // had committed (thesis §6.4).
+  // Until an entry of its own term is committed, a leader does not know which entries earlier
+  // leaders had committed (Raft thesis §6.4).
   if (core.rules.mayStartRead(core.hasCommittedInTerm)) reads.add(requestId, core.log.commitIndex)
   else reads.postpone(requestId)
   return { ok: true }

@@ -1,5 +1,5 @@
-// The output of a Raft node. The caller gets a `Ready`, processes it, and reports when its write is
-// durable.
+// The output of a Raft node. The caller obtains a `Ready` from the node, processes it, and calls
+// `persisted` once the storage write in that `Ready` is durable.
 
 import type { Packet } from './message.ts'
 import type {
@@ -44,15 +44,15 @@ export interface RoleChange {
 }
 
 /**
- * Work for the driver. The parts are independent, except for these ordering rules:
+ * The work that the caller must do. The fields can be handled independently, except as follows:
  *
  * 1. `send` may be sent immediately, before or during `write`. The node holds back messages that
  *    depend on a write until `persisted`, and returns them in a later `Ready`.
  * 2. `write`, if present, is written after all earlier writes. Several may be in flight;
  *    `persisted(id)` is called in order, once per `Ready` that has a `write`.
- * 3. `restore`, then `apply`, then `reads` are processed in this order, and in `Ready` order. Their
- *    contents are already durable locally, so they need not wait for this `write`.
- * 4. `role` and `failedReads` may be processed at any time, in `Ready` order.
+ * 3. `restore`, then `apply`, then `reads` are processed in this order, one `Ready` after another.
+ *    Their contents are already durable locally, so they need not wait for this `write`.
+ * 4. `role` and `failedReads` may be processed at any time, but one `Ready` after another.
  */
 export interface Ready {
   /** A sequence number that starts at 1 each time the node starts. */
@@ -63,7 +63,8 @@ export interface Ready {
   readonly restore: Snapshot | undefined
   /**
    * The next committed entries of all kinds, in index order. A proposal succeeded if the entry with
-   * its index *and term* appears here; an entry with another term at that index means it was lost.
+   * its index *and term* appears here. If the entry at that index has another term, the proposal
+   * was lost.
    */
   readonly apply: readonly Entry[]
   /** Reads that may be served once the entries in `apply` have been applied. */

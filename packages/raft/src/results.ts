@@ -12,7 +12,7 @@ import type { LogPosition, VoterId } from './types.ts'
 export type ProposeRefusal = 'notLeader' | 'unreadable' | 'tooLarge' | 'busy' | 'transferring'
 
 /**
- * - `notReady`: this leader has not committed an entry of its own term yet (RAFT-12b).
+ * - `notReady`: this leader has not committed an entry of its own term yet (invariant RAFT-12).
  * - `changePending`: another configuration change is not committed yet.
  * - `alreadyVoter` / `notVoter`: the change would have no effect.
  * - `nodeHasVoter`: the node is already a voter with another directory id; remove that voter first.

@@ -22,7 +22,10 @@ export interface Rules {
   /** The leader's own match index. Only durable entries count. */
   ownMatch(durableIndex: LogIndex, lastIndex: LogIndex): LogIndex
 
-  /** The voters that count toward a quorum. A change takes effect once appended (thesis §4.1). */
+  /**
+   * The voters that count toward a quorum. A configuration change takes effect as soon as its entry
+   * is appended (Raft thesis §4.1).
+   */
   counted(membership: Membership, commitIndex: LogIndex): readonly VoterId[]
 
   /** Whether the candidate's log is at least as up to date as the voter's (Raft §5.4.1). */
@@ -44,10 +47,10 @@ export interface Rules {
   mustHold(message: Message, durableTerm: Term): boolean
 
   /**
-   * Whether a held message may be sent once the write `persistedId` is durable. A message waits for
-   * the latest write that had been issued when the message was created. Comparing log indexes
-   * instead has an ABA problem: the disk may hold an older entry at that index, which a later write
-   * is about to truncate and replace.
+   * Whether a message that was held back may be sent, now that the write `persistedId` is durable.
+   * A message waits for the latest write that had been issued when the message was created. Waiting
+   * until the disk reaches the message's log index would be wrong (an ABA problem): the disk may
+   * hold an older entry at that index, which a later write is about to truncate and replace.
    */
   mayRelease(held: HeldMessage, persistedId: number, diskEndIndex: LogIndex): boolean
 
@@ -70,8 +73,9 @@ export interface Rules {
   heartbeatCommit(commitIndex: LogIndex, matchIndex: LogIndex): LogIndex
 
   /**
-   * The index to truncate from for an append with entries up to `provenIndex`, or undefined. Only a
-   * conflict truncates: a delayed, shorter append must not remove entries from newer appends.
+   * The index from which a follower truncates its log when it receives an append whose last entry
+   * is at `provenIndex`, or undefined if nothing is truncated. Only a conflicting entry causes a
+   * truncation: a delayed, shorter append must not remove entries that newer appends added.
    */
   cutFrom(firstNew: LogIndex, provenIndex: LogIndex, lastIndex: LogIndex): LogIndex | undefined
 
@@ -79,13 +83,14 @@ export interface Rules {
   revertsConfiguration(): boolean
 
   /**
-   * A configuration change requires that the leader has committed an entry in its current term
-   * (Ongaro 2015) and that no other change is pending.
+   * A configuration change requires that no other change is pending, and that the leader has
+   * committed an entry in its current term (Ongaro's 2015 fix to single-server membership changes).
    */
   mayChangeConfiguration(hasCommittedInTerm: boolean, isPending: boolean): boolean
 
   /**
-   * Whether a read is linearizable: a quorum acknowledged a round started after the read arrived.
+   * Whether a linearizable read is confirmed: a quorum has acknowledged a heartbeat round that
+   * started after the read arrived.
    */
   isReadConfirmed(readRound: number, quorumRound: number): boolean
 
@@ -136,7 +141,10 @@ export const standardRules: Rules = {
   mustResign: (silenceMs, limitMs) => silenceMs >= limitMs,
 }
 
-/** Message kinds that assert something about the sender's durable state. */
+/**
+ * The kinds of message that make a promise about the sender's stored state, and so must not be sent
+ * until that state is durable.
+ */
 const durableKinds: ReadonlySet<Message['kind']> = new Set([
   'vote',
   'voteResponse',

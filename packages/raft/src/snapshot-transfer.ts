@@ -6,8 +6,9 @@ import type { SnapshotChunkResponse } from './message.ts'
 import type { Progress } from './progress.ts'
 
 /**
- * Starts a transfer to a follower that needs compacted entries. Does nothing unless the follower is
- * active, to avoid sending megabytes to a node that is down.
+ * Starts sending a snapshot to a follower that needs entries which compaction has removed. Does
+ * nothing unless the follower has responded within the election timeout, to avoid sending megabytes
+ * to a node that is down.
  */
 export function startSnapshot(core: RaftCore, progress: Progress): void {
   if (!progress.isActive(core.nowMs, core.config.electionTimeoutMs)) return

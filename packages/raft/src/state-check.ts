@@ -19,6 +19,8 @@ export function stateProblem(state: PersistedState): string | undefined {
     term = entry.term
   }
   if (index < snapshot.index) return 'the log ends before the snapshot'
-  if (Math.max(term, snapshot.term) > hardState.term) return 'the log is ahead of the stored term'
+  if (Math.max(term, snapshot.term) > hardState.term) {
+    return 'the log or snapshot has a later term than the stored current term'
+  }
   return undefined
 }

@@ -49,7 +49,8 @@ export interface Status {
   readonly configurationIndex: LogIndex
   readonly isVoter: boolean
   /**
-   * Leader only: whether it has committed an entry in its term, and so knows all earlier commits.
+   * Leader only: whether the leader has committed an entry in its own term. Only then does its
+   * commit index cover everything that earlier leaders committed.
    */
   readonly hasCommittedInTerm: boolean
   readonly transferringTo: VoterId | undefined

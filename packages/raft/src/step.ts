@@ -19,7 +19,8 @@ import { sameVoter, type VoterId } from './types.ts'
  * How to treat a message whose term is higher or lower than this node's:
  * - `handle`: the term does not matter, or the handler checks it.
  * - `adopt`: that term has a leader or candidate; move to the term, then handle the message.
- * - `stepDown`: a response shows that this node's term is stale; step down, whatever its content.
+ * - `stepDown`: the message is a response that shows that this node's term is stale; step down
+ *   regardless of what the response says.
  * - `refuse`: reject the message, so that the sender learns its term is stale.
  * - `drop`: ignore the message.
  */
@@ -59,7 +60,10 @@ function isAddressedToSelf(core: RaftCore, to: VoterId): boolean {
   return to.directoryId === core.id.directoryId || to.directoryId === zeroUuid
 }
 
-/** Applies the rule for a message with a higher term. Returns true if it should be handled. */
+/**
+ * Applies `termRules` to a message with a higher term. Returns true if the message should then be
+ * passed to its handler.
+ */
 function higherTerm(core: RaftCore, from: VoterId, message: Message): boolean {
   switch (termRules[message.kind].higher) {
     case 'handle':
@@ -81,8 +85,8 @@ function higherTerm(core: RaftCore, from: VoterId, message: Message): boolean {
 }
 
 /**
- * A leader steps down only for a response from one of its followers, and a candidate only for a
- * response from a voter. A response from a removed node never causes a step-down.
+ * A leader steps down only for a response from a node that it replicates to, and a candidate only
+ * for a response from a voter. A response from any other node never causes a step-down.
  */
 function isFromTrackedPeer(core: RaftCore, from: VoterId): boolean {
   switch (core.role) {
@@ -96,7 +100,10 @@ function isFromTrackedPeer(core: RaftCore, from: VoterId): boolean {
   }
 }
 
-/** Applies the rule for a message with a lower term. Returns true if it should be handled. */
+/**
+ * Applies `termRules` to a message with a lower term. Returns true if the message should then be
+ * passed to its handler.
+ */
 function lowerTerm(core: RaftCore, from: VoterId, message: Message): boolean {
   switch (termRules[message.kind].lower) {
     case 'handle':

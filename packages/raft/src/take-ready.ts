@@ -80,8 +80,8 @@ function takeRestored(core: RaftCore): Snapshot | undefined {
 }
 
 /**
- * The last index to apply: committed and locally durable. Does not advance during a snapshot
- * install.
+ * The last index that can be applied: entries must be both committed and durable on this node. The
+ * index does not advance while a snapshot from the leader is being installed.
  */
 function applyEnd(core: RaftCore): number {
   if (core.restoring !== undefined || core.restored !== undefined) return core.appliedIndex

@@ -1,5 +1,5 @@
-// Leadership transfer (thesis §3.10): stop accepting proposals, bring the target up to date, then
-// send it `timeoutNow`.
+// Leadership transfer (Raft thesis §3.10): the leader stops accepting proposals, replicates its
+// whole log to the target voter, and then sends that voter `timeoutNow`.
 
 import { mostUpToDate } from './commit.ts'
 import type { RaftCore } from './core.ts'

@@ -66,8 +66,8 @@ export interface ConfigEntry extends LogPosition {
 }
 
 /**
- * A leader's first entry; committing it commits all earlier entries (thesis §3.6.2). The cluster's
- * first leader appends the bootstrap configuration instead.
+ * A leader's first entry; committing it commits all earlier entries (Raft thesis §3.6.2). The
+ * cluster's first leader appends the initial voter configuration instead.
  */
 export interface NoopEntry extends LogPosition {
   readonly kind: 'noop'
@@ -75,7 +75,7 @@ export interface NoopEntry extends LogPosition {
 
 export type Entry = NormalEntry | ConfigEntry | NoopEntry
 
-/** State that must be durable before any message that depends on it is sent (thesis §3.8). */
+/** State that must be durable before any message that depends on it is sent (Raft thesis §3.8). */
 export interface HardState {
   readonly term: Term
   /** The candidate this node voted for in `term`. */
@@ -103,7 +103,7 @@ export interface PersistedState {
 }
 
 /**
- * - `unreadable`: its state could not be read, so it does not participate (RAFT-16).
+ * - `unreadable`: the node could not read its state and does not participate (invariant RAFT-16).
  * - `observer`: replicates the log, but is not a voter in any configuration that may be active.
  * - `follower`: a voter that follows a leader, or waits for one.
  * - `preCandidate`: asks whether it would be elected, without changing any term.

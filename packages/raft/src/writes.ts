@@ -1,5 +1,6 @@
-// Tracks writes that storage has not confirmed yet, which determines the durable state and the
-// messages that must be held back. Writes are confirmed in the order they were issued.
+// Tracks the writes that storage has not confirmed yet. These writes determine how much of the
+// node's state is durable, and which outgoing messages must be held back. Writes are confirmed in
+// the order they were issued.
 
 import { assert } from '@klamm/base'
 import type { Packet } from './message.ts'
@@ -79,7 +80,8 @@ export class WriteQueue {
   }
 
   /**
-   * Returns the packets that may be sent now, and holds the others until their write is durable.
+   * Returns the packets that may be sent now, and holds back the others until the write that they
+   * depend on is durable.
    */
   admit(packets: readonly Packet[]): Packet[] {
     const leaving = this.#released

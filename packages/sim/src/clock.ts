@@ -1,5 +1,6 @@
-// A node's clocks in virtual time. The monotonic clock is the scheduler's. The wall clock has a
-// per-node offset, because correctness must not depend on it.
+// A node's clocks in virtual time. The monotonic clock reads the scheduler's time. The wall clock
+// has a per-node offset, so that tests can check that correctness does not depend on wall clocks
+// being accurate.
 
 import { type Clock, sleepOn, type Timer } from '@klamm/base/env'
 import type { Gate } from './gate.ts'

@@ -1,6 +1,7 @@
-// The simulated disk of one machine, which outlives its processes. Each environment (key-value
-// database) has a visible layer and a durable layer; a crash decides which of the unflushed commits
-// survive. The storage engine that a process sees is in storage.ts.
+// The simulated disk of one machine, which outlives the machine's processes. Each key-value
+// database (`Environment`) has two copies of its data: the data that is visible to reads, and the
+// data that is durable. In a crash, a random prefix of the unflushed commits survives. The storage
+// engine that a process uses is in storage.ts.
 
 import { assert, type Random } from '@klamm/base'
 import { type Durability, StorageError } from '@klamm/base/env'
@@ -17,7 +18,10 @@ export interface DiskOptions {
   readonly meanExtraFlushMs: number
   /** Flush throughput. */
   readonly bytesPerMs: number
-  /** Maximum delay before a commit becomes visible, in ms. With 0 it is visible synchronously. */
+  /**
+   * Maximum delay before a commit becomes visible to reads, in ms. If this is 0, commits become
+   * visible synchronously.
+   */
   readonly maxVisibleMs: number
   readonly capacityBytes: number
 }
@@ -31,7 +35,7 @@ export const defaultDisk: DiskOptions = {
   capacityBytes: Number.POSITIVE_INFINITY,
 }
 
-/** A put with its own copy of the key and value. */
+/** A `Put` (a write or deletion of one key) that holds its own copy of the key and value. */
 export interface StoredPut {
   readonly key: Uint8Array
   readonly value: Uint8Array | null
@@ -58,7 +62,10 @@ export class DiskFile {
   durable = new SortedBytes()
   pending: PendingCommit[] = []
   visibleCount = 0
-  /** The number of commits made durable so far. Pending commits are numbered from here on. */
+  /**
+   * The number of commits made durable so far. The sequence number of the first pending commit is
+   * this count plus one.
+   */
   durableCount = 0
 
   constructor(onHardened: (commit: PendingCommit) => void) {
@@ -128,7 +135,8 @@ export class SimDisk {
   }
 
   /**
-   * Changes latency, capacity or durability. A new durability applies only to engines opened later.
+   * Changes the disk's latency, capacity or durability mode. A new durability mode applies only to
+   * storage engines that are opened later.
    */
   set(options: Partial<DiskOptions>): void {
     this.#options = { ...this.#options, ...options }
@@ -214,7 +222,10 @@ export class SimDisk {
     return 0.02 + bytes / (4 * this.#options.bytesPerMs)
   }
 
-  /** Decides the outcome of a flush that completes now. */
+  /**
+   * Returns the result of a flush that completes now. `lost` means that the flush reports success
+   * but makes nothing durable (see `dropFlushes`).
+   */
   flushOutcome(): 'done' | 'failed' | 'lost' {
     if (this.#failingFlushes > 0) {
       this.#failingFlushes -= 1

@@ -59,7 +59,8 @@ export class Gate {
   }
 
   /**
-   * Runs `run` in the node after `delayMs`; later if the node is frozen, and never if it is killed.
+   * Calls `run` after `delayMs`, as an event of the simulated process. The call is postponed while
+   * the process is frozen, and dropped if the process is killed.
    */
   after(delayMs: number, run: () => void): Timer {
     const held: Held = { run, isCancelled: false }
@@ -72,14 +73,20 @@ export class Gate {
     }
   }
 
-  /** Runs `run` in the node synchronously, unless the node is frozen or killed. */
+  /**
+   * Calls `run` synchronously, as an event of the simulated process. The call is postponed while
+   * the process is frozen, and dropped if the process has been killed.
+   */
   enter(run: () => void): void {
     if (!this.#isAlive) return
     if (this.#mustWait) this.#held.push({ run, isCancelled: false })
     else this.#run(run)
   }
 
-  /** Held events are delivered before any new one. */
+  /**
+   * Whether a new event must be queued: the process is frozen, or events that were queued during a
+   * freeze must be delivered first.
+   */
   get #mustWait(): boolean {
     return this.isFrozen || this.#held.length > 0
   }

@@ -1,4 +1,5 @@
-// The deterministic Env: virtual time, simulated network and disk. See world.ts.
+// A deterministic implementation of `Env`, with virtual time and a simulated network and disk. See
+// world.ts.
 
 export { SimClock, wallStartMs } from './clock.ts'
 export { type DiskImage, type DiskOptions, defaultDisk, SimDisk, type StoredPut } from './disk.ts'

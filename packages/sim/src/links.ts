@@ -1,10 +1,13 @@
-// The state of each one-way link between two nodes: its latency, and whether it is blocked. Streams
-// use it to compute when their next segment arrives.
+// The state of each one-way network link between two nodes: its latency, and whether it is blocked.
+// Simulated connections use this state to compute when their next TCP segment arrives.
 
 import type { Random } from '@klamm/base'
 import type { Scheduler } from './scheduler.ts'
 
-/** A broker's two networks: to clients and to other brokers. A fault can be limited to one. */
+/**
+ * A broker's two networks: one to clients and one to other brokers. A fault can be limited to one
+ * of them.
+ */
 export type Plane = 'client' | 'peer'
 
 export interface LinkOptions {
@@ -20,10 +23,11 @@ export interface LinkOptions {
    */
   readonly lossProbability: number
   /**
-   * Wait before the first retransmission of a lost segment; doubles for each further loss, in ms.
+   * The delay before the first retransmission of a lost segment, in ms. It doubles each time the
+   * segment is lost again.
    */
   readonly retransmitMs: number
-  /** Probability that a segment resets its connection instead of arriving. */
+  /** Probability that the connection is reset when a segment is due to arrive. */
   readonly resetProbability: number
   /** Probability that a segment arrives in two parts, split at a random position. */
   readonly splitProbability: number
@@ -103,7 +107,10 @@ export class Link {
     return !this.#blocked.has(plane) && this.#cloggedUntilMs <= this.#scheduler.nowMs
   }
 
-  /** Whether the link is blocked until it is healed. False if traffic is only temporarily held. */
+  /**
+   * Whether `block` is in effect for this network. A temporary stall (see `clog`) does not count as
+   * blocked.
+   */
   isBlocked(plane: Plane): boolean {
     return this.#blocked.has(plane)
   }
@@ -123,7 +130,8 @@ export class Link {
   }
 
   /**
-   * Holds back all traffic for `durationMs`. Unlike a long block, this does not break connections.
+   * Delays all traffic for `durationMs`. Unlike a long-lasting `block`, this does not break
+   * established connections.
    */
   clog(durationMs: number): void {
     const untilMs = this.#scheduler.nowMs + durationMs
@@ -162,7 +170,8 @@ export class Links {
   }
 
   /**
-   * The link from one node to another. Each has its own random stream, independent of the others.
+   * The link from one node to another. Each link has its own random number generator, independent
+   * of the others.
    */
   link(from: string, to: string): Link {
     const key = `${from}>${to}`
@@ -180,7 +189,7 @@ export class Links {
     for (const link of this.#links.values()) link.set(options)
   }
 
-  /** Removes all blocks and temporary stalls. Latency and loss settings are unchanged. */
+  /** Unblocks all links and ends all temporary stalls. Latency and loss settings are unchanged. */
   heal(): void {
     for (const link of this.#links.values()) link.heal()
   }

@@ -1,4 +1,5 @@
-// A logger that writes to the trace, so log lines are part of the trace hash.
+// A logger that writes to the simulation's event trace, so log lines are included in the hash that
+// is compared between runs of the same seed.
 
 import { toHex } from '@klamm/base'
 import type { LogFields, Logger } from '@klamm/base/env'
@@ -49,7 +50,10 @@ export class SimLogger implements Logger {
   }
 }
 
-/** A JSON replacer. Omits stack traces, whose paths and line numbers must not affect the hash. */
+/**
+ * A replacer for `JSON.stringify`. It omits stack traces, because their paths and line numbers must
+ * not affect the hash of the simulation's event trace.
+ */
 function plain(_key: string, value: unknown): unknown {
   if (typeof value === 'bigint') return `${value}`
   if (value instanceof Error) return `${value.name}: ${value.message}`

@@ -22,7 +22,10 @@ export interface NetworkNode {
   readonly gate: Gate
 }
 
-/** `process`: the kernel survives and closes the sockets. `power`: the machine stops responding. */
+/**
+ * `process`: the process crashes, but the kernel survives and closes its sockets. `power`: the
+ * machine loses power and stops responding.
+ */
 export type CrashKind = 'process' | 'power'
 
 export interface SimNetworkOptions {
@@ -55,8 +58,8 @@ export class SimNetwork {
   readonly #options: Required<Omit<SimNetworkOptions, 'link'>>
   readonly #listening = new Map<string, Listening>()
   /**
-   * The node that last listened on each address. It gets the packets even if it has stopped
-   * listening.
+   * The node that last listened on each address. Connection attempts to the address are routed to
+   * that node even if it has stopped listening.
    */
   readonly #owners = new Map<string, string>()
   /** Powered-off machines. Connections to them time out instead of being refused. */
@@ -87,7 +90,8 @@ export class SimNetwork {
   }
 
   /**
-   * Removes the listeners of a dead node and breaks its connections, according to the crash kind.
+   * Removes the listeners of a dead node and breaks its connections. After a power cut, its peers
+   * notice only after a random delay.
    */
   nodeDied(name: string, kind: CrashKind): void {
     for (const [key, { node }] of this.#listening) {
@@ -102,13 +106,13 @@ export class SimNetwork {
     }
   }
 
-  /** Changes the links both ways between two nodes. */
+  /** Changes the options of the links between two nodes, in both directions. */
   setLink(a: string, b: string, options: Partial<LinkOptions>): void {
     this.#links.link(a, b).set(options)
     this.#links.link(b, a).set(options)
   }
 
-  /** Changes all links. */
+  /** Changes the options of all links. */
   setAllLinks(options: Partial<LinkOptions>): void {
     this.#links.setAll(options)
   }
@@ -147,17 +151,17 @@ export class SimNetwork {
     }
   }
 
-  /** Removes all blocks and temporary stalls. Latency and loss settings are unchanged. */
+  /** Unblocks all links and ends all temporary stalls. Latency and loss settings are unchanged. */
   heal(): void {
     this.#links.heal()
   }
 
-  /** The number of open connection ends, for leak tests. */
+  /** The number of open sockets (each connection has two), for tests that check for leaks. */
   get openStreams(): number {
     return this.#streams.size
   }
 
-  /** The number of open connection ends on one node. */
+  /** The number of open sockets on one node. */
   openStreamsOf(name: string): number {
     let count = 0
     for (const stream of this.#streams) if (stream.node === name) count += 1
@@ -266,7 +270,10 @@ export class SimNetwork {
   }
 }
 
-/** One `connect` in progress. Its outcome is delayed if the node is frozen, dropped if killed. */
+/**
+ * One `connect` call in progress. Its promise settles late if the calling process is frozen, and
+ * never if that process is killed.
+ */
 class Attempt {
   readonly node: NetworkNode
   readonly address: Address

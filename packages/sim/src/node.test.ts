@@ -89,7 +89,7 @@ test('one process at a time runs on a machine', () => {
   const world = new SimWorld({ seed: 1 })
   const node = world.node('a')
   node.start()
-  expect(() => node.start()).toThrow('must be down')
+  expect(() => node.start()).toThrow('already up')
   node.stop()
   node.start()
 })

@@ -76,7 +76,7 @@ test('a promise can be waited for in virtual time', async () => {
   expect(await scheduler.settle(after(500).then(() => after(250)))).toBe(750)
   const failing = after(10).then(() => Promise.reject(new Error('as expected')))
   await expect(scheduler.settle(failing)).rejects.toThrow('as expected')
-  await expect(scheduler.settle(new Promise(() => {}), 100)).rejects.toThrow('must settle')
+  await expect(scheduler.settle(new Promise(() => {}), 100)).rejects.toThrow('did not settle')
 })
 
 test('what an event throws ends the run', async () => {

@@ -96,7 +96,7 @@ export class Scheduler {
     })
     settled.catch(() => {})
     const isDone = await this.runUntilTrue(() => isSettled, limitMs)
-    assert(isDone, 'the promise must settle within the simulated time limit', () => `${limitMs} ms`)
+    assert(isDone, 'the promise did not settle in the simulated time limit', () => `${limitMs} ms`)
     return settled
   }
 
@@ -111,8 +111,9 @@ export class Scheduler {
   }
 
   /**
-   * Runs events as soon as they are scheduled, until disposed. For code that is unaware of virtual
-   * time, such as the contract suites.
+   * Runs events as soon as they are scheduled, until the returned object is disposed. This is for
+   * code that is unaware of virtual time, such as the contract tests that run against both the real
+   * and the simulated `Env`.
    */
   pump(): Disposable {
     let isOver = false
@@ -129,8 +130,9 @@ export class Scheduler {
   }
 
   /**
-   * Runs one event per `setImmediate` callback, so each follows the microtasks of the previous one.
-   * Callbacks are queued in batches, to avoid a full event loop iteration per event.
+   * Runs one event per `setImmediate` callback, so that the microtasks queued by one event finish
+   * before the next event runs. Callbacks are queued in batches, to avoid a full event loop
+   * iteration per event.
    */
   #drive(shouldContinue: () => boolean): Promise<void> {
     assert(!this.#isRunning, 'the scheduler must not be run concurrently')
@@ -174,7 +176,8 @@ export class Scheduler {
     if (event === undefined) return
     this.#nowMs = event.atMs
     this.#eventCount += 1
-    // Mark the event as cancelled, so that a later `cancel` has no effect and is not counted.
+    // Mark the event as cancelled, so that a later `cancel` has no effect and does not increment
+    // `#cancelledCount`.
     event.isCancelled = true
     event.run()
   }

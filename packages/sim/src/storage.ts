@@ -1,5 +1,6 @@
-// The simulated StorageEngine: one process's view of its machine's disk. Commits become visible
-// first and durable later. Flushes take time, can fail, and are shared by waiting commits.
+// The simulated StorageEngine, through which one process accesses its machine's disk. Commits first
+// become visible to reads and later become durable. Flushes take time and can fail, and one flush
+// covers all commits that are waiting when it starts.
 
 import { assert, compareBytes, concatBytes, fillFrom } from '@klamm/base'
 import {
@@ -247,7 +248,8 @@ class SimEnvironment implements Environment {
   #written(upTo: number, isFlush: boolean): void {
     if (this.#failure !== undefined) return
     const { disk, record, durability } = this.#context
-    // With durability 'memory' no flush will follow, so a write is final immediately.
+    // With durability 'memory' no flush will follow, so the commit is treated as durable as soon as
+    // it is written.
     const unflushed = durability === 'memory' ? 'done' : 'lost'
     const outcome = isFlush ? disk.flushOutcome() : unflushed
     record(isFlush ? 'flush' : 'write', `${this.name} ${upTo} ${outcome}`)

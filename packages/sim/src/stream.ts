@@ -1,5 +1,6 @@
 // One end of a simulated connection. As with TCP, bytes arrive in order or the connection closes.
-// Delay, loss or a block on the link stalls the stream, and a long stall breaks it.
+// Latency, packet loss or a blocked network link stalls the stream. If the link stays blocked for
+// too long, the connection breaks.
 
 import { Buffer } from 'node:buffer'
 import { present, totalBytes } from '@klamm/base'
@@ -10,13 +11,13 @@ import type { Scheduler } from './scheduler.ts'
 import type { Trace } from './trace.ts'
 
 /**
- * Watermarks for in-flight and unread bytes: `write` returns false at the high one, and the stream
- * signals that it has drained at the low one.
+ * Backpressure limits for the bytes that were written but that the peer has not read yet. `write`
+ * returns false at the high mark, and `onDrain` is called once the amount falls below the low mark.
  */
 const highMarkBytes = 1 << 20
 const lowMarkBytes = 1 << 18
 
-/** A unit in flight: data, an orderly close (FIN) or a reset (RST). */
+/** A simulated TCP segment: data, an orderly close (FIN) or a reset (RST). */
 type Segment =
   | { readonly kind: 'data'; readonly sentMs: number; arrivesMs: number; parts: Uint8Array[] }
   | { readonly kind: 'end'; arrivesMs: number }
@@ -200,7 +201,10 @@ export class SimStream implements ByteStream {
     })
   }
 
-  /** Delivers the segments that are due to the other end, or stalls if the link is not open. */
+  /**
+   * Passes each segment whose arrival time has come to the other end of the connection. If the link
+   * is not open, the stream stalls instead.
+   */
   #arrive(): void {
     const { link, plane, scheduler } = this.#options
     if (this.#inFlight.length === 0) return

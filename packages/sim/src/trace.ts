@@ -27,7 +27,10 @@ export class Trace {
     return this.#hash.digest()
   }
 
-  /** Records an event at `nowMs` on a node ('' for the world itself). */
+  /**
+   * Records an event at `nowMs`. `node` is the name of the node, or '' for an event that does not
+   * belong to any node.
+   */
   event(nowMs: number, node: string, kind: string, detail = ''): void {
     this.#mix(nowMs, node, kind, detail)
     if (this.#keepLines > 0) this.#keep(nowMs, node, kind, detail)
@@ -57,7 +60,7 @@ export class Trace {
     if (this.#lines.length > 2 * this.#keepLines) this.#lines = this.#lines.slice(-this.#keepLines)
   }
 
-  /** The last events, oldest first, as many as `keepLines`. */
+  /** The most recent events as text, oldest first. At most `keepLines` are returned. */
   lines(): readonly string[] {
     return this.#keepLines === 0 ? [] : this.#lines.slice(-this.#keepLines)
   }

@@ -1,5 +1,6 @@
 // A simulated world: machines with disks and clocks, and a network between them, all determined by
-// one seed. Real brokers and clients run in it, on the Env provided by a node.
+// one seed. The real broker and client code runs in this world, using the `Env` that
+// `SimNode.start` returns.
 
 import { assert, type Random, seededRandom } from '@klamm/base'
 import type { Env } from '@klamm/base/env'
@@ -44,8 +45,9 @@ export class SimWorld {
   }
 
   /**
-   * Returns an independent random stream by name, such as `faults` or `workload`. Using one stream
-   * never affects another, so a failing run can be reduced to a smaller test case.
+   * Returns an independent random number generator for a name such as `faults` or `workload`.
+   * Drawing from one generator never affects another. A failing run can therefore be reduced to a
+   * smaller test case, for example by removing faults, without changing the other random sequences.
    */
   random(name: string): Random {
     return this.#random.fork(name)
@@ -102,7 +104,7 @@ export class SimNode {
 
   /** Starts a process and returns the Env for its broker or client. The machine must be down. */
   start(): Env {
-    assert(this.#gate === undefined, 'a node must be down before it is started', () => this.name)
+    assert(this.#gate === undefined, 'cannot start a node that is already up', () => this.name)
     const { scheduler, network, logLevel } = this.#world
     const gate = new Gate(scheduler)
     this.#gate = gate

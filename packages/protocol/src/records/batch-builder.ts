@@ -28,7 +28,7 @@ export interface NewRecord {
 /** The header fields that do not derive from the records. Omitted fields mean "not applicable". */
 export interface BatchOptions {
   readonly compression?: CompressionName | undefined
-  /** Offset of the first record; 0 from a producer. */
+  /** Offset of the first record. Producers set it to 0. */
   readonly baseOffset?: number | undefined
   readonly partitionLeaderEpoch?: number | undefined
   readonly producerId?: number | undefined

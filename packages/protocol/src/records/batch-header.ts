@@ -1,5 +1,5 @@
-// The 61-byte header of a record batch (format v2, KIP-98). Pure, so that the pure state machines
-// can import it. Nothing here reads records.
+// The 61-byte header of a record batch (format v2, KIP-98). This module is pure (no Node APIs),
+// so the deterministic state machines can import it. Nothing here reads records.
 //
 //   0 baseOffset:8   8 batchLength:4  12 partitionLeaderEpoch:4  16 magic:1  17 crc:4
 //  21 attributes:2  23 lastOffsetDelta:4  27 baseTimestamp:8  35 maxTimestamp:8
@@ -26,7 +26,7 @@ export const batchField = constants({
   records: 61,
 })
 
-/** Bytes of a batch before its records. */
+/** The size of the batch header, which precedes the records. */
 export const batchHeaderBytes = batchField.records
 
 /** The size of the base offset and length fields, which the batch length excludes. */
@@ -63,7 +63,10 @@ export const maxCompressionRatios: Readonly<Record<CompressionName, number>> = {
   zstd: 32_768,
 }
 
-/** The smallest record: its length, attributes, two deltas, no key, no value, no headers. */
+/**
+ * The size of the smallest record. Each of these takes one byte: length, attributes, timestamp
+ * delta, offset delta, key length, value length and header count.
+ */
 export const minRecordBytes = 7
 
 export interface BatchHeader {
@@ -82,7 +85,10 @@ export interface BatchHeader {
   readonly lastOffsetDelta: number
   /** The base for the records' timestamp deltas, in ms. */
   readonly baseTimestamp: number
-  /** In ms; -1 when the records have none. Both timestamps are rounded beyond 2^53. */
+  /**
+   * In ms; -1 if the records have no timestamps. This field and `baseTimestamp` are rounded if they
+   * exceed 2^53.
+   */
   readonly maxTimestamp: number
   /** -1 without idempotence. */
   readonly producerId: number

@@ -34,7 +34,7 @@ export function readBatches(bytes: Uint8Array): BatchHeader[] {
     if (header === undefined) {
       throw new RecordsError(
         'CORRUPT_MESSAGE',
-        `the batch at byte ${at} of ${bytes.length} is truncated`,
+        `the batch at byte ${at} is truncated: the data ends after ${bytes.length} bytes`,
       )
     }
     batches.push(header)
@@ -72,7 +72,8 @@ export function splitBatches(bytes: Uint8Array): Uint8Array[] {
 /** Returns undefined if the batch extends past the end of `bytes`. */
 function batchAt(bytes: Uint8Array, at: number): BatchHeader | undefined {
   const remaining = bytes.length - at
-  // Check the format early: it is known even if the rest of the batch is missing.
+  // Check the message format first: the magic byte can be read even if the rest of the batch is
+  // missing.
   if (remaining > batchField.magic) checkMagic(bytes[at + batchField.magic] as number)
   if (remaining < batchHeaderBytes) return undefined
   const header = readBatchHeader(bytes, at)
@@ -111,8 +112,8 @@ export function verifyCrc(bytes: Uint8Array, at = 0): boolean {
 }
 
 /**
- * Whether the checksums of all batches returned by `readBatches` are valid. Faster than checking
- * them one by one if they are large or many; see `crcSeries`.
+ * Whether the checksums of all batches returned by `readBatches` are valid. If the total size of
+ * the batches is large, this is faster than checking them one by one; see `crcSeries`.
  */
 export function verifyCrcs(bytes: Uint8Array, batches: readonly BatchHeader[]): boolean {
   const series = crcSeries(bytes.length)

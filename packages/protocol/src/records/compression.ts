@@ -15,15 +15,15 @@ interface Codec {
   decompress(bytes: Uint8Array, output: DecompressedOutput): void
 }
 
-/** `none` returns the input without copying it. */
+/** Compresses `bytes`. The codec `none` returns the input without copying it. */
 export function compress(codec: CompressionName, bytes: Uint8Array, level?: number): Uint8Array {
   return codecs[codec].compress(bytes, level)
 }
 
 /**
- * Throws RecordsError MESSAGE_TOO_LARGE beyond `limit` bytes, and INVALID_RECORD for malformed
- * input. `none` returns the input without copying it. To measure the cost, pass a new
- * DecompressedOutput as the limit.
+ * Throws RecordsError MESSAGE_TOO_LARGE if the output exceeds `limit` bytes, and INVALID_RECORD for
+ * malformed input. The codec `none` returns the input without copying it. To measure how much work
+ * the decompression took, pass a new `DecompressedOutput` as `limit` and read its `costBytes`.
  */
 export function decompress(
   codec: CompressionName,

@@ -49,11 +49,12 @@ export class CrcFolder {
     const remainderBytes = degreeBytes + ((input.length - degreeBytes) % stepBytes)
     const quotientEnd = end - remainderBytes
     bytes.set(input, inputAt)
-    // The initial CRC value is equivalent to an XOR into the first four bytes.
+    // Starting from an initial CRC value is equivalent to XORing that value into the first four
+    // bytes of the input.
     this.#view.setInt32(inputAt, this.#view.getInt32(inputAt, true) ^ ~previous, true)
     this.#divide(inputAt, quotientEnd, inputAt - degreeBytes)
-    // Subtract the quotient's terms from the trailing bytes to get the remainder. These bytes add
-    // nothing to the quotient.
+    // Finish the long division: subtract the shifted copies of the quotient from the trailing
+    // bytes, which leaves the remainder. The trailing bytes do not extend the quotient.
     bytes.copyWithin(remainderAt, quotientEnd, end)
     bytes.fill(0, quotientEnd, end)
     this.#divide(remainderAt, remainderAt + remainderBytes, quotientEnd - degreeBytes)

@@ -24,7 +24,10 @@ const worthDividingBytes = 32 * 1024
 
 let opened: { readonly series: DividedSeries | undefined } | undefined
 
-/** Starts a series of about `expectedBytes`. Invalidates the previous series. */
+/**
+ * Starts verifying a series of inputs whose total size is about `expectedBytes`. The series
+ * returned by the previous call must no longer be used.
+ */
 export function crcSeries(expectedBytes: number): CrcSeries {
   if (expectedBytes < worthDividingBytes) return new OneByOne()
   if (opened === undefined) {
@@ -61,14 +64,17 @@ const crcBytes = 4
 const inputAt = Math.ceil(degreeBytes / stepBytes) * stepBytes
 /** The end of the memory for input. Only a checksum may be written beyond this position. */
 const inputEnd = pageBytes - stepBytes
-/** The library's CRC value for a zero remainder. */
+/** The value that `crc32c` returns when the remainder is zero. */
 const noRemainder = 0xffff_ffff
 
 class DividedSeries implements CrcSeries {
   readonly #divide: Divider['divide']
   readonly #bytes: Uint8Array
   readonly #view: DataView
-  /** The end of the quotient; a multiple of the step size. */
+  /**
+   * The position in memory at which the quotient computed so far ends. It is a multiple of
+   * `stepBytes`.
+   */
   #at = inputAt
 
   constructor({ memory, divide }: Divider) {
@@ -102,15 +108,18 @@ class DividedSeries implements CrcSeries {
 
   end(): boolean {
     this.#makeRoom()
-    // Subtract the quotient's terms from trailing zero bytes to get the remainder. These bytes add
-    // nothing to the quotient.
+    // Finish the long division: subtract the shifted copies of the quotient from a run of trailing
+    // zero bytes, which leaves the remainder. The trailing bytes do not extend the quotient.
     const [from, to] = [2 * inputAt, 3 * inputAt]
     this.#bytes.fill(0, inputAt, to)
     this.#divide(from, to, inputAt - degreeBytes)
     return crc32c(this.#bytes.subarray(from, to), noRemainder) === noRemainder
   }
 
-  /** Writes the checksum and pads with zeros to a step boundary. Returns that boundary. */
+  /**
+   * Writes the checksum and pads with zeros up to the next multiple of `stepBytes`. Returns the
+   * position after the padding.
+   */
   #close(at: number, crc: number): number {
     this.#view.setInt32(at, ~crc, true)
     let end = at + crcBytes

@@ -7,7 +7,10 @@ import { CrcFolder, maxFoldBytes } from './crc32c-fold.ts'
 
 export { crc32cNative }
 
-/** From this size native code beats the table, including call overhead (benchmark `crc`). */
+/**
+ * For inputs of at least this size, native code is faster than the lookup table despite the call
+ * overhead (see the benchmark `crc`).
+ */
 export const minNativeBytes = 64
 
 /**
@@ -16,7 +19,9 @@ export const minNativeBytes = 64
  */
 const worthFoldingBytes = 6 * 1024
 
-/** Created lazily: most programs never checksum an input that large. */
+/**
+ * Created lazily, because most programs never checksum an input that is large enough to be folded.
+ */
 let opened: { readonly folder: CrcFolder | undefined } | undefined
 
 const table = makeTable()
@@ -49,9 +54,9 @@ export function crc32cByTable(bytes: Uint8Array, previous = 0): number {
 }
 
 /**
- * Computes the table entry of each byte as the XOR of the entries of its bits. The usual eight
- * steps per byte would be enough work to start V8's optimizing compiler in every program that loads
- * this module.
+ * Computes the table entry of each byte as the XOR of the entries of its bits. The usual algorithm
+ * (eight shifts per byte) is avoided because its loop runs long enough to trigger V8's optimizing
+ * compiler in every program that loads this module.
  */
 function makeTable(): Int32Array {
   const reversedPolynomial = 0x82f63b78

@@ -1,5 +1,5 @@
-// Collects the output of a codec frame by frame and enforces the size limit. Frames count towards
-// the limit too: a hundred thousand empty ones produce nothing and still take a second to decode.
+// Collects the output of a codec frame by frame and enforces the size limit. The number of frames
+// is limited too, because 100,000 empty frames produce no output but still take a second to decode.
 
 import { Buffer } from 'node:buffer'
 import { frameCostBytes, freeFrameCostBytes } from './limits.ts'
@@ -28,19 +28,28 @@ export class DecompressedOutput {
     return Math.max(this.#byteLength + this.#failureCostBytes, this.#framesCostBytes)
   }
 
-  /** Call before a frame is decoded. Throws RecordsError MESSAGE_TOO_LARGE. */
+  /**
+   * Call this before decoding a frame. Throws RecordsError MESSAGE_TOO_LARGE if there are too many
+   * frames.
+   */
   beginFrame(costBytes = frameCostBytes): void {
     this.#framesCostBytes += costBytes
     if (this.#framesCostBytes <= this.#maxBytes + freeFrameCostBytes) return
     throw new RecordsError('MESSAGE_TOO_LARGE', 'the compressed records have too many frames')
   }
 
-  /** Records that a decoder failed after producing at most `byteLength` bytes, now discarded. */
+  /**
+   * Adds the work of a failed decoder to `costBytes`. The decoder produced at most `byteLength`
+   * bytes, which were discarded.
+   */
   frameFailed(byteLength: number): void {
     this.#failureCostBytes += Math.min(byteLength, this.remainingBytes)
   }
 
-  /** Throws RecordsError MESSAGE_TOO_LARGE. */
+  /**
+   * Appends decompressed bytes. Throws RecordsError MESSAGE_TOO_LARGE if the output would exceed
+   * the size limit.
+   */
   add(part: Uint8Array): void {
     if (part.length > this.remainingBytes) throw this.tooLarge()
     this.#byteLength += part.length

@@ -27,7 +27,10 @@ export interface BatchFilter {
   readonly deleteHorizonMs?: number | undefined
 }
 
-/** A timestamp delta can grow from one byte to ten, and the record's length by one byte. */
+/**
+ * How much a record can grow when it is re-encoded against a new base timestamp: its timestamp
+ * delta can grow from one byte to ten, and its length field by one byte.
+ */
 const maxRecordGrowthBytes = 10
 
 /**
@@ -81,7 +84,10 @@ export function filterBatch(
   return new Uint8Array(filtered.buffer)
 }
 
-/** Returns the offset after the record. */
+/**
+ * Writes the record at `start`, with `delta` as its timestamp delta. Returns the byte position
+ * after the record.
+ */
 function putRecord(bytes: Buffer, start: number, record: RecordCursor, delta: bigint): number {
   const { content, offsetDelta } = record
   // Numbers are encoded much faster than bigints.

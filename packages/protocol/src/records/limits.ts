@@ -1,4 +1,5 @@
-// Limits for reading record batches. No size or count that a batch declares is trusted beyond them.
+// Limits for reading record batches. They apply regardless of the sizes and counts that a batch
+// declares.
 
 /**
  * Largest decompressed size of the records of one batch. The broker, the client, the compactor and
@@ -10,14 +11,16 @@ export const maxOpenedBatchBytes = 64 * 1024 * 1024
 export const frameCostBytes = 4 * 1024
 
 /**
- * The cost of a zstd frame also grows with the window size it declares. V8 collects garbage when a
- * decoder allocates 64 MiB or more, so such a frame takes milliseconds even if it is tiny.
+ * A zstd frame is charged one extra byte of decoding cost for every this many bytes of its declared
+ * window size. The decoder allocates the window, and an allocation of 64 MiB or more triggers
+ * garbage collection in V8, so such a frame takes milliseconds even if it is tiny.
  */
 export const zstdWindowBytesPerCostByte = 256
 
 /**
- * Each frame counts towards the decompressed size limit. This is how far that overhead may exceed
- * the limit, so that small limits still work.
+ * Each frame is charged a setup cost in bytes, and the sum of these costs is checked against the
+ * decompressed size limit. The sum may exceed the limit by this much, so that a small limit does
+ * not reject ordinary batches.
  */
 export const freeFrameCostBytes = 512 * 1024
 

@@ -1,7 +1,8 @@
-// LZ4 frames. The native decoder has no output limit, stops after the first frame and accepts a
-// missing end mark. So each frame's blocks are scanned here first, and the decoder gets one
-// complete frame whose output is known to fit. Frames are written here around natively compressed
-// blocks, because the native frame writer takes twice as long.
+// Encodes and decodes LZ4 frames. The native decoder has no output limit, stops after the first
+// frame and accepts a missing end mark. So this module scans each frame's blocks first, and passes
+// the decoder one complete frame whose output is known to be within the limit. When compressing,
+// only the blocks are compressed natively and this module writes the frame around them, because the
+// native frame writer takes twice as long.
 
 import { Buffer } from 'node:buffer'
 import { present } from '@klamm/base'
@@ -47,7 +48,7 @@ interface Frame {
   readonly hasIndependentBlocks: boolean
 }
 
-/** Writes one frame without content checksums, since the record batch has its own. */
+/** Writes one frame without content checksums, since the record batch has its own checksum. */
 export function lz4Compress(bytes: Uint8Array): Uint8Array {
   const view = asBuffer(bytes)
   const { code, maxBytes, checksum } = blockSizeFor(view.length)
@@ -69,7 +70,7 @@ export function lz4Compress(bytes: Uint8Array): Uint8Array {
   return Buffer.concat(parts)
 }
 
-/** The smallest block size that fits the input, else the largest. */
+/** The smallest block size that can hold the whole input, or the largest block size if none can. */
 function blockSizeFor(byteLength: number) {
   let code = 0x40
   for (const [nextCode, { maxBytes }] of blockSizes) {
@@ -86,8 +87,8 @@ function uint32(value: number): Buffer {
 }
 
 /**
- * Decodes all frames. The Java client reads only the first frame and ignores the rest, so trailing
- * bytes that are not a frame end the data. Throws RecordsError.
+ * Decodes all frames. Trailing bytes that are not a valid frame are ignored, because the Java
+ * client reads only the first frame and ignores the rest. Throws RecordsError.
  */
 export function lz4Decompress(bytes: Uint8Array, output: DecompressedOutput): void {
   const view = asBuffer(bytes)
@@ -113,7 +114,8 @@ function skipFrame(view: Buffer, at: number): number | undefined {
 /** Decodes the frame at `start` into `output`. Returns the frame's end offset. */
 function decodeFrame(view: Buffer, start: number, output: DecompressedOutput): number {
   const frame = walkFrame(view, start, output)
-  // The decoder clears a buffer of the declared block size for every frame.
+  // The cost depends on the declared block size, because the decoder clears a buffer of that size
+  // for every frame.
   output.beginFrame(frame.maxBlockBytes / 16)
   const part = decompressed(view.subarray(start, frame.end), output)
   if (part.length !== (frame.declaredBytes ?? part.length)) {
@@ -143,7 +145,7 @@ function walkFrame(view: Buffer, start: number, output: DecompressedOutput): Fra
     declaredBytes = view.readUInt32LE(at) + view.readUInt32LE(at + 4) * 0x1_0000_0000
     at += 8
   }
-  // The header checksum is left to the decoder.
+  // Skip the header checksum, which the native decoder verifies.
   need(view, at, 1)
   at += 1
   at = walkBlocks(view, at, flags, maxBlockBytes, output)
@@ -156,8 +158,9 @@ function walkFrame(view: Buffer, start: number, output: DecompressedOutput): Fra
 }
 
 /**
- * Returns the offset after the end mark. The decoder enforces the frame's maximum block size, so
- * the blocks are measured only if together they could exceed the output limit.
+ * Returns the position after the frame's end mark. The decompressed size of the blocks is computed
+ * only if they could exceed the output limit when all have the frame's maximum block size, which
+ * the native decoder enforces.
  */
 function walkBlocks(
   view: Buffer,

@@ -23,7 +23,10 @@ const absent = -1
 export class RecordCursor {
   /** Offset relative to the batch's base offset. */
   offsetDelta = -1
-  /** In ms; the batch's max timestamp with LogAppendTime, -1 for none. Rounded beyond 2^53. */
+  /**
+   * The record's timestamp in ms, or -1 if it has none. With LogAppendTime, this is the batch's max
+   * timestamp. Values beyond 2^53 are rounded.
+   */
   timestamp = 0
 
   readonly #bytes: Buffer
@@ -55,7 +58,7 @@ export class RecordCursor {
     this.#fixedTimestamp = isLogAppendTime ? header.maxTimestamp : undefined
     this.#remaining = header.recordCount
     if (header.recordCount < 0 || header.recordCount * minRecordBytes > records.length) {
-      throw invalid(`${header.recordCount} records do not fit in ${records.length} bytes`)
+      throw invalid(`invalid record count ${header.recordCount} for ${records.length} bytes`)
     }
   }
 
@@ -100,7 +103,10 @@ export class RecordCursor {
     return true
   }
 
-  /** The timestamp that the producer wrote, in Java's 64-bit arithmetic. Slow. */
+  /**
+   * The exact timestamp that the producer wrote: the base timestamp plus the record's delta,
+   * wrapping around at 64 bits as in Java. This is slower than reading `timestamp`.
+   */
   get exactCreateTime(): bigint {
     let zigzag = 0n
     for (let at = this.#start + 1, shift = 0n; ; at++, shift += 7n) {
@@ -126,7 +132,7 @@ export class RecordCursor {
     return this.#keyStart === absent ? null : this.#view(this.#keyStart, this.#keyEnd)
   }
 
-  /** A view; null is a tombstone on a compacted topic. */
+  /** A view, not a copy. On a compacted topic, a null value marks a tombstone. */
   get value(): Uint8Array | null {
     return this.#valueStart === absent ? null : this.#view(this.#valueStart, this.#valueEnd)
   }

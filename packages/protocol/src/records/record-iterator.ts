@@ -1,4 +1,5 @@
-// The records of one batch, one at a time, for clients, coordinators, compaction and tools.
+// Reads the records of one batch, one at a time. Used by clients, coordinators, compaction and
+// tools.
 
 import {
   type BatchHeader,
@@ -43,7 +44,10 @@ export function* readRecords(
   }
 }
 
-/** A cursor before the first record. Throws RecordsError. */
+/**
+ * Returns a cursor positioned before the first record. Throws RecordsError if the batch cannot be
+ * read.
+ */
 export function openRecords(
   batch: Uint8Array,
   header: BatchHeader,

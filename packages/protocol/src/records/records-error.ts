@@ -1,5 +1,5 @@
-// The error for a malformed record batch from a peer. Unlike an unreadable frame, it affects only
-// one partition and has an error code.
+// The error for a malformed record batch from a peer. Unlike a request or response that cannot be
+// decoded, such a batch affects only one partition and maps to a Kafka error code.
 
 import type { ErrorName } from '../errors.ts'
 

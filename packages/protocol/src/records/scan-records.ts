@@ -5,18 +5,24 @@
 import type { BatchHeader } from './batch-header.ts'
 import type { RecordRules } from './validate.ts'
 
-/** Varints of up to four bytes are read here, so lengths are below 2^27 and sums fit int32. */
+/**
+ * The largest input that `scanRecords` handles. It reads varints of up to four bytes, so a length
+ * is below 2^27, and a position plus a length always fits in an int32.
+ */
 const maxScannedBytes = 2 ** 30
 
-/** The length -1 after zigzag. All other odd values are invalid lengths. */
+/**
+ * The zigzag encoding of the length -1, which means null. All other odd values encode invalid
+ * negative lengths.
+ */
 const nullLength = 1
 
 /** The result for a truncated or oversized varint. It is never a valid length. */
 const unreadable = -1
 
 /**
- * The greatest timestamp (at least -1) if the bytes are exactly the header's number of valid
- * records with offset deltas 0, 1, 2…; undefined if they are not, or if a field is too wide for
+ * Returns the greatest timestamp (at least -1) if `bytes` holds exactly `recordCount` valid
+ * records with offset deltas 0, 1, 2…; undefined if it does not, or if a field is too wide for
  * this function.
  *
  * Reads are not bounds-checked one by one: positions only grow, and each record must end exactly
@@ -97,7 +103,10 @@ function moreBytes(zigzag: number): number {
   return zigzag < 1 << 21 ? 2 : 3
 }
 
-/** The position after a length and its bytes; past the end of `bytes` if the length is invalid. */
+/**
+ * Skips a length-prefixed field and returns the position after it. If the length is invalid, the
+ * result is past the end of `bytes`.
+ */
 function afterBytes(bytes: Uint8Array, start: number): number {
   let at = start + 1
   let zigzag = bytes[start] as number

@@ -1,5 +1,5 @@
-// Writes the signed varints of records: zigzag, then seven bits per byte, lowest first.
-// RecordCursor reads them, with bounds checks.
+// Writes the signed varints used in records. A value is zigzag-encoded and then written seven bits
+// per byte, least significant bits first. `RecordCursor` reads these varints, with bounds checks.
 
 import { putUvarint, uvarintByteLength } from '../varint.ts'
 

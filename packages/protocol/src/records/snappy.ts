@@ -8,15 +8,18 @@ import { asBuffer, type DecompressedOutput } from './decompressed-output.ts'
 import { snappy } from './native-codecs.ts'
 import { RecordsError } from './records-error.ts'
 
-/** Magic, then version 1 and compatible version 1. */
+/**
+ * The header of a xerial stream: the magic bytes, the format version (1) and the minimum compatible
+ * version (1).
+ */
 const xerialHeader = Buffer.from('82534e4150505900' + '00000001' + '00000001', 'hex')
 const xerialMagicBytes = 8
 const xerialBlockBytes = 32 * 1024
 
 /**
- * The decoding cost of one block, which counts towards the decompressed size limit. It is low
- * because a block needs only a native call and no decoder setup. The smallest block size of
- * snappy-java is 1 KiB.
+ * The decoding cost of one block, which is checked against the decompressed size limit. The cost is
+ * low because a block needs only a native call and no decoder setup. It equals the smallest block
+ * size that snappy-java can use.
  */
 const blockCostBytes = 1024
 
@@ -32,7 +35,7 @@ export function snappyCompress(bytes: Uint8Array): Uint8Array {
   return Buffer.concat(parts)
 }
 
-/** Accepts both forms; xerial streams may be concatenated. Throws RecordsError. */
+/** Accepts a raw block, or one or more concatenated xerial streams. Throws RecordsError. */
 export function snappyDecompress(bytes: Uint8Array, output: DecompressedOutput): void {
   const view = asBuffer(bytes)
   if (!isXerialAt(view, 0)) {

@@ -1,5 +1,6 @@
-// Long division of bytes by a sparse polynomial whose terms are whole bytes apart. Each term costs
-// one XOR, which WebAssembly SIMD applies to 16 bytes at a time (decision 20).
+// Polynomial long division for CRC computation, by a divisor that has few terms and whose exponents
+// are multiples of 8, so that its terms are whole bytes apart. Each term costs one XOR, which
+// WebAssembly SIMD applies to 16 bytes at a time (decision 20).
 
 const vectorBytes = 16
 /** Bytes processed per loop iteration. */
@@ -11,20 +12,25 @@ export interface Divider {
   readonly memory: { readonly buffer: ArrayBuffer }
   /**
    * For each i, XORs the bytes at `from + i + term`, for every term in `termBytes`, into the byte
-   * at `at + i`, up to `end`. Runs whole steps, at least one, so it may write beyond `end`.
+   * at `at + i`, up to `end`. Always processes a multiple of `stepBytes` bytes, and at least that
+   * many, so it may write beyond `end`.
    */
   divide(at: number, end: number, from: number): void
 }
 
-/** Only the members used here. Node has no WebAssembly with `--jitless`. */
+/**
+ * Declares only the members that this file uses. The global does not exist if Node runs with
+ * `--jitless`.
+ */
 declare const WebAssembly: {
   readonly Module: new (bytes: Uint8Array) => object
   readonly Instance: new (module: object) => { readonly exports: Divider }
 }
 
 /**
- * `termBytes` are all exponents except the highest, each below 8,000. Returns undefined if
- * WebAssembly, its SIMD support or the address space for it is unavailable.
+ * `termBytes` are the exponents of the divisor's terms except the highest, converted from bits to
+ * bytes. Each must be below 8,000. Returns undefined if WebAssembly or its SIMD support is
+ * unavailable, or if there is not enough address space for its memory.
  */
 export function openDivider(termBytes: readonly number[]): Divider | undefined {
   try {
@@ -49,7 +55,7 @@ const op = {
   xorVectors: [0xfd, 0x51],
 }
 
-/** The code of `Divider.divide`. */
+/** Returns the WebAssembly bytecode of `Divider.divide`. */
 function division(termBytes: readonly number[]): number[] {
   const [at, end, from] = [0, 1, 2]
   const code = [op.loop]
@@ -67,7 +73,10 @@ function division(termBytes: readonly number[]): number[] {
   return code.flat()
 }
 
-/** A module that exports a `Divider` (section 5.5). */
+/**
+ * Returns the binary of a WebAssembly module that exports a `Divider` (WebAssembly 2.0, section
+ * 5.5).
+ */
 function program(termBytes: readonly number[]): Uint8Array {
   const sized = (bytes: number[]) => [...leb128(bytes.length), ...bytes]
   const ascii = (text: string) => Array.from(text, letter => letter.charCodeAt(0))

@@ -1,6 +1,6 @@
 // Validates the records of a produced batch, as Kafka's LogValidator does: their number, lengths,
-// offset deltas and headers, keys on compacted topics, and timestamps. Most batches never
-// get here: see scan-records.ts.
+// offset deltas and headers, keys on compacted topics, and timestamps. Most batches are accepted by
+// the fast path in scan-records.ts and never reach this code.
 
 import { type BatchHeader, batchAttribute } from './batch-header.ts'
 import { maxRecordErrors } from './limits.ts'
@@ -10,9 +10,9 @@ import { RecordsError } from './records-error.ts'
 export interface RecordRules {
   /** The topic is compacted: every record needs a key. */
   readonly needsKeys: boolean
-  /** Earliest timestamp in ms; -1 (none) is always allowed. */
+  /** The earliest allowed timestamp, in ms. The value -1 (no timestamp) is always allowed. */
   readonly minTimestamp: number
-  /** Latest timestamp in ms. */
+  /** The latest allowed timestamp, in ms. */
   readonly maxTimestamp: number
   /** Largest size of one record. */
   readonly maxRecordBytes: number
@@ -52,7 +52,8 @@ export function validateRecords(
   records: Uint8Array,
   rules: RecordRules,
 ): ValidRecords | InvalidRecords {
-  // Once this check passes, offset deltas that increase and stay within the batch must be 0, 1, 2….
+  // `RecordCursor` checks that the offset deltas increase and do not exceed `lastOffsetDelta`.
+  // Together with this check, that guarantees that they are exactly 0, 1, 2 and so on.
   if (header.lastOffsetDelta !== header.recordCount - 1) {
     const message =
       `the last offset delta of a batch of ${header.recordCount} records ` +

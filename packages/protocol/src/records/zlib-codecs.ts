@@ -26,7 +26,10 @@ const gzipFlag = { headerCrc: 0x02, extra: 0x04, name: 0x08, comment: 0x10 } as 
 const gzipFixedHeaderBytes = 10
 const gzipTrailerBytes = 8
 
-/** Decodes all members. As in Java, trailing bytes that are not a member header end the data. */
+/**
+ * Decodes all gzip members. As in Java, trailing bytes that do not start with a valid member header
+ * are ignored.
+ */
 export function gzipDecompress(bytes: Uint8Array, output: DecompressedOutput): void {
   const view = asBuffer(bytes)
   let at = gzipBodyAt(view, 0)
@@ -72,7 +75,10 @@ export function zstdCompress(bytes: Uint8Array, level = defaultZstdLevel): Uint8
   return zstdCompressSync(bytes, { params: { [zstdLevelParameter]: level } }) as Uint8Array
 }
 
-/** Decodes all frames, including skippable ones. Undecodable trailing bytes end the data. */
+/**
+ * Decodes all frames and skips the skippable ones. Trailing bytes that cannot be decoded are
+ * ignored, but are reported in `output.javaProblem`.
+ */
 export function zstdDecompress(bytes: Uint8Array, output: DecompressedOutput): void {
   const view = asBuffer(bytes)
   let at = 0
@@ -89,7 +95,10 @@ export function zstdDecompress(bytes: Uint8Array, output: DecompressedOutput): v
   }
 }
 
-/** What node:zlib returns with `info: true`; its type declarations do not know the option. */
+/**
+ * The result that node:zlib returns with `info: true`. Node's type declarations do not cover this
+ * option.
+ */
 interface Decoded {
   readonly buffer: Uint8Array
   readonly engine: { readonly bytesWritten: number }

@@ -9,7 +9,10 @@ const frameMagic = 0xfd2fb528
 const skippableMagic = 0x184d2a50
 
 const flag = { singleSegment: 0x20, checksum: 0x04 } as const
-/** The type of a block that holds one byte; its size is the number of repetitions. */
+/**
+ * The block type of an RLE block, which holds a single byte. The block's size field is the number
+ * of repetitions of that byte.
+ */
 const repeatedByteBlock = 1
 
 /** The decoder rejects a larger window before it allocates one. */

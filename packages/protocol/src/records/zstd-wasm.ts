@@ -6,10 +6,13 @@ import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
 
-/** The module's exports, under the short names of the pinned version. */
+/**
+ * The exports of the WebAssembly module, under the minified names that they have in the pinned
+ * version of @bokuweb/zstd-wasm.
+ */
 interface Exports {
   readonly f: { readonly buffer: ArrayBuffer; grow(pages: number): number }
-  /** The static constructors. */
+  /** Runs the module's static constructors. */
   g(): void
   /** ZSTD_compressBound */
   i(length: number): number
@@ -43,7 +46,7 @@ export function wasmZstdCompress(bytes: Uint8Array, level: number): Uint8Array {
   return result
 }
 
-/** Like zlib's function, throws RangeError if the output exceeds `maxBytes`. */
+/** Throws RangeError if the output exceeds `maxBytes`, as `zlib.zstdDecompressSync` does. */
 export function wasmZstdDecompress(frame: Uint8Array, maxBytes: number): Uint8Array {
   if (hasOversizedWindow(frame))
     throw new Error('zstd failed to decompress (the window is too large)')

@@ -19,7 +19,10 @@ export interface ScramVerifier {
   readonly serverKey: Uint8Array
 }
 
-/** Derives the verifier from a salted password (PBKDF2 output of the hash's length). */
+/**
+ * Derives the verifier from a salted password, which is a PBKDF2 output with the same length as the
+ * mechanism's hash.
+ */
 export function verifierOf(
   mechanism: ScramMechanism,
   saltedPassword: Uint8Array,

@@ -14,7 +14,10 @@ import {
   signatureOf,
 } from './scram-keys.ts'
 
-/** The GS2 header for no channel binding, which Kafka clients do not support. */
+/**
+ * The GS2 header that declares that channel binding is not used. Kafka clients do not support
+ * channel binding.
+ */
 const header = 'n,,'
 
 /** The upper limit on iterations keeps a malicious broker from exhausting the client's CPU. */
