@@ -18,7 +18,7 @@ test('a broker can be removed once it is stopped and holds the only replica of n
   const refused = await run('broker', 'remove', '4')
   expect(refused).toMatchObject({
     code: 1,
-    err: expect.stringContaining('lonely-0 could not move'),
+    err: expect.stringContaining('lonely-0 could not be reassigned'),
   })
   const [shared] = await admin.describeTopics(['shared'])
   expect(shared?.partitions[0]?.replicas.toSorted()).toEqual([1, 2, 3])

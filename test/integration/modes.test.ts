@@ -129,7 +129,7 @@ const mortal = {
   async worker(start: () => Promise<Cluster>) {
     const { cluster, started } = await startedDuring<Worker>('worker_threads', start)
     const end = () => {
-      // Within a call into LMDB it would take the whole process along, see thread-body.ts.
+      // Within a call into LMDB it would take the whole process along, see thread-host.ts.
       cluster.pause(2)
       started[1]?.once('message', () => started[1]?.terminate())
     }

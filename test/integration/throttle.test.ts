@@ -68,7 +68,7 @@ test('waiting for a move fails when the move is cancelled', async () => {
   // Broker 2 copies nothing, so that the move is still under way when it is cancelled.
   await cluster.faults.isolate(2)
   const moving = expect(movePartitions(admin, [{ ...at, replicas: [2] }])).rejects.toThrow(
-    'the move of heavy-0 was cancelled: its replicas are 1',
+    'the reassignment of heavy-0 was cancelled: its replicas are 1',
   )
   await eventually(async () => {
     const moves = await admin.listPartitionReassignments([at])

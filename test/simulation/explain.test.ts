@@ -447,7 +447,7 @@ describe('a queue', () => {
   scenario(
     'has a worker whose handler hangs',
     'busy',
-    ['warning stalled', 'held up to 1 job'],
+    ['warning stalled', 'had at most 1 job in progress'],
     async s => {
       const queue = await s.kafka.queue(s.name)
       await queue.addBulk(jobs(3))

@@ -124,7 +124,7 @@ test.each([
 test.each([
   ['AWS4-HMAC-SHA256', 'AWS4-ECDSA-P256-SHA256', 'the algorithm must be'],
   ['/kafka/', '/s3/', 'scoped to the service kafka'],
-  ['/20260102/', '/20260103/', 'the date of X-Amz-Date'],
+  ['/20260102/', '/20260103/', 'date must match X-Amz-Date'],
   ['/aws4_request', '', 'KEY/DATE/REGION/SERVICE'],
   ['host;', '', 'must include host'],
   [';x-amz-target', '', 'must include host and x-amz-target'],

@@ -35,7 +35,7 @@ test(
       'has 2 partitions and cannot shrink to 1',
     )
     await expect(kafka.queue('mail', { ordered: true })).rejects.toThrow(
-      'both ordered and priorities',
+      "both 'ordered' and 'priorities'",
     )
     await expect(kafka.queue('mail', { priorities: false })).rejects.toThrow('cannot be turned off')
   }, 3),
@@ -138,10 +138,10 @@ test(
       [add({ transaction: {} }), 'transaction must be the tx object'],
       [() => queue.add(any({ to: 'a' }), 1), 'the name of a job must be a string'],
       [() => queue.add('a', 1n), 'the data of job a cannot be serialized'],
-      [() => queue.add('a', 'x'.repeat(1_000_000)), 'has 1000002 bytes, but the limit is 1000000'],
+      [() => queue.add('a', 'x'.repeat(1_000_000)), 'is 1000002 bytes, but the limit is 1000000'],
       [
         () => queue.addBulk([{ name: 'a', data: 1 }, any({ name: 'b', delay: 1 })]),
-        'must be inside its opts',
+        "must be set in the job's opts object",
       ],
       [() => queue.worker(() => {}, any({ limiter: {} })), 'kafka.queue(name, { limiter })'],
       [() => queue.worker(() => {}, { concurrency: 0 }), 'concurrency must be an integer from 1'],

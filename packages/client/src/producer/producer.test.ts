@@ -358,7 +358,7 @@ test('serializers type the messages; a value that does not fit fails the whole c
   })
   const error = await fake.rejection(wrong)
   expect(error).toMatchObject({ code: 'ERR_SERIALIZATION', topic: 'orders' })
-  expect(error.message).toContain('the value of a record of orders')
+  expect(error.message).toContain('the value of a record in topic orders')
   expect(error.message).toContain('id: ')
   expect(stored(fake, 'orders')).toHaveLength(2)
   await fake.settle(producer.close())
