@@ -49,6 +49,9 @@ export function collectByAllMemory(): void {
   setFlagsFromString('--external-memory-accounted-in-global-limit')
   setFlagsFromString(`--heap-growing-percent=${growthPercent}`)
   setFlagsFromString(`--scavenger-max-new-space-capacity-mb=${youngMb.ours}`)
+  // V8 13 can free WebAssembly code twice, and abort the process, when a thread exits while another
+  // starts. Each thread runs WebAssembly if Node strips types, and that code is small enough to keep.
+  setFlagsFromString('--no-wasm-code-gc')
   const block = new ArrayBuffer(largestBlockBytes) as ArrayBuffer & { transfer(bytes: 0): unknown }
   block.transfer(0)
 }
@@ -103,6 +106,7 @@ export function withDefaultV8Flags(work: () => void): void {
   endStartupTuning()
   setFlagsFromString('--no-external-memory-accounted-in-global-limit')
   setFlagsFromString('--heap-growing-percent=0')
+  setFlagsFromString('--wasm-code-gc')
   setFlagsFromString(`--scavenger-max-new-space-capacity-mb=${youngMb.usual}`)
   try {
     work()
