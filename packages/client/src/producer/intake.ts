@@ -148,9 +148,12 @@ export class Intake implements Disposable {
 
   #removeOver(calls: SendCall[]): void {
     if (!calls.some(call => isDone(call))) return
-    const rest = calls.filter(call => !isDone(call))
-    for (const call of calls) if (isDone(call)) this.#waitingBytes -= call.bytes
-    calls.splice(0, calls.length, ...rest)
+    let keptCount = 0
+    for (const call of calls) {
+      if (isDone(call)) this.#waitingBytes -= call.bytes
+      else calls[keptCount++] = call
+    }
+    calls.length = keptCount
   }
 
   #topic(name: string): TopicState {
@@ -306,7 +309,8 @@ function isDone(call: SendCall): boolean {
 
 function noPartition({ topic, partitions }: SendCall, info: TopicInfo): KafkaError {
   const { length } = info.partitions
-  const partition = Math.max(...partitions)
+  let partition = -1
+  for (const each of partitions) partition = Math.max(partition, each)
   const message = `${topic} has ${length} partitions; partition ${partition} does not exist`
   return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', message, { topic, partition })
 }
