@@ -17,7 +17,7 @@ import { Findings } from './rules.ts'
 import { type RecordedTransaction, TransactionLog } from './transaction-log.ts'
 
 /** Partitions, each with a number that was known of it when an operation began. */
-type Bounds = ReadonlyMap<string, number>
+type Bounds = Map<string, number>
 
 /** What has begun, as who is told of it when it ends. */
 interface Operation {
@@ -128,6 +128,7 @@ export class HistoryChecker {
     const group = process.group === undefined ? undefined : this.#group(process.group)
     for (const [partition, offset] of commits ?? []) {
       if (group !== undefined) this.#delivered(name, group, partition, offset, offset)
+      this.#allowInPendingQueries(process.group, partition, offset)
     }
     const asked = asksGroup === undefined ? undefined : this.#group(asksGroup)
     return {
@@ -144,6 +145,16 @@ export class HistoryChecker {
       committed: asked && new Map([...asked].map(([key, log]) => [key, log.committedAtLeast])),
       asksGroup,
       transaction: invoke.isTransaction && this.#transactions.begin(sends ?? []),
+    }
+  }
+
+  /** A query of committed offsets may return a commit that began after the query did. */
+  #allowInPendingQueries(group: string | undefined, partition: string, offset: number): void {
+    for (const { operations } of this.#processes.values()) {
+      for (const { asksGroup, committed } of operations.values()) {
+        if (asksGroup !== group) continue
+        committed?.set(partition, Math.min(offset, committed.get(partition) ?? 0))
+      }
     }
   }
 

@@ -363,6 +363,15 @@ const examples: Readonly<Record<RuleName, Examples>> = {
       ],
     },
     kept: {
+      'a lower commit that begins while the query is in flight': [
+        ...stored(2),
+        assign('r', 'g'),
+        read('r', 0, 0, 2),
+        ...commits('r', 1, 2),
+        begin('x', 2, { asksGroup: 'g' }),
+        begin('r', 3, { commits: [[partition, 1]] }),
+        told('x', 2, 1),
+      ],
       'an unknown commit may come last': [
         ...stored(2),
         assign('r', 'g'),
