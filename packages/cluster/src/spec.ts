@@ -120,7 +120,7 @@ export function checkSpec(spec: ClusterSpec): CheckedSpec {
   for (const { port } of shifted(listeners, subnets === undefined ? brokers - 1 : 0)) {
     if (port > 65_535) {
       const problem = `${brokers} brokers need consecutive ports up to ${port}, but the maximum is 65535`
-      throw new ConfigError(`port: ${problem}; choose a port below ${port - brokers + 1}`)
+      throw new ConfigError(`port: ${problem}; choose a port of at most ${65_536 - brokers}`)
     }
   }
   return {

@@ -46,9 +46,9 @@ export interface BrokerOptions extends StoresOptions {
    */
   readonly inProcessNetwork?: Network | undefined
   /**
-   * Identifies the hosting process from its start to its exit. All brokers that the process starts
-   * have the same run id, even after a broker restart. If a group member joined through
-   * `inProcessNetwork` under another run id, the member's process has exited.
+   * Identifies the `Cluster` object that hosts this broker. All of its brokers have the same run
+   * id, even after a broker restart. If a group member joined through `inProcessNetwork` under
+   * another run id, the member belonged to an earlier `Cluster` and is no longer running.
    */
   readonly runId?: string | undefined
   /** The initial users of a new cluster. */

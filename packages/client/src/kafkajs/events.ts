@@ -32,7 +32,7 @@ export class Events<P extends object> {
     listener: (event: InstrumentationEvent<P[E]>) => void,
   ): RemoveInstrumentationEventListener<E> {
     if (!Object.values(this.#names).includes(name)) {
-      const known = Object.keys(this.#names).join(', ')
+      const known = Object.values(this.#names).join(', ')
       throw new KafkaJSNonRetriableError(`event name must be one of ${known}, got ${name}`)
     }
     const listeners = this.#listeners.get(name) ?? new Set()

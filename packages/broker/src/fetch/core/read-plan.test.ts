@@ -56,13 +56,10 @@ test('a response waits for minBytes', () => {
   expect(machine.isSatisfied).toBe(true)
 })
 
-test('an error, or what else must be told, does not wait', () => {
+test('a fetch with an error does not wait', () => {
   const machine = plan()
   machine.next({ ...request, fetchOffset: 41 }, log)
   expect(machine.isSatisfied).toBe(true)
-  const other = plan()
-  other.answerNow()
-  expect(other.isSatisfied).toBe(true)
 })
 
 test.each([

@@ -80,11 +80,6 @@ export class ReadPlan {
     return this.#mustAnswer || this.#readBytes >= this.#options.minBytes
   }
 
-  /** Forces an immediate response: for an error, a diverging epoch or a preferred read replica. */
-  answerNow(): void {
-    this.#mustAnswer = true
-  }
-
   /**
    * Plans the next partition, in the order of the request.
    */
