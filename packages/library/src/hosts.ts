@@ -1,3 +1,3 @@
-// `klamm/hosts`: one broker of a cluster on several hosts, started from a broker file.
+// `klamm/hosts`: starts one broker of a multi-host cluster from the broker's config file.
 
 export * from '@klamm/cluster/hosts'

@@ -1,3 +1,3 @@
-// `klamm/moves`: moving partitions between brokers.
+// `klamm/moves`: partition reassignment, which moves partitions between brokers.
 
 export * from '@klamm/cluster/moves'

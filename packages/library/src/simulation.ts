@@ -1,3 +1,4 @@
-// `klamm/simulation`: programs, clients and brokers in virtual time.
+// `klamm/simulation`: runs applications, clients and brokers in a deterministic simulation with
+// virtual time.
 
 export * from '@klamm/cluster/simulation'

@@ -19,7 +19,7 @@ const statuses = {
 
 export class ApiError extends Error {
   readonly type: keyof typeof statuses
-  /** The request field at fault. */
+  /** The name of the request field that is invalid. */
   readonly invalidParameter: string | undefined
 
   constructor(type: ApiError['type'], message: string, invalidParameter?: string) {
@@ -42,7 +42,7 @@ export function notFound(kind: string, name: string, parameter: string): ApiErro
   return new ApiError('NotFoundException', `${kind} ${quoted(name)} does not exist`, parameter)
 }
 
-/** Text from a request, shortened for a message. */
+/** Quotes text from a request for use in an error message, and truncates it if it is long. */
 export function quoted(text: string): string {
   return `'${text.length > 200 ? `${text.slice(0, 200)}...` : text}'`
 }

@@ -6,28 +6,31 @@
  */
 export const maxBodyBytes = 256 * 1024
 
-/** Open connections to the API. With `maxBodyBytes`, this bounds the memory for requests. */
+/**
+ * The maximum number of open connections to the API. Together with `maxBodyBytes`, it bounds the
+ * memory used for requests.
+ */
 export const maxConnections = 256
 
-/** The time for a client to send a whole request, in ms. */
+/** How long a client may take to send a complete request, in ms. */
 export const requestTimeoutMs = 30_000
 
-/** Clusters per server. Each one is at least three processes. */
+/** The maximum number of clusters per server. Each cluster runs at least three processes. */
 export const maxClusters = 20
 
-/** Brokers per cluster, as on MSK with ZooKeeper. */
+/** The maximum number of brokers per cluster. MSK has the same limit in ZooKeeper mode. */
 export const maxBrokers = 30
 
-/** The size of a volume, in GiB, as on MSK. */
+/** The maximum size of a volume, in GiB. MSK has the same limit. */
 export const maxVolumeGiB = 16_384
 
 /** Operations kept per cluster; older ones are dropped. */
 export const maxOperations = 100
 
-/** Configurations per server, as on MSK. */
+/** The maximum number of configurations per server, as on MSK. */
 export const maxConfigurations = 100
 
-/** Revisions per configuration. */
+/** The maximum number of revisions per configuration. */
 export const maxRevisions = 100
 
 /**
@@ -36,7 +39,7 @@ export const maxRevisions = 100
  */
 export const maxPropertiesChars = 4 * 1024 * 1024
 
-/** Tags per resource, as on AWS. */
+/** The maximum number of tags per resource, as on AWS. */
 export const maxTags = 50
 
 /**
@@ -45,5 +48,5 @@ export const maxTags = 50
  */
 export const maxSecrets = 100
 
-/** Items per page, which is also the default. */
+/** The maximum number of items per page. It is also the default page size. */
 export const maxPageItems = 100

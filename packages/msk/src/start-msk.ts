@@ -38,9 +38,12 @@ export interface MskOptions {
   readonly host?: string | undefined
   /** Where clusters are stored. Default: a temporary directory, which `close` removes. */
   readonly home?: string | undefined
-  /** The access keys that the API and IAM login accept. Default: any key, unverified. */
+  /**
+   * The file with the access keys that the API and the brokers' IAM authentication accept. Default:
+   * any key is accepted without verification.
+   */
   readonly keysFile?: string | undefined
-  /** The SCRAM secrets that clusters can be associated with, in YAML or JSON. */
+  /** A YAML or JSON file with the SCRAM secrets that can be associated with clusters. */
   readonly secretsFile?: string | undefined
   /** Each cluster uses the first block of 200 free ports at or above this port. Default: 20000. */
   readonly brokerPort?: number | undefined
@@ -79,13 +82,14 @@ const optionsSchema = z.strictObject({
 
 /**
  * Serves the API of Amazon MSK. Resolves when the stored clusters are running again, or after 30
- * seconds. Rejects with ConfigError for an invalid option or file, or a port or home that is in
- * use.
+ * seconds. Rejects with ConfigError if an option or file is invalid, or if the port or the home
+ * directory is already in use.
  */
 export function startMsk(options: MskOptions = {}): Promise<MskServer> {
   return startMskWith(options, nodeClock, (home, id) => {
     const cluster = new ProvisionedCluster(home, id)
-    // With a temporary home directory, no later server could find the brokers to stop them.
+    // Stop the brokers when this process exits. The home directory is temporary, so a server that
+    // is started later could not find the brokers to stop them.
     if (options.home === undefined) cluster.stopWithThisProcess()
     return cluster
   })
@@ -104,7 +108,8 @@ export async function startMskWith(
   await using stack = new AsyncDisposableStack()
   const home = rest.home ?? join(stack.use(await TemporaryDirectory.create()).path, 'msk')
   const provisioned = (id: string) => provisionedIn(join(home, 'clusters'), id)
-  // Throws now, not at the first CreateCluster, if the path is too long for a cluster's socket.
+  // Create a handle for a dummy cluster id. If the home path is too long for a cluster's Unix
+  // socket, this throws at startup instead of at the first CreateCluster request.
   provisioned('0'.repeat(12))
   stack.use(await lockHome(home))
   const store = stack.use(await StateStore.open(join(home, 'msk.json')))
@@ -115,7 +120,7 @@ export async function startMskWith(
   const context = { store, specOf, clock, random, log }
   const clusters = stack.use(new Clusters({ ...context, provisioned, lowestPort: brokerPort }))
   const app = newApp({ services: { store, clusters, specOf, secrets, random }, keys, clock, log })
-  // By default the adapter would replace the application's global Request and Response.
+  // By default, Hono's Node adapter would replace the application's global Request and Response.
   const listener = getRequestListener(app.fetch, { overrideGlobalObjects: false })
   const { endpoint } = stack.use(await listen(host, port, listener))
   await clusters.start()

@@ -4,7 +4,7 @@ export function dateOf(ms: number): Date {
   return new Date(ms)
 }
 
-/** ISO 8601, as the MSK API writes times. */
+/** Formats a time as ISO 8601, the format that the MSK API uses. */
 export function isoTime(ms: number | undefined): string | undefined {
   return ms === undefined ? undefined : dateOf(ms).toISOString()
 }

@@ -112,7 +112,7 @@ const table = {
   ShareState: { key: 10_010, flexibleSince: 0, allowedCallers: 'peer' },
 } as const satisfies Record<string, ApiRow>
 
-/** The APIs from this key on are Klamm's own. */
+/** API keys from this value upward belong to Klamm's own APIs, which Kafka does not have. */
 export const firstKlammApiKey = 10_000
 
 export type ApiName = keyof typeof table

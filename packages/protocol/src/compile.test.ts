@@ -141,7 +141,7 @@ test('a null string is written as an empty one where the version has no null', (
 test('a null array where the version has no null is a bug: it would mean something else', () => {
   const fields = { list: nullableArray(int8(), { nullableSince: 1 }) }
   expect(encode({ list: null }, { fields, version: 1 })).toBe('ffffffff')
-  expect(() => encode({ list: null }, { fields, version: 0 })).toThrow('an array must not be null')
+  expect(() => encode({ list: null }, { fields, version: 0 })).toThrow('array as null')
 })
 
 test('a count that the remaining bytes cannot hold is refused before the first element', () => {

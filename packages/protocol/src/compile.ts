@@ -292,7 +292,7 @@ class ArrayCodec implements Codec<readonly unknown[] | null> {
   }
 
   write(writer: Writer, items: readonly unknown[] | null): void {
-    assert(items !== null || this.#nullable, 'an array must not be null in this version')
+    assert(items !== null || this.#nullable, 'cannot encode a non-nullable array as null')
     const count = items === null ? -1 : items.length
     if (this.#flexible) writer.uvarint(count + 1)
     else writer.int32(count)

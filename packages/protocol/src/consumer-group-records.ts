@@ -23,7 +23,7 @@ import { decodeVersioned, encodeVersioned } from './versioned.ts'
 /** The first tag of Klamm-specific fields, which Kafka's tools ignore. */
 export const ownTag = 10_000
 
-/** One record type. Decoding throws DecodeError. */
+/** Encodes and decodes the keys and values of one record type. Decoding throws DecodeError. */
 export class RecordType<Key extends Fields, Value extends Fields> {
   readonly type: number
   readonly key: DataSchema<Key>
@@ -99,8 +99,8 @@ export const consumerGroupRecordTypes = {
       { tag: 0 },
     ),
     /**
-     * Klamm-specific: for a member in the same process as an embedded cluster, the id of that
-     * cluster's run (one start to stop). Empty for other members.
+     * Klamm-specific. If the member runs in the same process as an embedded cluster, this id
+     * identifies the period from that cluster's start to its stop. Empty for other members.
      */
     runId: string({ tag: ownTag }),
   }),
@@ -115,7 +115,10 @@ export const consumerGroupRecordTypes = {
   memberAssignment: new RecordType('ConsumerGroupCurrentMemberAssignment', 8, memberKey, {
     memberEpoch: int32(),
     previousMemberEpoch: int32(),
-    /** 0: stable; 1: has partitions to revoke; 2: waits for partitions of other members. */
+    /**
+     * 0: the member is stable; 1: it has partitions to revoke; 2: it is waiting for other members
+     * to release partitions.
+     */
     state: int8(),
     assignedPartitions: array(heldPartitions),
     partitionsPendingRevocation: array(heldPartitions),

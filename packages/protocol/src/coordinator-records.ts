@@ -82,7 +82,7 @@ export const GroupMetadataValue = dataSchema({
       groupInstanceId: nullableString({ since: 3 }),
       clientId: string(),
       clientHost: string(),
-      /** In ms; -1 when unknown, which means the session timeout. */
+      /** In ms; -1 when unknown, in which case the session timeout is used instead. */
       rebalanceTimeout: int32({ since: 1, default: -1 }),
       /** In ms. */
       sessionTimeout: int32(),
@@ -91,12 +91,13 @@ export const GroupMetadataValue = dataSchema({
       assignment: bytes(),
       /**
        * Klamm-specific, ignored by Kafka's tools: the member's assignors in order of preference,
-       * each with its metadata. Empty means only the selected assignor.
+       * each with its metadata. An empty list means that the member supports only the group's
+       * selected assignor.
        */
       protocols: array({ name: string(), metadata: bytes() }, { since: 4, tag: ownTag }),
       /**
-       * Klamm-specific: for a member in the same process as an embedded cluster, the id of that
-       * cluster's run (one start to stop). Empty for other members.
+       * Klamm-specific. If the member runs in the same process as an embedded cluster, this id
+       * identifies the period from that cluster's start to its stop. Empty for other members.
        */
       runId: string({ since: 4, tag: ownTag + 1 }),
     }),

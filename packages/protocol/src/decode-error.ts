@@ -1,7 +1,10 @@
 // The error for a malformed message from a peer; the caller closes the connection. This package
 // throws no other error because of a peer's input.
 
-/** Bytes that cannot be decoded. Reports the problem, the field, and the offset in the frame. */
+/**
+ * Thrown for bytes that cannot be decoded. Reports the problem, the field, and the byte offset in
+ * the frame.
+ */
 export class DecodeError extends Error {
   override readonly name = 'DecodeError'
   readonly #problem: string
@@ -22,7 +25,8 @@ export class DecodeError extends Error {
   }
 
   /**
-   * Prepends the enclosing field or index as the error propagates, so readers need not track paths.
+   * Prepends the name of the enclosing field, or an array index, to the error's path. Codecs call
+   * this as the error propagates, so they need not track the path while decoding.
    */
   within(segment: string): this {
     const glue = this.#path === '' || this.#path.startsWith('[') ? '' : '.'

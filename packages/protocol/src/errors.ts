@@ -158,7 +158,7 @@ export type ErrorName = keyof typeof table
 
 const names = Object.keys(table) as ErrorName[]
 
-/** Code by name: `errorCodes.NONE`. */
+/** Maps each error name to its numeric code, as in `errorCodes.NONE`. */
 export const errorCodes: { readonly [N in ErrorName]: (typeof table)[N]['code'] } = fromNames()
 
 const byCode = new Map<number, ErrorName>(names.map(name => [table[name].code, name]))

@@ -58,7 +58,9 @@ export function encodeRequest<S extends ApiSchema>(
   return writer.finishFrame()
 }
 
-/** Header and body of a response frame (without length prefix). Throws DecodeError. */
+/**
+ * Decodes the header and body of a response frame that has no length prefix. Throws DecodeError.
+ */
 export function decodeResponse<S extends ApiSchema>(
   schema: S,
   version: number,
@@ -74,7 +76,7 @@ export function decodeResponse<S extends ApiSchema>(
 
 function isFlexibleVersion(schema: ApiSchema, version: number): boolean {
   const [first, last] = schema.versions
-  assert(version >= first && version <= last, 'the schema lacks this API version', () => {
+  assert(version >= first && version <= last, 'the schema does not have this API version', () => {
     return `${schema.name} v${version}`
   })
   return version >= schema.flexibleSince
@@ -107,8 +109,8 @@ const maxPreallocatedBytes = 32 * 1024 * 1024
 
 /**
  * Splits a stream of chunks into frames: `push` each chunk, then call `next` until it returns
- * undefined. A frame within one chunk is a view of that chunk. Unless `room` is used, memory grows
- * only with the bytes received, never with the length that a peer declares.
+ * undefined. A frame within one chunk is a view of that chunk. Unless `room()` is used, memory
+ * grows only with the bytes received, never with the length that a peer declares.
  *
  * Invariant: `#gathering` is a buffer owned by the reader, filled up to `#gatheredBytes`. The
  * filled part is never overwritten, because returned frames may be views of it.
@@ -146,9 +148,9 @@ export class FrameReader {
   }
 
   /**
-   * Returns a buffer for the transport to read into directly; `push` accepts its filled prefix
-   * without copying. Call it once `next` returns undefined, so that a large frame arrives in its
-   * own buffer, in few reads.
+   * Returns a buffer that the transport can read into directly. When the filled part of that buffer
+   * is passed to `push`, it is not copied. Call this method only after `next` has returned
+   * undefined, so that a large frame gets a buffer of its own and arrives in few reads.
    */
   room(): Uint8Array {
     this.#givesRoom = true
@@ -192,7 +194,7 @@ export class FrameReader {
     return frame
   }
 
-  /** Releases the buffered bytes, once no more input will arrive. */
+  /** Releases the buffered bytes. Call this when no more input will arrive. */
   discard(): void {
     this.#bufferedBytes = 0
     this.#frameBytes = -1
@@ -282,7 +284,10 @@ export class FrameReader {
     return joined
   }
 
-  /** Copies bytes from the front, which may lie in more than one chunk, and removes them. */
+  /**
+   * Copies the first `byteLength` buffered bytes into `target` and removes them from the reader.
+   * They may span several chunks.
+   */
   #copyTo(target: Buffer, byteLength: number): void {
     let filled = 0
     let used = 0

@@ -74,7 +74,10 @@ export function writeResponseHeader(
   if (responseHeaderVersion(schema, apiVersion) === 1) writer.uvarint(0)
 }
 
-/** Leaves the reader at the body; returns the correlation id. */
+/**
+ * Reads a response header and returns its correlation id. The reader is left at the start of the
+ * body.
+ */
 export function readResponseHeader(reader: Reader, schema: ApiSchema, apiVersion: number): number {
   const correlationId = reader.int32()
   if (responseHeaderVersion(schema, apiVersion) === 1) skipTagged(reader)

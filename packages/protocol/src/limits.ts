@@ -1,10 +1,13 @@
-// Limits on input from a peer. They are in addition to checking each declared length against the
-// bytes actually received before allocating.
+// Limits on input from a peer. In addition to enforcing these limits, the decoder checks each
+// declared length against the bytes actually received before it allocates memory.
 
 /** Maximum string size in UTF-8 bytes: the largest int16 length. Applies to compact strings too. */
 export const maxStringBytes = 0x7fff
 
-/** Error messages are truncated to this many UTF-16 units; each takes at most 3 bytes. */
+/**
+ * Error messages are truncated to this many UTF-16 code units. Each unit encodes to at most 3 bytes
+ * of UTF-8, so a truncated message fits within `maxStringBytes`.
+ */
 export const maxErrorMessageLength = 10_000
 
 /** Default maximum frame size, excluding the length prefix. */
@@ -14,8 +17,8 @@ export const defaultMaxFrameBytes = 100 * 1024 * 1024
 export const minBytesByReference = 4096
 
 /**
- * Maximum total number of array elements in one request. A few bytes decode to an object of several
- * hundred bytes, so without this limit one large frame could exhaust memory.
+ * Maximum total number of array elements in one request. An element of a few bytes can decode to an
+ * object of several hundred bytes, so without this limit one large frame could exhaust memory.
  */
 export const maxListedItems = 200_000
 

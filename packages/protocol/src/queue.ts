@@ -7,7 +7,7 @@ import type { RecordHeader } from './records/record-cursor.ts'
 export const jobHeaders = {
   id: 'klamm.id',
   name: 'klamm.name',
-  /** The number of attempts made before this record of the job was written; absent means 0. */
+  /** The number of times the job was attempted before this record was written; 0 if absent. */
   attempts: 'klamm.attempts',
   /** When the job is due. The job keeps this header when it is moved into its queue. */
   at: 'klamm.at',
@@ -49,7 +49,7 @@ export type JobPriority = (typeof priorities)[number]
 const missedPolicies = ['skip', 'once', 'all'] as const
 export type MissedPolicy = (typeof missedPolicies)[number]
 
-/** The topic that holds the due jobs of a queue with this priority. */
+/** Returns the name of the topic that holds the queue's due jobs of the given priority. */
 export function priorityTopicOf(queue: string, priority: JobPriority): string {
   return priority === 'normal' ? queue : `${queue}.${priority}`
 }
@@ -101,7 +101,7 @@ export interface JobSchedule {
   readonly key: Uint8Array | null
   readonly priority: JobPriority
   readonly dedupMs: number | undefined
-  /** The pattern and the time zone are not checked here. */
+  /** `parseJobSchedule()` does not validate the cron pattern or the time zone. */
   readonly cron: CronSchedule | undefined
 }
 

@@ -13,7 +13,7 @@ const special =
 
 const shortEscapes: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }
 
-/** With `isMultiline`, line feeds and tabs stay as they are. */
+/** With `isMultiline`, line feeds and tabs are not escaped. */
 export function textParts(text: string, isMultiline = false): TextPart[] {
   const parts: { text: string; isEscape: boolean }[] = []
   const add = (piece: string, isEscape: boolean): void => {
@@ -42,7 +42,7 @@ export function visible(text: string, maxLength = 200): string {
     .join('')
 }
 
-/** Cuts between characters, not inside a surrogate pair. */
+/** Truncates the text between characters, never inside a surrogate pair. */
 export function shorten(text: string, maxLength: number): string {
   if (text.length <= maxLength) return text
   return `${text.slice(0, maxLength).replace(/[\ud800-\udbff]$/, '')}…`

@@ -1,4 +1,4 @@
-// The live charts of throughput, latency and disk use, with the injected faults.
+// The live charts of throughput, latency and disk use. Injected faults are marked on them.
 
 import type { Series } from '../../src/api/overview.ts'
 import { Chart } from '../components/chart.tsx'

@@ -1,5 +1,5 @@
-// Kills, pauses and isolates the brokers of a development cluster, beside the charts that show
-// the effect.
+// The fault injection page, where a user kills, pauses and isolates the brokers of a development
+// cluster. Charts beside the controls show the effect.
 
 import type { FaultAction, FaultRequest, Faults, FaultyBroker } from '../../src/api/faults.ts'
 import type { Overview } from '../../src/api/overview.ts'
@@ -21,17 +21,18 @@ const actions: Readonly<Record<FaultAction, { label: string; done: string; warni
   kill: {
     label: 'Kill',
     done: 'Killed',
-    warning: 'It stops without a graceful shutdown. In-sync replicas take over its partitions.',
+    warning:
+      'The broker stops without a graceful shutdown. In-sync replicas take over its partitions.',
   },
   pause: {
     label: 'Pause',
     done: 'Paused',
-    warning: 'It stops responding but keeps its connections, as in a long garbage collection.',
+    warning: 'The broker stops responding but keeps its connections open, as in a long GC pause.',
   },
   isolate: {
     label: 'Isolate',
     done: 'Isolated',
-    warning: 'It loses its connections to the other brokers. Clients can still reach it.',
+    warning: 'The broker loses its connections to the other brokers. Clients can still reach it.',
   },
   restart: { label: 'Restart', done: 'Restarted' },
   resume: { label: 'Resume', done: 'Resumed' },
@@ -69,8 +70,8 @@ export function FaultsScreen() {
       ) : (
         <Card>
           <Empty title="Fault injection is not available">
-            It needs the console of a development cluster, as <code>npm start</code> runs it, and a
-            user who may alter the cluster.
+            Fault injection requires the console of a development cluster, such as the one that{' '}
+            <code>npm start</code> runs, and a user who may alter the cluster.
           </Empty>
         </Card>
       )}
@@ -107,7 +108,9 @@ function History({ events }: { events: Faults['events'] }) {
   return (
     <Card title="History">
       {events.length === 0 ? (
-        <Empty title="No faults yet">Each one is listed here and marked on the charts.</Empty>
+        <Empty title="No faults yet">
+          Injected faults are listed here and marked on the charts.
+        </Empty>
       ) : (
         <ol class="history">
           {events.toReversed().map(({ time, label }) => (

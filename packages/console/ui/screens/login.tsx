@@ -1,4 +1,5 @@
-// Asks for the console's token, or for the name and password of a user of the cluster.
+// The login page. It prompts for the console's token, or for the name and password of a cluster
+// user.
 
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { Session, SessionRequest } from '../../src/api/session.ts'

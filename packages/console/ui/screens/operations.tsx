@@ -166,7 +166,7 @@ function ReassignmentsTab() {
       rowKey={({ topic, partition }) => `${topic}:${partition}`}
       empty={
         <Empty title="No reassignments in progress">
-          Partitions that move between brokers appear here. Start a move with{' '}
+          Partitions that move between brokers appear here. Start a reassignment with{' '}
           <code>klamm reassign</code>.
         </Empty>
       }

@@ -1,4 +1,5 @@
-// The overview: the cluster's health with its reasons, the brokers in each zone, and live charts.
+// The overview page: the cluster's health status and the reasons for that status, the brokers in
+// each zone, and live charts.
 
 import type { Broker, Health, Overview } from '../../src/api/overview.ts'
 import { Badge, Meter, NameLink, PageHeader, Stat, Stats } from '../components/layout.tsx'

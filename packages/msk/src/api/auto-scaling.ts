@@ -110,7 +110,10 @@ export const autoScalingHandlers: Readonly<Record<string, Handler>> = {
   },
 }
 
-/** Stores a change and has the cluster's runner apply it. */
+/**
+ * Stores a change to the state, then triggers the cluster's `ClusterRunner`, which applies the
+ * change to the brokers.
+ */
 async function change(call: Call, clusterArn: string, apply: (draft: State) => object) {
   const result = await call.store.update(apply)
   void call.clusters.runner(clusterArn).reconcile()

@@ -31,8 +31,8 @@ export function checkVersion(cluster: ClusterRecord, given: string): void {
 }
 
 /**
- * Rejects a request now if the provisioner would reject it later, when the error could no longer be
- * returned to the caller.
+ * Validates the provisioning spec that a request produces. The provisioner applies the spec only
+ * after the response has been sent, when an error can no longer be returned to the caller.
  */
 export function checkSpec({ specOf }: Services, state: State, cluster: ClusterRecord): void {
   try {

@@ -1,5 +1,6 @@
 // Describes, lists and deletes clusters, and lists their brokers. A description includes every
-// parameter that the cluster was created with, because Terraform would otherwise plan a change.
+// parameter that the cluster was created with. If one were missing, Terraform would see a
+// difference from its configuration and plan a change.
 
 import { badRequest, quoted } from '../errors.ts'
 import { partArn, regionOf } from '../model/arns.ts'
@@ -58,7 +59,7 @@ function list(call: Call, view: View) {
   return { clusterInfoList: items.map(cluster => view(call, cluster)), nextToken }
 }
 
-/** If an operation is running on the cluster, the deletion starts after it has finished. */
+/** If an operation is running on the cluster, the deletion starts after that operation finishes. */
 async function deleteCluster({ store, clusters, arn, query }: Call) {
   const runner = clusters.runner(arn)
   await store.update(draft => {

@@ -121,7 +121,7 @@ function deleteConfiguration({ store, arn }: Call) {
       return both.some(({ configurationInfo }) => configurationInfo?.arn === arn)
     })
     if (user !== undefined)
-      throw badRequest(`configuration ${name} is in use by ${user.name}`, 'arn')
+      throw badRequest(`configuration ${name} is in use by cluster ${user.name}`, 'arn')
     draft.configurations = draft.configurations.filter(each => each.arn !== arn)
     return { arn, state: 'DELETING' }
   })

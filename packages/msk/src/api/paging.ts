@@ -12,7 +12,10 @@ export interface Page<T> {
   readonly nextToken: string | undefined
 }
 
-/** Sorts by `keyOf`, which must be unique. Throws ApiError. */
+/**
+ * Sorts `all` by `keyOf`, which must return a unique key for each item, and returns the page that
+ * `query` requests. Throws ApiError.
+ */
 export function pageOf<T>(
   all: readonly T[],
   keyOf: (item: T) => string,

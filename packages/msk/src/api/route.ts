@@ -21,7 +21,7 @@ export interface Call extends Services {
   /** The region that the request was signed for. */
   readonly region: string
   readonly nowMs: number
-  /** The decoded path parameters; empty if the path lacks them. */
+  /** `arn` and `item` are the decoded path parameters. Each is empty if the path lacks it. */
   readonly arn: string
   readonly item: string
   readonly query: URLSearchParams
@@ -38,7 +38,10 @@ export type Handler = (call: Call) => object | undefined | Promise<object | unde
  */
 export type Routes = Readonly<Record<string, readonly [route: string, handler: Handler]>>
 
-/** Throws ApiError. Schemas are strict, so that no field is silently ignored. */
+/**
+ * Parses `input`, and throws ApiError if it is invalid. The schemas are strict, so an unknown field
+ * is rejected instead of silently ignored.
+ */
 export function parse<S extends z.ZodType>(schema: S, input: object): z.output<S> {
   const parsed = schema.safeParse(input)
   if (parsed.success) return parsed.data

@@ -62,7 +62,9 @@ async function batch(call: Call, change: SecretChange) {
 
 const associate: SecretChange = (cluster, secretArn, { secrets }) => {
   if (secrets === undefined) {
-    throw badRequest('the server has no secrets file; start it with --secrets FILE (secretsFile)')
+    throw badRequest(
+      'the server has no secrets file; start it with --secrets FILE or the secretsFile option',
+    )
   }
   if (!listenersOf(desiredSettings(cluster)).includes('SCRAM')) {
     throw badRequest(

@@ -1,5 +1,5 @@
-// The topics of a cluster. Nothing is stored here: each request goes to the brokers through the
-// cluster's supervisor, so topics made by Kafka clients appear too.
+// The topic operations of the MSK API. The MSK server stores no topics: it forwards each request to
+// the brokers through the cluster's supervisor, so topics created by Kafka clients appear too.
 
 import { Buffer } from 'node:buffer'
 import { ConfigError } from '@klamm/base/env'

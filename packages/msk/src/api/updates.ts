@@ -1,5 +1,5 @@
-// The updates of a cluster. Each one validates its request and stores an operation, which the
-// cluster's runner then applies.
+// The API operations that update a cluster. Each handler validates its request and stores a pending
+// cluster operation, which the cluster's `ClusterRunner` then applies.
 
 import { z } from 'zod'
 import { badRequest, quoted } from '../errors.ts'
@@ -67,10 +67,10 @@ export const updateRoutes: Routes = {
           [
             z.strictObject({
               ...volume,
-              kafkaBrokerNodeId: z.string().regex(/^all$/i, 'must be All'),
+              kafkaBrokerNodeId: z.string().regex(/^all$/i, "must be 'All'"),
             }),
           ],
-          'must have one entry, for all brokers',
+          'must have exactly one entry, which applies to all brokers',
         ),
       }),
       ({ targetBrokerEBSVolumeInfo: [request] }, { settings }) => ({
@@ -196,7 +196,7 @@ function volumeChange(
 function checkUpgrade(current: string, target: string): void {
   const upgrades = upgradesOf(current)
   if (upgrades.includes(target)) return
-  const rule = `must be an upgrade of ${current} (${upgrades.join(', ') || 'there is none'})`
+  const rule = `must be a valid upgrade from ${current} (${upgrades.join(', ') || 'there is none'})`
   throw badRequest(`targetKafkaVersion ${rule}, got ${quoted(target)}`, 'targetKafkaVersion')
 }
 

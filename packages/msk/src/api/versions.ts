@@ -1,4 +1,5 @@
-// The Kafka versions that clusters can be labelled with.
+// The operations that list Kafka versions. A cluster's version is only a label: all clusters run
+// the same brokers.
 
 import { isDeprecated, kafkaVersions, upgradesOf } from '../model/catalog.ts'
 import { clusterOf } from '../model/state.ts'

@@ -1,5 +1,6 @@
-// The brokers' certificate and the CA that signs it. The CA's private key is discarded after that
-// one signature, so a client that trusts the CA trusts nothing but these loopback names.
+// The brokers' certificate and the CA that signs it. The CA's private key is discarded after
+// signing, so the CA can never issue another certificate. A client that trusts the CA therefore
+// trusts only the brokers' certificate, which is valid for localhost and 127.0.0.1.
 
 import { generateKeyPair, randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'

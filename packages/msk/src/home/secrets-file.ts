@@ -13,7 +13,10 @@ export interface ScramUser {
   readonly password: string
 }
 
-/** MSK requires the prefix. The other characters are those of Secrets Manager. */
+/**
+ * MSK requires the `AmazonMSK_` prefix. The rest may contain any character that Secrets Manager
+ * allows in a name.
+ */
 const secretName = /^AmazonMSK_[\w/+=.@-]{0,500}$/
 
 const secretArn = /^arn:[\w-]+:secretsmanager:[\w-]+:\d*:secret:(.+)$/
@@ -23,12 +26,15 @@ const secretSchema = z.strictObject({
   password: z.string().min(1),
 })
 
-/** Invisible characters, which arrive with copied text and make a name impossible to type. */
+/**
+ * Invisible characters. They can get into a name through copy and paste, and they make the name
+ * impossible to type.
+ */
 const invisible = /[\p{Cc}\p{Cf}\u00a0]/u
 
 const example = 'AmazonMSK_alice: { username: alice, password: ... }'
 
-/** The users by secret name. Throws ConfigError. */
+/** Parses the secrets file and returns the users, keyed by secret name. Throws ConfigError. */
 export function parseSecrets(text: string): ReadonlyMap<string, ScramUser> {
   // Reject `//` comments and Markdown code fences here. The YAML parser would read such a line as
   // text, and report a syntax error somewhere else.
@@ -79,7 +85,10 @@ export class SecretsFile {
     this.#users = this.#read()
   }
 
-  /** Reads the file again if it has changed. If it is invalid now, the previous secrets stay. */
+  /**
+   * Returns the user of the secret `arn`. Reloads the file first if it has changed. If the changed
+   * file is invalid, the previously loaded secrets remain in use.
+   */
   userOf(arn: string): ScramUser | undefined {
     this.#reload()
     const name = secretArn.exec(arn)?.[1] ?? ''
@@ -96,7 +105,7 @@ export class SecretsFile {
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error
       const reason = error.message
-      this.#log.warn('reloading the secrets file failed; the previous secrets stay', { reason })
+      this.#log.warn('reloading the secrets file failed; keeping the old secrets', { reason })
     }
   }
 
@@ -112,7 +121,10 @@ export class SecretsFile {
   }
 }
 
-/** Changes with the file's content. Constant for a pipe, which can be read only once. */
+/**
+ * Returns a string that changes whenever the file is modified. For a pipe the string is constant,
+ * so that the pipe, which can be read only once, is never reloaded.
+ */
 function versionOf(path: string): string {
   try {
     const stats = statSync(path, { bigint: true })

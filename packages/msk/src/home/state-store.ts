@@ -11,7 +11,10 @@ import { replaceFile } from './replace-file.ts'
 export class StateStore implements AsyncDisposable {
   readonly #path: string
   #state: State
-  /** Serializes changes. Never rejects. */
+  /**
+   * The promise of the most recent update. Each update waits for it, so updates run one at a time.
+   * It never rejects.
+   */
   #last: Promise<unknown> = Promise.resolve()
   #isClosed = false
 

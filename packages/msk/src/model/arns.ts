@@ -1,4 +1,4 @@
-// Amazon Resource Names. Every resource belongs to one made-up account.
+// Amazon Resource Names (ARNs). Every resource belongs to the same fictitious AWS account.
 
 import type { Random } from '@klamm/base'
 

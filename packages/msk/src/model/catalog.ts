@@ -1,5 +1,5 @@
-// The instance types and Kafka versions that MSK offers. Stored clusters name them, so an entry
-// must never be removed.
+// The instance types and Kafka versions that MSK offers. Stored cluster records refer to these
+// entries by name, so an entry must never be removed.
 
 import type { ProvisionSpec } from '@klamm/cluster/provision'
 

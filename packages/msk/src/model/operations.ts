@@ -19,7 +19,10 @@ export function desiredSettings(cluster: ClusterRecord): Settings {
   return { ...cluster.settings, ...activeOperation(cluster)?.target } as Settings
 }
 
-/** MSK's name for the state. `isHealthy` is whether all brokers run with the stored settings. */
+/**
+ * Returns the cluster's state as the MSK API reports it. `isHealthy` is true if all brokers are
+ * running with the stored settings.
+ */
 export function stateOf(cluster: ClusterRecord, isHealthy: boolean): string {
   if (cluster.phase !== 'ACTIVE') return cluster.phase
   const operation = activeOperation(cluster)
@@ -66,7 +69,7 @@ export function endOperation(cluster: ClusterRecord, nowMs: number, error?: stri
   if (cluster.phase === 'CREATING') cluster.phase = error === undefined ? 'ACTIVE' : 'FAILED'
 }
 
-/** Stores the brokers that are running now. */
+/** Replaces the broker list in the cluster's record with the brokers that are running now. */
 export function setBrokers(
   cluster: ClusterRecord,
   running: readonly { readonly brokerId: number; readonly zone: string }[],

@@ -15,8 +15,9 @@ export function brokerIdShortage(highestId: number, added: number): string | und
   const left = Math.max(0, maxBrokerId - highestId)
   if (added <= left) return undefined
   return (
-    `the cluster needs ${added} more broker ids, but has ${left} left: ids end at ${maxBrokerId}, ` +
-    'and those of brokers that were removed or failed to start are not reused; create a new cluster'
+    `the cluster needs ${added} more broker ids, but has ${left} left: the maximum id is ` +
+    `${maxBrokerId}, and the ids of brokers that were removed or failed to start are not ` +
+    'reused; create a new cluster'
   )
 }
 
@@ -30,7 +31,10 @@ export function metricsPort(firstPort: number): number {
   return firstPort
 }
 
-/** The server keeps this port open, so that other servers on the host skip the block. */
+/**
+ * The MSK server listens on this port to reserve the cluster's block of ports, so that other MSK
+ * servers on the same host do not allocate that block.
+ */
 export function reservationPort(firstPort: number): number {
   return firstPort + offsets.TLS
 }

@@ -26,7 +26,10 @@ const listenerKinds: Readonly<Record<Listener, Omit<Access['listeners'][number],
   IAM: { protocol: 'SASL_SSL', name: 'IAM', sasl: ['AWS_MSK_IAM', 'OAUTHBEARER'] },
 }
 
-/** Includes the changes of the active operation. Throws ApiError if the settings conflict. */
+/**
+ * Builds the cluster's provisioning spec, including the changes of the active operation. Throws
+ * ApiError if the settings conflict.
+ */
 export function provisionSpecOf(
   state: State,
   cluster: ClusterRecord,

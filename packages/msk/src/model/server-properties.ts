@@ -59,8 +59,8 @@ export function parseServerProperties(base64: string): Configs {
     }
     const used = [...pairs].filter(([key]) => !obsolete.test(key))
     const configs = Object.fromEntries(used.map(([key, value]) => [key, value.trim()]))
-    // Run `checkedConfig` before the check for managed configs, because its error suggests a
-    // correction for a misspelled name.
+    // Run `checkedConfig` before rejecting configs that the service manages. A misspelled name can
+    // fail both checks, and only the error from `checkedConfig` suggests the correct name.
     checkedConfig(configs)
     const [managed] = used.find(([key]) => !allowed.some(pattern => pattern.test(key))) ?? []
     if (managed === undefined) return configs

@@ -1,5 +1,6 @@
-// The settings of a cluster that updates can change, in the shapes of MSK's JSON. The schemas
-// accept only what Klamm can do, so a request for anything else fails with the reason.
+// Schemas for the cluster settings that the update operations can change, in the JSON format of the
+// MSK API. The schemas accept only features that Klamm supports, so a request for any other feature
+// fails with an error that gives the reason.
 
 import { z } from 'zod'
 import { badRequest } from '../errors.ts'
@@ -110,7 +111,10 @@ export type Settings = z.output<typeof settingsSchema>
 
 export type Listener = 'PLAINTEXT' | 'TLS' | 'SCRAM' | 'IAM'
 
-/** Throws ApiError for a combination that leaves clients no way to connect, or an unsafe one. */
+/**
+ * Returns the listeners that the settings enable. Throws ApiError if the settings enable no
+ * listener, or if they enable SASL without TLS.
+ */
 export function listenersOf(
   settings: Pick<Settings, 'clientAuthentication' | 'clientBroker'>,
 ): Listener[] {

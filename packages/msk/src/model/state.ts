@@ -1,5 +1,6 @@
-// The server's stored state (msk.json), and functions that look up records in it. The provisioner
-// stores the clusters themselves. The state contains no passwords or keys.
+// The server's stored state (msk.json), and functions that look up records in it. The brokers' own
+// files are not part of this state: the provisioner manages them. The state contains no passwords
+// or keys.
 
 import { z } from 'zod'
 import { badRequest, notFound, quoted } from '../errors.ts'
@@ -11,15 +12,15 @@ const tags = z.record(z.string(), z.string())
 
 const operationSchema = z.strictObject({
   arn: z.string(),
-  /** Counts up from 1 in each cluster. */
+  /** The operation's sequence number, which starts at 1 in each cluster. */
   sequence: z.int(),
-  /** MSK's name, such as `UPDATE_BROKER_TYPE`. */
+  /** The operation type as MSK names it, such as `UPDATE_BROKER_TYPE`. */
   type: z.string(),
   state: z.enum(['pending', 'running', 'complete', 'failed']),
   createdMs: z.number(),
   endedMs: z.number().optional(),
   error: z.string().optional(),
-  /** The settings that change, before and after. */
+  /** The settings that the operation changes: old values in `source`, new values in `target`. */
   source: settingsSchema.partial(),
   target: settingsSchema.partial(),
   rebootBrokerId: z.int().optional(),
@@ -51,11 +52,16 @@ const scalingSchema = z.strictObject({
 const clusterSchema = z.strictObject({
   arn: z.string(),
   name: z.string(),
-  /** The name of the provisioned cluster. It is short, because a socket's path includes it. */
+  /**
+   * The name of the provisioned cluster. It is kept short because it is part of a Unix socket path,
+   * and the length of such paths is limited.
+   */
   id: z.string(),
   createdMs: z.number(),
   phase: z.enum(['CREATING', 'ACTIVE', 'FAILED', 'DELETING']),
-  /** The number of completed operations, from which `currentVersion` is derived. */
+  /**
+   * The number of operations that have completed or failed. `currentVersion` is derived from it.
+   */
   version: z.int(),
   firstPort: z.int(),
   clientSubnets: z.array(z.string()),
@@ -103,7 +109,7 @@ export type OperationRecord = z.output<typeof operationSchema>
 export type ScalingRecord = z.output<typeof scalingSchema>
 export type ConfigurationRecord = z.output<typeof configurationSchema>
 
-/** Throws ApiError, as do the other look-ups. */
+/** Throws ApiError if the cluster does not exist. The lookup functions below do the same. */
 export function clusterOf(state: State, arn: string): ClusterRecord {
   const found = state.clusters.find(each => each.arn === arn)
   if (found === undefined) throw notFound('cluster', arn, 'clusterArn')

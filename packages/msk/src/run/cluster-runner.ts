@@ -1,6 +1,7 @@
-// Reconciles one provisioned cluster with its stored record. Each pass starts from the record and
-// the provisioner's status, and `apply` is idempotent. So no special recovery is needed after the
-// server or supervisor is killed: the next pass repeats the unfinished work.
+// Runs the reconciliation loop that makes one provisioned cluster match its stored record. Each
+// pass of the loop starts from the record and the provisioner's status, and `apply` is idempotent.
+// So no special recovery is needed after the server or supervisor is killed: the next pass repeats
+// the unfinished work.
 
 import type { Random } from '@klamm/base'
 import { type Clock, type Logger, Notifier } from '@klamm/base/env'
@@ -23,7 +24,10 @@ export interface RunnerContext {
   readonly log: Logger
 }
 
-/** The interval between passes, in ms. It doubles with each failure, up to `maxRetryMs`. */
+/**
+ * The interval between reconciliation passes, in ms. It doubles with each consecutive failure, up
+ * to `maxRetryMs`.
+ */
 const intervalMs = 1_000
 const maxRetryMs = 30_000
 
@@ -37,14 +41,14 @@ export class ClusterRunner {
   readonly provisioned: Provisioned
   /** Whether all brokers run with the stored settings. */
   isHealthy = false
-  /** The error of the last pass, if it failed. */
+  /** The error message of the last reconciliation pass, if that pass failed. */
   problem: string | undefined
   readonly #arn: string
   readonly #context: RunnerContext
   readonly #notifier: Notifier
   /** The spec that the cluster is known to match, as JSON. */
   #applied: string | undefined
-  /** Set while a caller waits for the next pass. */
+  /** Set while a caller of `reconcile()` waits for the next pass. Resolves when that pass ends. */
   #next: PromiseWithResolvers<void> | undefined
   #hasEnded = false
   /** Failed attempts of the active operation. */
@@ -57,7 +61,10 @@ export class ClusterRunner {
     this.#notifier = new Notifier(context.clock)
   }
 
-  /** Starts a pass as soon as possible, and resolves when that pass has ended. Never rejects. */
+  /**
+   * Starts a reconciliation pass as soon as possible, and resolves when that pass has ended. Never
+   * rejects.
+   */
   async reconcile(): Promise<void> {
     if (this.#hasEnded) return
     this.#next ??= Promise.withResolvers()
@@ -65,7 +72,10 @@ export class ClusterRunner {
     await this.#next.promise
   }
 
-  /** Resolves when the cluster has been deleted. Rejects when `signal` aborts between passes. */
+  /**
+   * Runs the reconciliation loop, and resolves when the cluster has been deleted. Rejects if
+   * `signal` aborts, which is checked only between passes.
+   */
   async run(signal: AbortSignal): Promise<void> {
     try {
       for (let failures = 0; this.#exists; ) {
@@ -122,7 +132,7 @@ export class ClusterRunner {
 
   /**
    * Stores the highest broker id that the provisioner has used. A failed `apply` may have consumed
-   * ids for brokers that never appeared in a status.
+   * ids for brokers that the provisioner's status never listed.
    */
   async #storeHighestBrokerId(): Promise<void> {
     const { highestId } = await this.provisioned.brokerIdUsage()
@@ -139,11 +149,15 @@ export class ClusterRunner {
     })
   }
 
-  /** Starts a stopped cluster, undoes a failed operation, and applies secrets and auto-scaling. */
+  /**
+   * Reconciles the cluster while no operation is active: starts the cluster if it is stopped, rolls
+   * back a failed operation, and applies changes to secrets and auto-scaling.
+   */
   async #maintain(status: ProvisionStatus | undefined): Promise<void> {
     if (status !== undefined) await this.#adopt(status)
     if (this.#applied === undefined) await this.#lowerBrokerCountIfOutOfIds()
-    // If an operation has begun meanwhile, leave it to the next pass, which counts failed attempts.
+    // If an operation has started in the meantime, do not apply it here. The next pass applies it
+    // in `#runOperation()`, which counts failed attempts.
     if (activeOperation(this.#record) !== undefined) return
     const hasApplied = await this.#apply()
     this.isHealthy = hasApplied || status?.state !== 'HEALING'
@@ -233,7 +247,8 @@ export class ClusterRunner {
    */
   async #adopt(status: ProvisionStatus): Promise<void> {
     const expanded = Math.ceil((status.expandedBytes ?? 0) / 2 ** 30)
-    // Volumes never shrink, so a failed operation may have left them larger.
+    // A failed operation may already have enlarged the volumes. Volumes never shrink, so the record
+    // must adopt the larger size.
     const volumeSize = Math.max(expanded, Number.parseInt(status.spec?.storage.size ?? '0', 10))
     const hasGrown = (cluster: ClusterRecord) => volumeSize > cluster.settings.volumeSize
     if (!hasGrown(this.#record) && !hasOtherBrokers(this.#record, status)) return
@@ -255,8 +270,9 @@ export class ClusterRunner {
 }
 
 /**
- * Whether the status lists different brokers than the record. The status lists only running
- * brokers, so it is compared only if it has the expected number of brokers.
+ * Whether the provisioner's status lists different brokers than the cluster's record. The status
+ * omits brokers that are not running, so this returns false unless the status lists the expected
+ * number of brokers.
  */
 function hasOtherBrokers({ brokers, settings }: ClusterRecord, status: ProvisionStatus): boolean {
   if (status.brokers.length !== settings.numberOfBrokerNodes) return false

@@ -1,4 +1,4 @@
-// Runs all stored clusters. Each cluster has one runner and one block of ports.
+// Runs all stored clusters. Each cluster has one `ClusterRunner` and one block of ports.
 
 import { TaskScope } from '@klamm/base/env'
 import { notFound } from '../errors.ts'
@@ -14,8 +14,8 @@ export interface ClustersOptions extends RunnerContext {
 }
 
 /**
- * How long the server waits at startup for the stored clusters to run, in ms. After that they are
- * reported as HEALING.
+ * How long the server waits at startup for the stored clusters to start, in ms. Clusters that are
+ * still starting after this timeout are reported as HEALING.
  */
 const startWaitMs = 30_000
 
@@ -75,7 +75,7 @@ export class Clusters implements AsyncDisposable {
     return { state, stateInfo: hasInfo ? { code: 'ProvisioningFailed', message } : undefined }
   }
 
-  /** Lets running operations finish, then stops all brokers. Their data stays. */
+  /** Waits for running operations to finish, then stops all brokers. Their data is not deleted. */
   async [Symbol.asyncDispose](): Promise<void> {
     await using _ports = this.#ports
     await this.#tasks[Symbol.asyncDispose]()

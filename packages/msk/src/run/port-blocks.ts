@@ -4,7 +4,7 @@ import { createServer, type Server } from 'node:net'
 import { badRequest } from '../errors.ts'
 import { brokerHost, portsPerCluster, reservationPort } from '../model/ports.ts'
 
-/** The number of blocks that are tried for a new cluster. */
+/** The maximum number of port blocks to try when allocating ports for a new cluster. */
 const maxBlocks = 60
 
 export class PortBlocks implements AsyncDisposable {

@@ -16,12 +16,12 @@ const defaultRegion = 'us-east-1'
 
 export interface AccessOptions {
   readonly keys: AccessKeys | undefined
-  /** The signing name of the operation's service. */
+  /** The AWS service name that the request must be signed with, such as `kafka`. */
   readonly service: string
   readonly nowMs: number
 }
 
-/** Returns the region of the request. Throws ApiError. */
+/** Checks that the request is allowed and returns its region. Throws ApiError otherwise. */
 export function checkAccess(
   request: SignedRequest,
   { keys, service, nowMs }: AccessOptions,
@@ -44,7 +44,8 @@ function rejectWebPages({ headers }: SignedRequest): void {
       'requests from web pages are rejected unless the server was started with --keys',
     )
   }
-  // After DNS rebinding a page is same-origin, but it still sends its own host name.
+  // With DNS rebinding, a web page's requests are same-origin and may pass the check above. Their
+  // Host header still contains the page's own host name, so check that header too.
   const host = `${headers.host ?? ''}`
   const name = host
     .toLowerCase()
@@ -55,7 +56,7 @@ function rejectWebPages({ headers }: SignedRequest): void {
   throw new ApiError('ForbiddenException', `the Host header ${rule}, got ${quoted(host)}`)
 }
 
-/** The region becomes part of ARNs and zone ids. */
+/** Validates the region name, because it becomes part of ARNs and zone ids. */
 function checkedRegion(region: string): string {
   if (/^[a-z][a-z0-9-]*$/.test(region)) return region
   throw badRequest(`the region must be a name such as eu-central-1, got ${quoted(region)}`)

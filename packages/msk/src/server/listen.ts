@@ -1,4 +1,4 @@
-// Opens the port of the API.
+// Starts the HTTP server that listens on the API's port.
 
 import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
@@ -11,7 +11,7 @@ export interface HttpServer extends AsyncDisposable {
   readonly endpoint: string
 }
 
-/** Throws ConfigError. */
+/** Throws ConfigError if the port cannot be opened. */
 export async function listen(
   host: string,
   port: number,

@@ -28,7 +28,7 @@ export const AlterConfigs = apiSchema({
       resourceName: string(),
       configs: array({
         name: string(),
-        /** Null for the default. */
+        /** Null means that the config uses its default value. */
         value: nullableString(),
       }),
     }),

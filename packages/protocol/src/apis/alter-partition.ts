@@ -32,9 +32,9 @@ export const AlterPartition = apiSchema({
           },
           { since: 3 },
         ),
-        /** 0 recovered, 1 recovering from an unclean election. */
+        /** 0: the leader has recovered; 1: it is recovering from an unclean leader election. */
         leaderRecoveryState: int8({ since: 1 }),
-        /** The expected partition epoch. The change is rejected if it is stale. */
+        /** The expected partition epoch. If this epoch is stale, the change is rejected. */
         partitionEpoch: int32(),
       }),
     }),

@@ -13,8 +13,8 @@ import {
 } from '../schema.ts'
 
 /**
- * Sets and deletes SCRAM credentials (KIP-554). The client salts the passwords, so the broker never
- * sees them.
+ * Sets and deletes SCRAM credentials (KIP-554). The client sends salted hashes of the passwords, so
+ * the broker never sees a plaintext password.
  */
 export const AlterUserScramCredentials = apiSchema({
   key: 51,
@@ -24,7 +24,7 @@ export const AlterUserScramCredentials = apiSchema({
   request: {
     deletions: array({
       name: string(),
-      /** 1 SCRAM-SHA-256, 2 SCRAM-SHA-512. */
+      /** 1: SCRAM-SHA-256; 2: SCRAM-SHA-512. */
       mechanism: int8(),
     }),
     upsertions: array({

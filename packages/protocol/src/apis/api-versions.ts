@@ -30,9 +30,9 @@ export const ApiVersions = apiSchema({
   request: {
     clientSoftwareName: string({ since: 3 }),
     clientSoftwareVersion: string({ since: 3 }),
-    /** Null when the client does not know it yet. */
+    /** The id of the cluster that the client expects to reach, or null if not yet known. */
     clusterId: nullableString({ since: 5 }),
-    /** -1 when the client does not know it yet. */
+    /** The id of the node that the client expects to reach, or -1 if not yet known. */
     nodeId: int32({ since: 5, default: -1 }),
   },
   response: {

@@ -30,7 +30,10 @@ export const BrokerHeartbeat = apiSchema({
     currentMetadataOffset: int64(),
     /** The broker asks to be (or stay) fenced, so that it leads no partitions. */
     wantFence: bool(),
-    /** The broker requests a controlled shutdown, which moves its leaderships away first. */
+    /**
+     * The broker requests a controlled shutdown, in which the leadership of its partitions is first
+     * transferred to other brokers.
+     */
     wantShutDown: bool(),
     offlineLogDirs: array(uuid(), { since: 1, tag: 0 }),
     /** Log directories that get no new partitions; null if unknown. */
@@ -43,7 +46,7 @@ export const BrokerHeartbeat = apiSchema({
     /** Whether the broker's metadata is recent enough for it to be unfenced. */
     isCaughtUp: bool(),
     isFenced: bool({ default: true }),
-    /** Whether the broker leads no more partitions and may shut down. */
+    /** Whether the broker no longer leads any partition and may shut down. */
     shouldShutDown: bool(),
   },
 })

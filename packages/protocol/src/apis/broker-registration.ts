@@ -34,7 +34,7 @@ export const BrokerRegistration = apiSchema({
       name: string(),
       host: string(),
       port: uint16(),
-      /** 0 plaintext, 1 TLS, 2 SASL, 3 SASL over TLS. */
+      /** 0: plaintext; 1: TLS; 2: SASL without TLS; 3: SASL over TLS. */
       securityProtocol: int16(),
     }),
     features: array({

@@ -65,7 +65,10 @@ export const ConsumerGroupDescribe = apiSchema({
         /** -1: unknown; 0: uses the classic protocol; 1: uses the consumer protocol. */
         memberType: int8({ since: 1, default: -1 }),
       }),
-      /** Bit field; the minimum int32 if not requested. */
+      /**
+       * A bit field of the operations that the client may perform on the group, or the minimum
+       * int32 value if they were not requested.
+       */
       authorizedOperations: int32({ default: -0x80000000 }),
     }),
   },

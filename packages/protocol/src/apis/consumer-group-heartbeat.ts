@@ -19,8 +19,8 @@ const topicPartitions = {
 }
 
 /**
- * Joins a consumer group, stays in it, acknowledges assignments and leaves it (KIP-848). In a
- * request, null and -1 mean "unchanged since the last heartbeat".
+ * A member sends this request to join a consumer group, stay in it, acknowledge assignments and
+ * leave the group (KIP-848). In a request, null and -1 mean "unchanged since the last heartbeat".
  *
  * v1 adds subscribedTopicRegex, and the member generates its own id (KIP-1082).
  */

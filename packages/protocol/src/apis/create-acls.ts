@@ -26,7 +26,7 @@ export const CreateAcls = apiSchema({
     creations: array({
       resourceType: int8(),
       resourceName: string(),
-      /** 3 literal, 4 prefixed. */
+      /** 3: literal; 4: prefixed. */
       resourcePatternType: int8({ default: 3 }),
       principal: string(),
       host: string(),
@@ -37,7 +37,7 @@ export const CreateAcls = apiSchema({
   response: {
     /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
-    /** In the order of the request. */
+    /** One result per ACL, in the same order as in the request. */
     results: array({
       errorCode: int16(),
       errorMessage: nullableString(),

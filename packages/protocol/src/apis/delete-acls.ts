@@ -36,7 +36,7 @@ export const DeleteAcls = apiSchema({
   response: {
     /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
-    /** In the order of the request. */
+    /** One result per filter, in the same order as in the request. */
     filterResults: array({
       errorCode: int16(),
       errorMessage: nullableString(),

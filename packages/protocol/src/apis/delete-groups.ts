@@ -6,7 +6,7 @@ import { apiSchema, array, int16, int32, type Message, string } from '../schema.
  * Deletes empty groups with their offsets (KIP-229).
  *
  * v1 throttles after the response is sent (KIP-219), v2 is flexible (KIP-482). v3 (errorMessage) is
- * not described here.
+ * not covered by this schema.
  */
 export const DeleteGroups = apiSchema({
   key: 42,

@@ -23,17 +23,17 @@ export const DescribeAcls = apiSchema({
   versions: [1, 3],
   flexibleSince: 2,
   request: {
-    /** 1 for any. */
+    /** 1 matches any resource type. */
     resourceTypeFilter: int8(),
     /** Null matches any resource name. The principal and host filters work the same way. */
     resourceNameFilter: nullableString(),
-    /** 1 for any, 2 for any pattern that matches the name, 3 literal, 4 prefixed. */
+    /** 1: any pattern type; 2: any pattern that matches the name; 3: literal; 4: prefixed. */
     patternTypeFilter: int8({ default: 3 }),
     principalFilter: nullableString(),
     hostFilter: nullableString(),
-    /** 1 for any. */
+    /** 1 matches any operation. */
     operation: int8(),
-    /** 1 for any. */
+    /** 1 matches any permission type. */
     permissionType: int8(),
   },
   response: {

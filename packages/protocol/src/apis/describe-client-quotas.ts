@@ -28,11 +28,11 @@ export const DescribeClientQuotas = apiSchema({
     components: array({
       /** `user`, `client-id` or `ip`. */
       entityType: string(),
-      /** 0 exact name, 1 the default entity, 2 any. */
+      /** 0: match the exact name; 1: match the default entity; 2: match any name. */
       matchType: int8(),
       match: nullableString(),
     }),
-    /** Whether to exclude entities that have additional components. */
+    /** Whether to exclude entities that have entity types not listed in `components`. */
     strict: bool(),
   },
   response: {

@@ -15,7 +15,7 @@ import {
 /**
  * Describes the cluster's brokers, controller and id (KIP-700).
  *
- * v1 adds endpointType (KIP-919), v2 fenced brokers (KIP-1073).
+ * v1 adds endpointType (KIP-919), v2 can include fenced brokers (KIP-1073).
  */
 export const DescribeCluster = apiSchema({
   key: 60,
@@ -24,7 +24,7 @@ export const DescribeCluster = apiSchema({
   flexibleSince: 0,
   request: {
     includeClusterAuthorizedOperations: bool(),
-    /** 1 brokers, 2 controllers. */
+    /** 1: describe the brokers; 2: describe the controllers. */
     endpointType: int8({ since: 1, default: 1 }),
     includeFencedBrokers: bool({ since: 2 }),
   },
@@ -43,7 +43,10 @@ export const DescribeCluster = apiSchema({
       rack: nullableString(),
       isFenced: bool({ since: 2 }),
     }),
-    /** Bit field; the minimum int32 if not requested. */
+    /**
+     * A bit field of the operations that the client may perform on the cluster, or the minimum
+     * int32 value if they were not requested.
+     */
     clusterAuthorizedOperations: int32({ default: -0x80000000 }),
   },
 })

@@ -26,10 +26,10 @@ export const DescribeConfigs = apiSchema({
   flexibleSince: 4,
   request: {
     resources: array({
-      /** 2 topic, 4 broker, 8 broker logger, 16 client metrics, 32 group. */
+      /** 2: topic; 4: broker; 8: broker logger; 16: client metrics; 32: group. */
       resourceType: int8(),
       resourceName: string(),
-      /** Null for all. */
+      /** The configs to describe, or null for all configs. */
       configurationKeys: nullableArray(string()),
     }),
     includeSynonyms: bool({ since: 1 }),
@@ -49,8 +49,9 @@ export const DescribeConfigs = apiSchema({
         value: nullableString(),
         readOnly: bool(),
         /**
-         * 1 topic, 2 dynamic broker, 3 dynamic default broker, 4 static, 5 default, 6 broker
-         * logger, 7 client metrics, 8 group.
+         * Where the value comes from. 1: topic config; 2: dynamic broker config; 3: dynamic default
+         * broker config; 4: static broker config; 5: default; 6: broker logger config; 7: client
+         * metrics config; 8: group config.
          */
         configSource: int8({ since: 1, default: -1 }),
         isSensitive: bool(),
@@ -64,7 +65,10 @@ export const DescribeConfigs = apiSchema({
           },
           { since: 1 },
         ),
-        /** 1 boolean, 2 string, 3 int, 4 short, 5 long, 6 double, 7 list, 8 class, 9 password. */
+        /**
+         * 1: boolean; 2: string; 3: int; 4: short; 5: long; 6: double; 7: list; 8: class; 9:
+         * password.
+         */
         configType: int8({ since: 3 }),
         documentation: nullableString({ since: 3 }),
       }),

@@ -49,7 +49,10 @@ export const DescribeGroups = apiSchema({
         memberMetadata: bytes(),
         memberAssignment: bytes(),
       }),
-      /** Bit field; the minimum int32 if not requested. */
+      /**
+       * A bit field of the operations that the client may perform on the group, or the minimum
+       * int32 value if they were not requested.
+       */
       authorizedOperations: int32({ since: 3, default: -0x80000000 }),
     }),
   },

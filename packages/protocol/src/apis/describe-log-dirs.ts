@@ -25,7 +25,7 @@ export const DescribeLogDirs = apiSchema({
   versions: [1, 5],
   flexibleSince: 2,
   request: {
-    /** Null for all. */
+    /** The topics to describe, or null for all topics. */
     topics: nullableArray({
       topic: string(),
       partitions: array(int32()),

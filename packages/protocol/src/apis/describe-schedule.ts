@@ -26,12 +26,16 @@ export const scheduleLists = {
   blocked: 2,
 } as const
 
-/** A position in a list sorted by due time and then by offset. Both fields are -1 for none. */
+/**
+ * A position in a list that is sorted by due time and then by offset. Both fields are -1 if there
+ * is no position.
+ */
 const position = { dueMs: int64Clamped({ default: -1 }), offset: int64Clamped({ default: -1 }) }
 
 /**
- * Describes partitions of a schedule topic, on their leader. The counts need Describe permission
- * on the topic, and the entries need Read.
+ * Describes partitions of a schedule topic, which stores delayed jobs and cron schedules. Sent to
+ * the partition leader. Reading the counts requires Describe permission on the topic, and reading
+ * the entries requires Read permission.
  */
 export const DescribeSchedule = apiSchema({
   key: 10_000,
@@ -44,7 +48,10 @@ export const DescribeSchedule = apiSchema({
     list: int8(),
     partitions: array({
       partitionIndex: int32(),
-      /** The maximum number of `list` entries to return, or 0. The broker may return fewer. */
+      /**
+       * The maximum number of entries of `list` to return; 0 requests none. The broker may return
+       * fewer.
+       */
       maxEntries: int32(),
       /** Where the page starts: the `next` field of the previous response. */
       from: struct(position),

@@ -2,7 +2,9 @@
 
 import { apiSchema, array, int16, int32, int64, type Message, string, uuid } from '../schema.ts'
 
-/** Counts the unfinished records of a share group. Sent to the partition leader. */
+/**
+ * Counts the records that a share group has not finished processing. Sent to the partition leader.
+ */
 export const DescribeSharePartitions = apiSchema({
   key: 10_001,
   name: 'DescribeSharePartitions',
@@ -36,8 +38,8 @@ export const DescribeSharePartitions = apiSchema({
         /** The max timestamp of the first batch with a waiting record; -1 if there is none. */
         oldestWaitingTimestamp: int64(),
         /**
-         * The first 1,000 ranges of finished offsets above the start offset. Both ends of a range
-         * are inclusive.
+         * The first 1,000 ranges of offsets above the start offset that the group has finished
+         * processing. Both ends of a range are inclusive.
          */
         finished: array({ firstOffset: int64(), lastOffset: int64() }),
       }),

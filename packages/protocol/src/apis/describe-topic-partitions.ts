@@ -21,7 +21,7 @@ export const DescribeTopicPartitions = apiSchema({
   versions: [0, 0],
   flexibleSince: 0,
   request: {
-    /** Empty for all. */
+    /** The topics to describe, or an empty list for all topics. */
     topics: array({
       name: string(),
     }),
@@ -53,7 +53,7 @@ export const DescribeTopicPartitions = apiSchema({
         lastKnownElr: nullableArray(int32(), { default: null }),
         offlineReplicas: array(int32()),
       }),
-      /** Bit field. */
+      /** A bit field of the operations that the client may perform on the topic. */
       topicAuthorizedOperations: int32({ default: -0x80000000 }),
     }),
     /** The cursor of the next page; null on the last page. */

@@ -2,7 +2,10 @@
 
 import { apiSchema, array, int16, int32, int64, type Message, string } from '../schema.ts'
 
-/** Describes the current transaction of transactional ids, at their coordinator (KIP-664). */
+/**
+ * Describes the current transaction of each given transactional id (KIP-664). Sent to the
+ * transaction coordinator.
+ */
 export const DescribeTransactions = apiSchema({
   key: 65,
   name: 'DescribeTransactions',
@@ -17,7 +20,7 @@ export const DescribeTransactions = apiSchema({
     transactionStates: array({
       errorCode: int16(),
       transactionalId: string(),
-      /** Such as `Ongoing` or `CompleteCommit`. */
+      /** The name of the transaction's state, such as `Ongoing` or `CompleteCommit`. */
       transactionState: string(),
       transactionTimeoutMs: int32(),
       /** -1 if no transaction has started. */

@@ -19,7 +19,7 @@ export const DescribeUserScramCredentials = apiSchema({
   versions: [0, 0],
   flexibleSince: 0,
   request: {
-    /** Null for all. */
+    /** The users to describe, or null for all users. */
     users: nullableArray({
       name: string(),
     }),
@@ -34,7 +34,7 @@ export const DescribeUserScramCredentials = apiSchema({
       errorCode: int16(),
       errorMessage: nullableString(),
       credentialInfos: array({
-        /** 1 SCRAM-SHA-256, 2 SCRAM-SHA-512. */
+        /** 1: SCRAM-SHA-256; 2: SCRAM-SHA-512. */
         mechanism: int8(),
         iterations: int32(),
       }),

@@ -23,7 +23,7 @@ export const ElectLeaders = apiSchema({
   versions: [0, 2],
   flexibleSince: 2,
   request: {
-    /** 0 preferred, 1 unclean. */
+    /** 0: preferred leader election; 1: unclean leader election. */
     electionType: int8({ since: 1 }),
     /** Null for all partitions. */
     topicPartitions: nullableArray({

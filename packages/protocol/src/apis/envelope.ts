@@ -9,15 +9,15 @@ export const Envelope = apiSchema({
   versions: [0, 0],
   flexibleSince: 0,
   request: {
-    /** Header and body. */
+    /** The header and body of the client's request. */
     requestData: bytes(),
     /** The client's principal; null when the broker did not authenticate it. */
     requestPrincipal: nullableBytes(),
-    /** 4 or 16 bytes. */
+    /** The client's IP address: 4 bytes for IPv4, or 16 bytes for IPv6. */
     clientHostAddress: bytes(),
   },
   response: {
-    /** Header and body; null on error. */
+    /** The header and body of the response for the client; null on error. */
     responseData: nullableBytes(),
     errorCode: int16(),
   },

@@ -18,7 +18,7 @@ import {
 } from '../schema.ts'
 
 /**
- * Reads records from partitions: for consumers and follower replicas.
+ * Reads records from partitions. Sent by consumers and by follower replicas.
  *
  * v4 adds isolationLevel, lastStableOffset and abortedTransactions (KIP-98), v5 logStartOffset
  * (KIP-107), v6 may return KAFKA_STORAGE_ERROR (KIP-112), v7 adds sessions (KIP-227), v8 throttles
@@ -54,7 +54,7 @@ export const Fetch = apiSchema({
     minBytes: int32(),
     /** Maximum bytes in the whole response. The first batch is sent even if it is larger. */
     maxBytes: int32({ since: 3, default: 0x7fffffff }),
-    /** 0 read uncommitted, 1 read committed. */
+    /** 0: read_uncommitted; 1: read_committed. */
     isolationLevel: int8({ since: 4 }),
     /** 0 for no session. */
     sessionId: int32({ since: 7 }),
@@ -69,7 +69,7 @@ export const Fetch = apiSchema({
         currentLeaderEpoch: int32({ since: 9, default: -1 }),
         /** The offset to fetch from. If it is inside a batch, the whole batch is returned. */
         fetchOffset: int64Clamped(),
-        /** Epoch of the follower's last record; -1 for none, and for consumers. */
+        /** The leader epoch of the follower's last record; -1 if it has none. Consumers send -1. */
         lastFetchedEpoch: int32({ since: 12, default: -1 }),
         /** The follower's log start offset; -1 for consumers. */
         logStartOffset: int64({ since: 5, default: -1 }),
@@ -110,7 +110,7 @@ export const Fetch = apiSchema({
         divergingEpoch: struct(
           {
             epoch: int32({ default: -1 }),
-            /** Exclusive. */
+            /** The offset at which `epoch` ends, exclusive. */
             endOffset: int64({ default: -1 }),
           },
           { since: 12, tag: 0 },

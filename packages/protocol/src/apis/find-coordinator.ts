@@ -26,7 +26,7 @@ export const FindCoordinator = apiSchema({
   request: {
     /** Replaced by coordinatorKeys in v4. */
     key: string({ until: 3 }),
-    /** 0 group, 1 transactional id, 2 share partition. */
+    /** 0: group; 1: transactional id; 2: share partition. */
     keyType: int8({ since: 1 }),
     coordinatorKeys: array(string(), { since: 4 }),
   },

@@ -24,7 +24,7 @@ export const IncrementalAlterConfigs = apiSchema({
       resourceName: string(),
       configs: array({
         name: string(),
-        /** 0 set, 1 delete, 2 append, 3 subtract. */
+        /** 0: set; 1: delete; 2: append to a list; 3: subtract from a list. */
         configOperation: int8(),
         value: nullableString(),
       }),

@@ -3,7 +3,7 @@
 import { apiSchema, int16, int32, int64, type Message, nullableString } from '../schema.ts'
 
 /**
- * Gives a producer its id and epoch: for idempotence, or for a transactional id (KIP-98).
+ * Assigns a producer id and epoch to an idempotent or transactional producer (KIP-98).
  *
  * v1 throttles after the response is sent (KIP-219), v2 is flexible (KIP-482), v3 lets a producer
  * bump its epoch (KIP-360), v4 may return PRODUCER_FENCED (KIP-588), v5 TRANSACTION_ABORTABLE

@@ -29,7 +29,7 @@ export const JoinGroup = apiSchema({
     groupId: string(),
     /** The member is removed after this long without a heartbeat, in ms. */
     sessionTimeoutMs: int32(),
-    /** How long the member may take to rejoin, in ms; -1 for the session timeout. */
+    /** How long the member may take to rejoin, in ms. With -1, the session timeout is used. */
     rebalanceTimeoutMs: int32({ since: 1, default: -1 }),
     /** Empty on the member's first join. */
     memberId: string(),

@@ -13,7 +13,7 @@ export const ListConfigResources = apiSchema({
   versions: [0, 1],
   flexibleSince: 0,
   request: {
-    /** Empty for all. */
+    /** The resource types to list, or an empty list for all types. */
     resourceTypes: array(int8(), { since: 1 }),
   },
   response: {

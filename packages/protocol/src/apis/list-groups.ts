@@ -14,9 +14,9 @@ export const ListGroups = apiSchema({
   versions: [0, 5],
   flexibleSince: 3,
   request: {
-    /** Empty for any. */
+    /** An empty list matches groups in any state. */
     statesFilter: array(string(), { since: 4 }),
-    /** Empty for any. */
+    /** An empty list matches groups of any type. */
     typesFilter: array(string(), { since: 5 }),
   },
   response: {

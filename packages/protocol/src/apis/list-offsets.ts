@@ -13,7 +13,7 @@ import {
 } from '../schema.ts'
 
 /**
- * Finds an offset by timestamp: -1 for the latest offset, -2 for the earliest.
+ * Finds an offset by timestamp. Timestamp -1 requests the latest offset, and -2 the earliest.
  *
  * v1 returns one offset instead of many (KIP-79), v2 adds isolationLevel (KIP-98), v3 throttles
  * after the response is sent (KIP-219), v4 adds leader epochs (KIP-320), v5 may return
@@ -30,7 +30,7 @@ export const ListOffsets = apiSchema({
   request: {
     /** -1 for a consumer. */
     replicaId: int32(),
-    /** 0 read uncommitted, 1 read committed. */
+    /** 0: read_uncommitted; 1: read_committed. */
     isolationLevel: int8({ since: 2 }),
     topics: array({
       name: string(),

@@ -19,7 +19,7 @@ export const ListPartitionReassignments = apiSchema({
   flexibleSince: 0,
   request: {
     timeoutMs: int32({ default: 60000 }),
-    /** Null for all. */
+    /** The topics whose reassignments to list, or null for all topics. */
     topics: nullableArray(
       {
         name: string(),

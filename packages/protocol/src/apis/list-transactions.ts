@@ -27,7 +27,9 @@ export const ListTransactions = apiSchema({
     stateFilters: array(string()),
     /** Empty matches every producer id. */
     producerIdFilters: array(int64Clamped()),
-    /** Only transactions that have run for longer than this, in ms; negative for all. */
+    /**
+     * Lists only transactions running for longer than this, in ms. Negative disables the filter.
+     */
     durationFilter: int64Clamped({ since: 1, default: -1 }),
     /** An RE2 expression that must match the whole id; null or empty for all. */
     transactionalIdPattern: nullableString({ since: 2 }),

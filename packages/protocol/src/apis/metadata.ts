@@ -29,7 +29,7 @@ export const Metadata = apiSchema({
   versions: [0, 13],
   flexibleSince: 9,
   request: {
-    /** Null for all topics; in v0, which has no null, empty for all. */
+    /** Null requests all topics. v0 does not allow null, and uses an empty list for all topics. */
     topics: nullableArray(
       {
         topicId: uuid({ since: 10 }),
@@ -74,10 +74,16 @@ export const Metadata = apiSchema({
         /** Replicas on brokers or log directories that are offline. */
         offlineReplicas: array(int32(), { since: 5 }),
       }),
-      /** Bit field; the minimum int32 if not requested. */
+      /**
+       * A bit field of the operations that the client may perform on the topic, or the minimum
+       * int32 value if they were not requested.
+       */
       topicAuthorizedOperations: int32({ since: 8, default: -0x80000000 }),
     }),
-    /** Bit field; the minimum int32 if not requested. */
+    /**
+     * A bit field of the operations that the client may perform on the cluster, or the minimum
+     * int32 value if they were not requested.
+     */
     clusterAuthorizedOperations: int32({ since: 8, until: 10, default: -0x80000000 }),
     errorCode: int16({ since: 13 }),
   },

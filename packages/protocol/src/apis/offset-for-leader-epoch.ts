@@ -5,8 +5,8 @@ import { apiSchema, array, int16, int32, int64, type Message, string } from '../
 /**
  * Returns the end offset of a leader epoch, so a follower or consumer can detect log divergence.
  *
- * v2 adds currentLeaderEpoch (KIP-320), v3 replicaId, so that consumers can use it (KIP-320), v4 is
- * flexible (KIP-482).
+ * v2 adds currentLeaderEpoch (KIP-320), v3 adds replicaId so that consumers can use this API
+ * (KIP-320), v4 is flexible (KIP-482).
  */
 export const OffsetForLeaderEpoch = apiSchema({
   key: 23,
@@ -37,7 +37,7 @@ export const OffsetForLeaderEpoch = apiSchema({
         partition: int32(),
         /** The largest epoch at or below the requested one; -1 when unknown. */
         leaderEpoch: int32({ since: 1, default: -1 }),
-        /** Exclusive; -1 when unknown. */
+        /** The offset at which `leaderEpoch` ends, exclusive; -1 when unknown. */
         endOffset: int64({ default: -1 }),
       }),
     }),

@@ -37,7 +37,7 @@ export const Produce = apiSchema({
   request: {
     /** Null unless the producer is transactional. */
     transactionalId: nullableString({ since: 3 }),
-    /** 0 no response, 1 the leader alone, -1 all in-sync replicas. */
+    /** 0: send no response; 1: wait for the leader only; -1: wait for all in-sync replicas. */
     acks: int16(),
     /** How long to wait for the replicas, in ms. */
     timeoutMs: int32(),
@@ -81,8 +81,9 @@ export const Produce = apiSchema({
           { since: 10, tag: 0 },
         ),
         /**
-         * Klamm only: the indexes in the batch of the records that a schedule topic dropped. These
-         * are duplicates under `klamm.dedup`, and tombstones that found no job to cancel.
+         * Klamm only, for schedule topics (which store delayed jobs): the batch indexes of the
+         * records that the broker dropped. It drops records that are duplicates according to
+         * `klamm.dedup`, and tombstones for which there is no job to cancel.
          */
         klammDropped: array(int32(), { since: 9, tag: 10_000 }),
       }),

@@ -33,14 +33,14 @@ export const acknowledgeTypes = {
 export const shareAcquireModes = {
   /** `maxRecords` is rounded up to the end of a record batch. */
   batchOptimized: 0,
-  /** `maxRecords` is exact. */
+  /** `maxRecords` is a strict limit. */
   recordLimit: 1,
 } as const
 
 /** The values of `shareSessionEpoch` that open and close a session. */
 export const shareSessionEpochs = { open: 0, close: -1 } as const
 
-/** The longest `klammError`, in bytes of UTF-8. */
+/** The maximum length of `klammError`, in UTF-8 bytes. */
 export const maxAcknowledgementErrorBytes = 4096
 
 const acknowledgementBatch = {
@@ -57,7 +57,10 @@ const acknowledgementBatch = {
   klammNotAttempted: bool({ tag: 10_001 }),
 }
 
-/** Returned with NOT_LEADER_OR_FOLLOWER and FENCED_LEADER_EPOCH; both are -1 if unknown. */
+/**
+ * The current leader, returned with NOT_LEADER_OR_FOLLOWER and FENCED_LEADER_EPOCH. Both fields are
+ * -1 if the leader is unknown.
+ */
 const currentLeader = struct({ leaderId: int32(), leaderEpoch: int32() })
 
 /** Addresses of the leaders named in currentLeader. */
@@ -81,7 +84,7 @@ export const ShareFetch = apiSchema({
   request: {
     groupId: nullableString(),
     memberId: nullableString(),
-    /** 0 opens a session and -1 closes it. Otherwise one more than in the previous request. */
+    /** 0 opens a session and -1 closes it. Otherwise, the previous request's epoch plus 1. */
     shareSessionEpoch: int32(),
     maxWaitMs: int32(),
     minBytes: int32(),
@@ -125,7 +128,7 @@ export const ShareFetch = apiSchema({
         currentLeader,
         /** Whole record batches. They may hold records that were not acquired. */
         records: records({ nullableSince: Number.POSITIVE_INFINITY, default: [] }),
-        /** Ascending and disjoint. `lastOffset` is inclusive. */
+        /** The acquired offset ranges, ascending and disjoint. `lastOffset` is inclusive. */
         acquiredRecords: array({
           firstOffset: int64(),
           lastOffset: int64(),
@@ -150,7 +153,7 @@ export const ShareAcknowledge = apiSchema({
   request: {
     groupId: nullableString(),
     memberId: nullableString(),
-    /** -1 closes the session. Otherwise one more than in the previous request. */
+    /** -1 closes the session. Otherwise, the previous request's epoch plus 1. */
     shareSessionEpoch: int32(),
     /** Set if any acknowledgement is a renewal. */
     isRenewAck: bool({ since: 2 }),

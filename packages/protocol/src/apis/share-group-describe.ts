@@ -51,7 +51,10 @@ export const ShareGroupDescribe = apiSchema({
           }),
         }),
       }),
-      /** Bit field; the minimum int32 if not requested. */
+      /**
+       * A bit field of the operations that the client may perform on the group, or the minimum
+       * int32 value if they were not requested.
+       */
       authorizedOperations: int32({ default: -0x80000000 }),
     }),
   },

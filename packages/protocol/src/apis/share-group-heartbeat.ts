@@ -14,8 +14,9 @@ import {
 } from '../schema.ts'
 
 /**
- * Joins a share group, stays in it and leaves it (KIP-932). In a request, null means "unchanged
- * since the last heartbeat". v0 was an early access version that Kafka has withdrawn.
+ * A member sends this request to join a share group, stay in it and leave it (KIP-932). In a
+ * request, null means "unchanged since the last heartbeat". v0 was an early access version that
+ * Kafka has withdrawn.
  */
 export const ShareGroupHeartbeat = apiSchema({
   key: 76,

@@ -44,7 +44,10 @@ export const DescribeShareGroupOffsets = apiSchema({
           /** -1 if the group has no start offset for this partition. */
           startOffset: int64(),
           leaderEpoch: int32(),
-          /** The number of unfinished offsets from the start offset on; -1 if unknown. */
+          /**
+           * The number of offsets at or above the start offset that the group has not finished
+           * processing; -1 if unknown.
+           */
           lag: int64({ since: 1, default: -1 }),
           errorCode: int16(),
           errorMessage: nullableString(),

@@ -26,15 +26,21 @@ export const ShareState = apiSchema({
   flexibleSince: 0,
   request: {
     groupId: string(),
-    /** 0 describe, 1 initialize, 2 load, 3 write, 4 reset, 5 delete. */
+    /** 0: describe; 1: initialize; 2: load; 3: write; 4: reset; 5: delete. */
     action: int8(),
-    /** A reset or delete fails if the group's state was used after this epoch. */
+    /**
+     * A reset or delete fails with FENCED_STATE_EPOCH if the group has used a later state epoch
+     * than this one.
+     */
     epoch: int64(),
     partitions: array(partition),
   },
   response: {
     errorCode: int16(),
-    /** The last state epoch that the coordinator has issued. */
+    /**
+     * The last state epoch that the coordinator has issued. Each load of a partition's state gets a
+     * new state epoch, which fences earlier loads.
+     */
     epoch: int64(),
     partitions: array({ ...partition, errorCode: int16() }),
   },

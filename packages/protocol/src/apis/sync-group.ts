@@ -12,7 +12,7 @@ import {
 } from '../schema.ts'
 
 /**
- * The leader of a classic group submits the assignment, and each member receives its part.
+ * The leader of a classic group submits all assignments, and each member receives its own.
  *
  * v1 adds throttleTimeMs, v2 throttles after the response is sent (KIP-219), v3 adds
  * groupInstanceId (KIP-345), v4 is flexible (KIP-482), v5 adds protocolType and protocolName

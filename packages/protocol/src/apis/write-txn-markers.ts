@@ -31,7 +31,9 @@ export const WriteTxnMarkers = apiSchema({
       transactionResult: bool(),
       topics: array({ name: string(), partitionIndexes: array(int32()) }),
       coordinatorEpoch: int32(),
-      /** If this is 2, the marker's epoch must be higher than the open transaction's epoch. */
+      /**
+       * If this is 2, the marker's producer epoch must be higher than that of the open transaction.
+       */
       transactionVersion: int8({ since: 2 }),
     }),
   },

@@ -93,7 +93,7 @@ function LagChart({ history }: { history: GroupDetail['history'] }) {
   return (
     <Chart
       title="Lag"
-      description="Records that the group has not consumed yet, sampled while the console shows it."
+      description="Records not yet consumed. Sampled while the console is showing this group."
       format={count}
       isCount
       {...series}

@@ -39,7 +39,7 @@ export function GroupsScreen() {
   )
 }
 
-/** With `topic`, only the groups that have offsets in it. */
+/** If `topic` is set, lists only the groups that have offsets for that topic. */
 export function GroupList({ topic }: { topic?: string }) {
   return (
     <PagedList

@@ -1,4 +1,4 @@
-// Messages as rows, and one message in full with its key, value and headers.
+// The table of messages, and the detail view that shows one message's key, value and headers.
 
 import { useMemo, useState } from 'preact/hooks'
 import type { Message, Payload } from '../../../src/api/messages.ts'
@@ -132,7 +132,7 @@ function PayloadView({ label, payload, downloadUrl, onLoadFull }: PayloadProps) 
         <span class="row push">
           {isTruncated && onLoadFull && (
             <Button look="compact" onClick={onLoadFull}>
-              Load more of it
+              Load more content
             </Button>
           )}
           {!isTruncated && <CopyButton text={text} what={label.toLowerCase()} />}

@@ -1,4 +1,5 @@
-// The messages of a topic: where to start, what to look for, and the results or the live tail.
+// The Messages tab of a topic: controls for the start position and the search, followed by the
+// search results or the live tail.
 
 import type { Topic } from '../../../src/api/topics.ts'
 import { Button } from '../../components/button.tsx'
@@ -42,7 +43,7 @@ export function MessagesTab({ topic }: { topic: Topic }) {
     if ((from === 'offset' && offset === undefined) || (from === 'time' && time === undefined)) {
       return (
         <Empty title={`Enter ${starts[from].toLowerCase()}`}>
-          Messages are listed from there on.
+          Messages are listed starting at that position.
         </Empty>
       )
     }

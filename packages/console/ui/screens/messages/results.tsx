@@ -36,8 +36,8 @@ function useSearch(topic: string, query: Query) {
     {},
   )
   /**
-   * The load to run: the page that follows `after`, or a new search if `after` is unset. Every
-   * `setWanted` call with a new object starts a load.
+   * Specifies what to load: the page of results that follows `after`, or a new search if `after` is
+   * unset. Every `setWanted` call with a new object starts a load.
    */
   const [wanted, setWanted] = useState<{ after?: Found | undefined }>({})
   useEffect(() => revision.subscribe(() => setWanted({})), [])
@@ -110,7 +110,7 @@ function NoMessages({ isFiltered, hasMore }: { isFiltered: boolean; hasMore: boo
     return <Empty title="No matching messages">Change the search, or remove a filter.</Empty>
   return (
     <Empty title="No messages">
-      Produce one, choose another start or partition, or wait for one with the live tail.
+      Produce a message, choose another start position or partition, or open the live tail.
     </Empty>
   )
 }

@@ -1,4 +1,5 @@
-// The live tail: new messages, newest on top. A pause freezes the rows, but not the stream.
+// The live tail, which shows new messages with the newest on top. Pausing freezes the displayed
+// rows, but the stream keeps receiving messages.
 
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { Message, TailEvents } from '../../../src/api/messages.ts'

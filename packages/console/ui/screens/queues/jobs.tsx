@@ -1,4 +1,5 @@
-// The jobs of a queue in one state, with their payloads and errors; redrive and cancel.
+// Lists a queue's jobs that are in a given state, with their payloads and errors. Also contains the
+// dialogs that redrive (requeue) dead jobs and that cancel a job.
 
 import type {
   CancelRequest,
@@ -30,12 +31,12 @@ const defaultListed = 50
 const states = {
   waiting: {
     time: 'Due since',
-    about: 'In the order in which they run. Includes jobs that are running or about to be retried.',
+    about: 'Listed in execution order. Includes jobs that are running or about to be retried.',
     empty: 'Workers have finished every job that is due. New jobs appear here.',
   },
   delayed: {
     time: 'Due at',
-    about: 'In the order in which they become due.',
+    about: 'Jobs are listed in the order in which they become due.',
     empty: 'Jobs that are added with a delay, or that wait for a retry, appear here.',
   },
   dead: {

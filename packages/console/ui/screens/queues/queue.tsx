@@ -127,7 +127,7 @@ function Settings({ settings }: { settings: QueueSettings | null }) {
   if (settings === null) {
     return (
       <Card>
-        <Empty title="The settings could not be read">The notice above has the reason.</Empty>
+        <Empty title="The settings could not be read">See the notice above for the reason.</Empty>
       </Card>
     )
   }

@@ -23,7 +23,7 @@ const resourceTypes: Readonly<Record<Acl['resourceType'], string>> = {
   user: 'User',
 }
 
-/** The operations that have a meaning for each type of resource. */
+/** The ACL operations that apply to each resource type. */
 const operations: Readonly<Record<Acl['resourceType'], readonly Acl['operation'][]>> = {
   topic: [
     'read',
@@ -117,7 +117,7 @@ export function AclsTab() {
     <>
       {acls.data?.isEnforced === false && (
         <Notice tone="warn">
-          This cluster has no authorizer, so every client may do everything. Start it with users to
+          This cluster has no authorizer, so all operations are allowed. Start it with users to
           enforce ACLs.
         </Notice>
       )}
@@ -168,7 +168,7 @@ export function AclDialog() {
       <Input
         label="Resource name"
         name="resourceName"
-        hint="The exact name * matches all."
+        hint="Enter * as an exact name to match all resources."
         required
         disabled={isCluster}
       />
@@ -196,7 +196,7 @@ function DeleteAclDialog({ acl }: { acl: Acl }) {
       <p class="code mono">
         <Plain text={describe(acl)} maxLength={1_000} />
       </p>
-      <p>The change applies immediately, also to clients that are connected.</p>
+      <p>The change applies immediately, including to clients that are already connected.</p>
     </Dialog>
   )
 }

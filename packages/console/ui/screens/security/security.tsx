@@ -96,7 +96,7 @@ function UsersTab() {
       rowKey={({ name }) => name}
       empty={
         <Empty title="No SCRAM users">
-          Add one with the button above. Clients log in with it on a listener that requires SASL.
+          Add one with the button above. Clients use SCRAM users to log in on SASL listeners.
         </Empty>
       }
     />

@@ -1,4 +1,4 @@
-// The dialogs that create, grow and delete a topic.
+// The dialogs that create a topic, add partitions to a topic, and delete a topic.
 
 import type { AlterTopicRequest, CreateTopicRequest, Topic } from '../../../src/api/topics.ts'
 import { Dialog } from '../../components/dialog.tsx'
@@ -6,7 +6,7 @@ import { Input, TextArea } from '../../components/fields.tsx'
 import { Notice } from '../../components/states.tsx'
 import { apiUrl, change, request } from '../../lib/api.ts'
 import { numberField, pairsOf, textOf } from '../../lib/form-values.ts'
-import { count, plural } from '../../lib/format.ts'
+import { plural } from '../../lib/format.ts'
 import { href } from '../../lib/route.ts'
 import { navigate } from '../../lib/router.ts'
 
@@ -63,7 +63,7 @@ export function AddPartitionsDialog({ topic: { name, partitions } }: { topic: To
         type="number"
         min={partitions + 1}
         required
-        hint={`The topic has ${count(partitions)} now.`}
+        hint={`The topic currently has ${plural(partitions, 'partition')}.`}
       />
       <Notice tone="warn">
         Partitions cannot be removed again. New records of a key may go to another partition than
@@ -76,7 +76,7 @@ export function AddPartitionsDialog({ topic: { name, partitions } }: { topic: To
 export function DeleteTopicDialog({ topic: { name, records } }: { topic: Topic }) {
   const remove = async (form: FormData): Promise<string> => {
     if (textOf(form, 'name') !== name) throw new Error(`Type ${name} to delete the topic.`)
-    // Use `request`, because `change` would reload the page of the deleted topic.
+    // Use `request()`, because `change()` would reload the page of the deleted topic.
     await request('DELETE', apiUrl(`topics/${name}`))
     navigate(href(['topics']))
     return `Deleted topic ${name}`

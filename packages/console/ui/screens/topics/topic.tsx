@@ -80,7 +80,7 @@ function partitionColumns(topic: string): readonly Column<Partition>[] {
       title: 'Partition',
       sort: 'partition',
       cell: ({ partition }) => (
-        <a href={href(['topics', topic], { partition })} title="Show its messages">
+        <a href={href(['topics', topic], { partition })} title="Show this partition's messages">
           {partition}
         </a>
       ),
