@@ -243,7 +243,7 @@ test('keys, values and headers are shown as text, whatever they contain', async 
   await open('topics/hostile?open=0:0')
   await texts(page.getByRole('region', { name: 'Key' })).toEqual([markup])
   await texts(page.locator('.detail dl > *')).toEqual([markup, 'txt\\u202Eexe'])
-  await button('Load more of it').press('Enter')
+  await button('Load more content').press('Enter')
   await button(/^Show more/).waitFor()
   const shown = await page.getByRole('region', { name: 'Value' }).textContent()
   expect(shown).toContain(`${markup}\\u202Ewww`)

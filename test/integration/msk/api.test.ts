@@ -283,7 +283,7 @@ describe('updates', () => {
     ])
     const upgrade = async (TargetKafkaVersion: string) =>
       msk.updateClusterKafkaVersion({ ...(await current(msk, ClusterArn)), TargetKafkaVersion })
-    await expect(upgrade('3.6.0')).rejects.toThrow('must be an upgrade of 3.8.x (3.9.x)')
+    await expect(upgrade('3.6.0')).rejects.toThrow('must be a valid upgrade from 3.8.x (3.9.x)')
     await completed(msk, await upgrade('3.9.x'))
     expect((await described(msk, ClusterArn)).CurrentBrokerSoftwareInfo?.KafkaVersion).toBe('3.9.x')
   })
@@ -402,7 +402,7 @@ describe('configurations', () => {
       'log.message.timestamp.after.max.ms': '5',
     })
     expect(config()).not.toHaveProperty(['num.partitions'])
-    await expect(msk.deleteConfiguration({ Arn })).rejects.toThrow('in use by orders')
+    await expect(msk.deleteConfiguration({ Arn })).rejects.toThrow('in use by cluster orders')
     await deleted(msk, ClusterArn)
     await msk.deleteConfiguration({ Arn })
     await expect(msk.describeConfiguration({ Arn })).rejects.toMatchObject(
