@@ -142,8 +142,8 @@ test('the page of errors has every code of this side, and says which are worth a
 
 test('the page of security has every API, with what it needs', () => {
   const rows: readonly (readonly [string, AccessRow])[] = Object.entries(accessTable)
-  const needed = rows.map(([api, { whole, items = [], inside }]) => {
-    const texts = [whole?.text, ...items.map(({ need }) => need.text), inside]
+  const needed = rows.map(([api, { whole, items = [], additionalChecks }]) => {
+    const texts = [whole?.text, ...items.map(({ need }) => need.text), additionalChecks]
     return [api, [...new Set(texts.filter(text => text !== undefined))].join('; ') || '–']
   })
   expect(table('security', 'Required ACLs by API')).toEqual(needed)

@@ -28,7 +28,7 @@ test('a volume grows to its maximum unnoticed; then producers are told, and read
 
   const journal = await Journal.open(directory, nodeClock, 'test')
   const autoExpand = { targetUtilization: 50, step: '20MiB', maximum: '80MiB' }
-  await journal.remember({
+  await journal.updateFields({
     spec: {
       name: 'lab',
       network: { subnets: { 'zone-a': '127.0.1.0/24' } },

@@ -55,7 +55,7 @@ test('a crash leaves no proof, also when the stop had begun', async () => {
 test('after a failure, or without a registration, a stop proves nothing', async () => {
   const { open, close } = machine()
   const failed = await open()
-  failed.notClean()
+  failed.markUnclean()
   failed.closeCleanly(7)
   await close(failed)
   const unregistered = await open()

@@ -21,7 +21,7 @@ export class Heap<T> {
   }
 
   push(rank: number, value: T): void {
-    this.#rise(this.#values.length, rank, this.#nextArrival++, value)
+    this.#siftUp(this.#values.length, rank, this.#nextArrival++, value)
   }
 
   pop(): T | undefined {
@@ -30,7 +30,7 @@ export class Heap<T> {
     const arrival = this.#arrivals.pop()
     const value = this.#values.pop()
     if (rank === undefined || arrival === undefined || this.#values.length === 0) return first
-    this.#sink(0, rank, arrival, value as T)
+    this.#siftDown(0, rank, arrival, value as T)
     return first
   }
 
@@ -41,7 +41,7 @@ export class Heap<T> {
     this.#arrivals = this.#arrivals.filter((_, i) => kept[i])
     this.#values = this.#values.filter((_, i) => kept[i])
     for (let i = (this.#values.length >> 1) - 1; i >= 0; i--) {
-      this.#sink(i, at(this.#ranks, i), at(this.#arrivals, i), at(this.#values, i))
+      this.#siftDown(i, at(this.#ranks, i), at(this.#arrivals, i), at(this.#values, i))
     }
   }
 
@@ -52,7 +52,7 @@ export class Heap<T> {
   }
 
   /** Sifts up: moves the empty slot toward the root until the element fits there. */
-  #rise(from: number, rank: number, arrival: number, value: T): void {
+  #siftUp(from: number, rank: number, arrival: number, value: T): void {
     let hole = from
     while (hole > 0) {
       const parent = (hole - 1) >> 1
@@ -64,7 +64,7 @@ export class Heap<T> {
   }
 
   /** Sifts down: moves the empty slot toward the leaves until the element fits there. */
-  #sink(from: number, rank: number, arrival: number, value: T): void {
+  #siftDown(from: number, rank: number, arrival: number, value: T): void {
     const size = this.#values.length
     let hole = from
     for (;;) {

@@ -31,19 +31,19 @@ export const freeRequestBytesPerConnection = 64 * 1024
  * those requests need not be copied. `each` is per request (twice the producers' default maximum
  * request size), and `all` is the total for all clients.
  */
-export const advancedRequestBytes = { each: 2 * 1024 * 1024, all: 16 * 1024 * 1024 } as const
+export const preallocatedRequestBytes = { each: 2 * 1024 * 1024, all: 16 * 1024 * 1024 } as const
 
 /**
  * Total bytes of responses that one broker has read from its logs but clients have not yet
  * received. Above this limit a fetch returns only one batch; above twice the limit, it waits.
  */
-export const maxClientAnswerBytes = 256 * 1024 * 1024
+export const maxClientResponseBytes = 256 * 1024 * 1024
 
 /**
  * Time spent on client requests per event loop iteration, in ms, before yielding to heartbeats,
  * followers and other clients. A single longer request is not interrupted.
  */
-export const clientTurnMs = 5
+export const clientTimeSliceMs = 5
 
 /**
  * Maximum total bytes of pending client requests that one broker has forwarded to the controller.
@@ -81,7 +81,7 @@ export const maxConnections = 20_000
 export const firstRequestTimeoutMs = 30_000
 
 /** How long a client may take from connecting to completing authentication, in ms. */
-export const loginTimeoutMs = 10_000
+export const authenticationTimeoutMs = 10_000
 
 /**
  * How long a client may leave responses unread while other clients wait for memory, in ms. A

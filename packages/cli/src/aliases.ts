@@ -21,7 +21,7 @@ export interface Alias {
    * Whether two values given through different spellings of the option are compatible. By default
    * they must be equal.
    */
-  readonly agree?: (a: string, b: string) => boolean
+  readonly areCompatible?: (a: string, b: string) => boolean
 }
 
 export function addAliases(command: Command, aliases: readonly Alias[]): void {
@@ -52,7 +52,7 @@ function addFlag(
 function aliasOption(command: Command, target: string, aliases: readonly Alias[]): void {
   assert(command instanceof EventEmitter, 'the commander Command is not an EventEmitter')
   const event = `option:${target.slice(2)}`
-  const agree = aliases.find(alias => alias.agree)?.agree ?? Object.is
+  const agree = aliases.find(alias => alias.areCompatible)?.areCompatible ?? Object.is
   const given = new Map<string, string>()
   let spelling = target
   command.on(event, (value: string) => {

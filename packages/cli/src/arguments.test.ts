@@ -1,7 +1,14 @@
 // What people write, and what is told of what cannot be read.
 
 import { expect, test, vi } from 'vitest'
-import { integerList, nonNegativeInteger, pair, place, positive, time } from './arguments.ts'
+import {
+  integerList,
+  nonNegativeInteger,
+  pair,
+  parseOffsetSpec,
+  positive,
+  time,
+} from './arguments.ts'
 
 const nowMs = Date.UTC(2026, 0, 31, 12)
 
@@ -41,5 +48,5 @@ test.each([
 })
 
 test.each(['-5', 'offset 5', 'constructor'])('%s is not a place', text => {
-  expect(() => place(text, nowMs)).toThrow(`got '${text}'`)
+  expect(() => parseOffsetSpec(text, nowMs)).toThrow(`got '${text}'`)
 })

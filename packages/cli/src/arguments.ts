@@ -61,17 +61,17 @@ export function properties(switches: readonly string[], texts: readonly string[]
 }
 
 /** The start or end of a partition, or a timestamp in ms since 1970. */
-export type Place = 'earliest' | 'latest' | number
+export type OffsetSpec = 'earliest' | 'latest' | number
 
-/** Describes the accepted values of a `Place`, for use in help texts. */
-export const places =
+/** Describes the accepted values of a `OffsetSpec`, for use in help texts. */
+export const offsetSpecHelp =
   'start (or earliest), end (or latest), a time such as 2026-01-31T12:00, or an age such as 15m'
 
-export function place(text: string, nowMs: number): Place {
-  return namedPlace(text) ?? time(text, nowMs)
+export function parseOffsetSpec(text: string, nowMs: number): OffsetSpec {
+  return namedOffsetSpec(text) ?? time(text, nowMs)
 }
 
-export function namedPlace(text: string): 'earliest' | 'latest' | undefined {
+export function namedOffsetSpec(text: string): 'earliest' | 'latest' | undefined {
   if (/^(?:start|earliest|beginning)$/i.test(text)) return 'earliest'
   return /^(?:end|latest)$/i.test(text) ? 'latest' : undefined
 }

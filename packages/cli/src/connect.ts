@@ -27,11 +27,11 @@ export async function connect(admin: Admin, options: ConnectOptions): Promise<vo
     } catch (error) {
       if (!KafkaError.is(error) || !error.retriable) throw error
       if (error.code !== 'ERR_REQUEST_TIMEOUT') lastFailure = error
-      if (options.isWaiting !== true && absenceOf(error, options) !== undefined) break
+      if (options.isWaiting !== true && unreachableMessage(error, options) !== undefined) break
     }
     timeoutMs = Math.floor(deadlineMs - nodeClock.monotonicMs())
   }
-  const message = absenceOf(lastFailure, options) ?? noResponse(options, lastFailure)
+  const message = unreachableMessage(lastFailure, options) ?? noResponse(options, lastFailure)
   throw new KafkaError('ERR_CONNECTION', message, { cause: lastFailure })
 }
 
@@ -49,7 +49,7 @@ export function noResponse({ brokers, timeout }: ConnectOptions, last?: KafkaErr
  * Returns an error message if every address refused the connection or failed its DNS lookup, and
  * undefined otherwise.
  */
-function absenceOf(error: unknown, { brokers }: ConnectOptions): string | undefined {
+function unreachableMessage(error: unknown, { brokers }: ConnectOptions): string | undefined {
   const reasons = new Set(reasonsOf(error))
   if (reasons.has(undefined)) return undefined
   const advice = reasons.has('connection refused')

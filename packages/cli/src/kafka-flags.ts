@@ -1,7 +1,7 @@
 // Maps flags of Apache Kafka's tools and of kcat to the equivalent klamm flags, by command.
 
 import type { Alias } from './aliases.ts'
-import { namedPlace } from './arguments.ts'
+import { namedOffsetSpec } from './arguments.ts'
 
 const topic = { flags: '-t, --topic <topic>', for: 'topic' }
 const topics = { ...topic, for: 'topics' }
@@ -20,7 +20,7 @@ function inUtc(time: string): string {
 }
 
 function samePlace(a: string, b: string): boolean {
-  return (namedPlace(a) ?? a) === (namedPlace(b) ?? b)
+  return (namedOffsetSpec(a) ?? a) === (namedOffsetSpec(b) ?? b)
 }
 
 export const kafkaFlags: Readonly<Record<string, readonly Alias[]>> = {
@@ -36,15 +36,15 @@ export const kafkaFlags: Readonly<Record<string, readonly Alias[]>> = {
     topic,
     { flags: '--compression-codec [codec]', for: '--compression', value: 'gzip' },
     { flags: '--request-required-acks <acks>', for: '--acks' },
-    { flags: '--reader-property <name=value>', for: '--property', agree: () => true },
+    { flags: '--reader-property <name=value>', for: '--property', areCompatible: () => true },
   ],
   'klamm consume': [
     topic,
-    { flags: '--from-beginning', for: '--from', value: 'start', agree: samePlace },
+    { flags: '--from-beginning', for: '--from', value: 'start', areCompatible: samePlace },
     { flags: '-c, --max-messages <number>', for: '--count' },
     { flags: '-G <group>', for: '--group' },
     { flags: '-J', for: '--print', value: 'json' },
-    { flags: '--formatter-property <name=value>', for: '--property', agree: () => true },
+    { flags: '--formatter-property <name=value>', for: '--property', areCompatible: () => true },
   ],
   'klamm topic create': [topics, { flags: '--replication-factor <count>', for: '--replicas' }],
   'klamm topic describe': [topics],
@@ -56,7 +56,7 @@ export const kafkaFlags: Readonly<Record<string, readonly Alias[]>> = {
   'klamm group lag': [group],
   'klamm group seek': [
     group,
-    { flags: '--to-earliest', for: '--to', value: 'start', agree: samePlace },
+    { flags: '--to-earliest', for: '--to', value: 'start', areCompatible: samePlace },
     { flags: '--to-latest', for: '--to', value: 'end' },
     { flags: '--to-datetime <time>', for: '--to', map: inUtc },
   ],

@@ -22,7 +22,10 @@ const commands = new Map<string, () => Promise<Command>>([
   ['console', async () => (await import('./commands/console.ts')).consoleCommand()],
   ['topic', async () => (await import('./commands/topic.ts')).topicCommand(nowMs)],
   ['produce', async () => (await import('./commands/produce.ts')).produceCommand()],
-  ['consume', async () => (await import('./commands/consume.ts')).consumeCommand(nowMs, stopped)],
+  [
+    'consume',
+    async () => (await import('./commands/consume.ts')).consumeCommand(nowMs, abortOnStopSignal),
+  ],
   ['group', async () => (await import('./commands/group.ts')).groupCommand(nowMs)],
   ['queue', async () => (await import('./commands/queue.ts')).queueCommand(nowMs)],
   ['explain', async () => (await import('./commands/explain.ts')).explainCommand()],
@@ -35,7 +38,7 @@ const commands = new Map<string, () => Promise<Command>>([
   ['user', async () => (await import('./commands/user.ts')).userCommand()],
   ['reassign', async () => (await import('./commands/reassign.ts')).reassignCommand()],
   ['leader', async () => (await import('./commands/leader.ts')).leaderCommand()],
-  ['bench', async () => (await import('./commands/bench.ts')).benchCommand(stopped)],
+  ['bench', async () => (await import('./commands/bench.ts')).benchCommand(abortOnStopSignal)],
   ['log', async () => (await import('./commands/log.ts')).logCommand()],
 ])
 
@@ -66,7 +69,7 @@ async function addCompletion(program: Command): Promise<void> {
 }
 
 /** Returns a signal that is aborted at the first Ctrl-C or SIGTERM. */
-function stopped(): AbortSignal {
+function abortOnStopSignal(): AbortSignal {
   const abort = new AbortController()
   void stopSignal(process, nodeClock.monotonicMs).then(() => abort.abort())
   return abort.signal

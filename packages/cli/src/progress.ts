@@ -16,7 +16,7 @@ const interrupted = 130
  * The notice printed if the user presses Ctrl-C during a reassignment. The reassignment itself
  * continues in the cluster.
  */
-export const movesGoOn =
+export const reassignmentsContinueNotice =
   'the reassignments continue in the cluster; manage them with `klamm reassign status`, ' +
   '`cancel` and `unthrottle`'
 

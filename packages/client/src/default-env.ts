@@ -54,6 +54,9 @@ function sockets({ ssl = false }: KafkaOptions, connectTimeoutMs: number): Netwo
 }
 
 /** A network whose sockets come from a custom socket factory. */
-export function socketsBy(openSocket: OpenSocket, connectTimeoutMs: number): Network {
+export function networkFromSocketFactory(
+  openSocket: OpenSocket,
+  connectTimeoutMs: number,
+): Network {
   return new SocketNetwork({ connectTimeoutMs, openSocket })
 }

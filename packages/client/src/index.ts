@@ -9,7 +9,6 @@ export {
   aclOperations,
 } from './admin/acls.ts'
 export type { Admin } from './admin/admin.ts'
-export type { AdminCallOptions, ManyOptions, Outcome, Results } from './admin/call.ts'
 export type {
   BrokerDescription,
   ClusterDescription,
@@ -83,6 +82,7 @@ export type {
   PartitionProducers,
   RecordsToDelete,
 } from './admin/records.ts'
+export type { AdminCallOptions, ManyOptions, Outcome, Results } from './admin/retry-loop.ts'
 export type { ScramMechanism, ScramPassword, ScramUser } from './admin/scram-users.ts'
 export type { ShareGroupDescription, ShareMemberDescription } from './admin/share-groups.ts'
 export type {

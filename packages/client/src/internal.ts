@@ -2,9 +2,9 @@
 // It is not an entry point of the built packages.
 
 export { Admin } from './admin/admin.ts'
-export { settleMany } from './admin/call.ts'
 export { requestLeaders } from './admin/leaders.ts'
 export { errorOf } from './admin/results.ts'
+export { settleMany } from './admin/retry-loop.ts'
 export {
   type FetchedBatch,
   type FetchedRecords,

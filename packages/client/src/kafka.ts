@@ -2,7 +2,7 @@
 
 import type { Buffer } from 'node:buffer'
 import { Admin } from './admin/admin.ts'
-import type { AdminCallOptions } from './admin/call.ts'
+import type { AdminCallOptions } from './admin/retry-loop.ts'
 import { type ClientOwner, ownedClient, requireOpenOwner } from './client-owner.ts'
 import { Consumer, closeWithoutCaller } from './consumer/consumer.ts'
 import type { ConsumerOptions } from './consumer/consumer-options.ts'

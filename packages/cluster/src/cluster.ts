@@ -4,6 +4,7 @@ import { uuidFrom } from '@klamm/base'
 import { type Address, ConfigError, type Network } from '@klamm/base/env'
 import { loadModule, nodeClock, systemRandom } from '@klamm/base/node'
 import type { Kafka, KafkaOptions } from '@klamm/client'
+import { type BrokerAddress, brokerAddressOf } from './broker-address.ts'
 import { InProcessNetwork } from './clients/in-process.ts'
 import { type LocalAccess, localAccessOf } from './clients/local-access.ts'
 import { OpenClients } from './clients/open-clients.ts'
@@ -20,19 +21,6 @@ import { emptyBroker, forgetBroker, spreadPartitions } from './moves/move-partit
 import type { NodeOptions } from './node/node-options.ts'
 import { type ClusterSpec, checkSpec } from './spec.ts'
 import { Supervisor, type SupervisorOptions } from './supervise/supervisor.ts'
-
-export interface BrokerAddress {
-  readonly brokerId: number
-  readonly zone: string
-  readonly host: string
-  readonly port: number
-  /** The addresses of all client listeners. The first is the same as `host` and `port`. */
-  readonly listeners: readonly {
-    readonly name: string
-    readonly host: string
-    readonly port: number
-  }[]
-}
 
 /** The subset of `Members` that `Cluster` uses. */
 export type ClusterMembers = Pick<
@@ -58,15 +46,15 @@ export class Cluster implements AsyncDisposable {
   readonly #nextOptions = new Map<number, NodeOptions>()
   readonly #nodes = new Map<number, NodeHandle>()
   /** Broker ids by `host:port`, including old addresses that clients may still have cached. */
-  readonly #places = new Map<string, number>()
+  readonly #brokerIdsByAddress = new Map<string, number>()
   readonly #failures: Error[] = []
   /** The cleanup of each failed node, by broker id. These promises never reject. */
-  readonly #ending = new Map<number, Promise<void>>()
+  readonly #cleanups = new Map<number, Promise<void>>()
   /** The broker starts that are in progress. `close` waits for them. */
   readonly #starting = new Set<Promise<void>>()
   readonly #paused = new WeakSet<NodeHandle>()
   /** Nodes that were stopped or killed on request, which is not a failure. */
-  readonly #taken = new WeakSet<NodeHandle>()
+  readonly #stoppedOnRequest = new WeakSet<NodeHandle>()
   readonly #clients = new OpenClients(nodeClock)
   readonly #supervisor: Supervisor | undefined
   readonly #loss = Promise.withResolvers<Error>()
@@ -109,17 +97,9 @@ export class Cluster implements AsyncDisposable {
 
   /** The client addresses of the running brokers. */
   get brokers(): readonly BrokerAddress[] {
-    const brokers: BrokerAddress[] = []
     // Ordered by broker id, not by start order.
-    for (const { brokerId, zone, listeners: plans } of this.#options.values()) {
-      if (!this.#nodes.has(brokerId)) continue
-      const listeners = plans.map(({ name, host, port, advertised }) => {
-        return { name, host, port, ...advertised }
-      })
-      const [{ host, port } = { host: '', port: 0 }] = listeners
-      brokers.push({ brokerId, zone, host, port, listeners })
-    }
-    return brokers
+    const all = [...this.#options.values()]
+    return all.filter(({ brokerId }) => this.#nodes.has(brokerId)).map(brokerAddressOf)
   }
 
   /** The bootstrap servers for clients: `host:port` of every running broker. */
@@ -138,7 +118,8 @@ export class Cluster implements AsyncDisposable {
     const client = loadModule('#client', import.meta.url) as typeof import('@klamm/client')
     // If all brokers are down, bootstrap from their previous addresses, so that the client waits
     // for one of them to be restarted.
-    const brokers = this.#nodes.size > 0 ? this.bootstrapServers : [...this.#places.keys()]
+    const brokers =
+      this.#nodes.size > 0 ? this.bootstrapServers : [...this.#brokerIdsByAddress.keys()]
     const env = { network: this.#inProcessNetwork, ...options.env }
     return new client.Kafka({ ...options, brokers, env }, this.#clients)
   }
@@ -222,13 +203,13 @@ export class Cluster implements AsyncDisposable {
 
   /** Shuts one broker down gracefully, after transferring its partition leaderships. */
   async stop(brokerId: number): Promise<void> {
-    const node = await this.#take(brokerId)
+    const node = await this.#removeForStop(brokerId)
     await node?.stop('alone')
   }
 
   /** Kills one broker immediately, like a crash. It is not restarted automatically. */
   async kill(brokerId: number): Promise<void> {
-    const node = await this.#take(brokerId)
+    const node = await this.#removeForStop(brokerId)
     await node?.kill()
   }
 
@@ -371,7 +352,7 @@ export class Cluster implements AsyncDisposable {
     const nodes = [...this.#nodes.values()]
     this.#nodes.clear()
     await Promise.all(nodes.map(node => node.stop('all')))
-    await Promise.all(this.#ending.values())
+    await Promise.all(this.#cleanups.values())
   }
 
   async #launch(brokerId: number): Promise<void> {
@@ -382,7 +363,7 @@ export class Cluster implements AsyncDisposable {
   }
 
   async #startNode(brokerId: number): Promise<void> {
-    await this.#ending.get(brokerId)
+    await this.#cleanups.get(brokerId)
     const options = this.#nextOptions.get(brokerId) ?? this.#optionsOf(brokerId)
     const early: Error[] = []
     const launched = { ...options, runId: this.#runId }
@@ -404,7 +385,7 @@ export class Cluster implements AsyncDisposable {
     }))
     this.#options.set(brokerId, { ...options, listeners })
     const advertised = this.brokers.find(each => each.brokerId === brokerId)
-    this.#places.set(`${advertised?.host}:${advertised?.port}`, brokerId)
+    this.#brokerIdsByAddress.set(`${advertised?.host}:${advertised?.port}`, brokerId)
     if (this.#nextOptions.get(brokerId) === options) this.#nextOptions.delete(brokerId)
     if (this.faults.areAny) await node.setFaults(this.faults.of(brokerId))
     this.#supervisor?.started(brokerId)
@@ -419,7 +400,7 @@ export class Cluster implements AsyncDisposable {
     this.#nodes.delete(brokerId)
     // The failure is already recorded, so errors during cleanup are ignored.
     const ended = node.kill().catch(() => undefined)
-    this.#ending.set(brokerId, ended)
+    this.#cleanups.set(brokerId, ended)
     this.#supervisor?.recordCrash(brokerId, error)
   }
 
@@ -431,7 +412,7 @@ export class Cluster implements AsyncDisposable {
         return
       } catch (error) {
         this.#assertOpen('wait for the brokers')
-        if (node !== undefined && this.#taken.has(node)) return
+        if (node !== undefined && this.#stoppedOnRequest.has(node)) return
         if (this.#supervisor === undefined) throw error
         await this.#supervisor.nextStart(brokerId)
       }
@@ -456,17 +437,17 @@ export class Cluster implements AsyncDisposable {
 
   #brokerIdAt(address: Address): number | undefined {
     if (address.kind !== 'tcp') return undefined
-    const brokerId = this.#places.get(`${address.host}:${address.port}`)
+    const brokerId = this.#brokerIdsByAddress.get(`${address.host}:${address.port}`)
     return brokerId !== undefined && this.#nodes.has(brokerId) ? brokerId : undefined
   }
 
   /** Detaches a node for stopping. Returns undefined if it has crashed and awaits a restart. */
-  async #take(brokerId: number): Promise<NodeHandle | undefined> {
+  async #removeForStop(brokerId: number): Promise<NodeHandle | undefined> {
     const wasBroken = await this.#supervisor?.release(brokerId)
     if (wasBroken && !this.#nodes.has(brokerId)) return undefined
     const node = this.#running(brokerId)
     this.#nodes.delete(brokerId)
-    this.#taken.add(node)
+    this.#stoppedOnRequest.add(node)
     return node
   }
 

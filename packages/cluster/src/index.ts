@@ -1,7 +1,8 @@
 // @klamm/cluster: a cluster of brokers in one process.
 
+export type { BrokerAddress } from './broker-address.ts'
 export type { SocketFactory, SocketRequest } from './clients/process-socket.ts'
-export { type BrokerAddress, Cluster } from './cluster.ts'
+export { Cluster } from './cluster.ts'
 export type { AnswerFault } from './faults/fault.ts'
 export type { Fault, Faults } from './faults/faults.ts'
 export type { HealthPage } from './metrics/routes.ts'

@@ -7,7 +7,7 @@ import { type Random, uuidFrom } from '@klamm/base'
 import { ConfigError } from '@klamm/base/env'
 import { systemRandom, systemSecrets } from '@klamm/base/node'
 import type { UserCredential } from '@klamm/broker'
-import { shifted } from './config/listeners.ts'
+import { withPortOffset } from './config/listeners.ts'
 import { ClusterDirectory } from './directory/cluster-directory.ts'
 import { type ClusterRecord, hostFor, newRecord } from './directory/cluster-record.ts'
 import { markFirstStart } from './directory/first-start.ts'
@@ -17,7 +17,7 @@ import { emptiestZone } from './plan.ts'
 import type { CheckedSpec } from './spec.ts'
 
 /** Where the cluster's membership (`ClusterRecord`) and the brokers' data are stored. */
-interface Place {
+interface ClusterStorage {
   /** The directory, or undefined if everything is kept in memory. */
   readonly path: string | undefined
   readonly save: (record: ClusterRecord) => Promise<void>
@@ -25,15 +25,20 @@ interface Place {
 
 export class Members {
   #spec: CheckedSpec
-  readonly #place: Place
+  readonly #storage: ClusterStorage
   readonly #random: Random
   /** The initial users of a new cluster. */
   #firstUsers: readonly UserCredential[] = []
   #record: ClusterRecord
 
-  private constructor(spec: CheckedSpec, place: Place, record: ClusterRecord, random: Random) {
+  private constructor(
+    spec: CheckedSpec,
+    place: ClusterStorage,
+    record: ClusterRecord,
+    random: Random,
+  ) {
     this.#spec = spec
-    this.#place = place
+    this.#storage = place
     this.#record = record
     this.#random = random
   }
@@ -78,7 +83,7 @@ export class Members {
 
   /** The start options of each broker. */
   options(): NodeOptions[] {
-    const { path } = this.#place
+    const { path } = this.#storage
     const { clusterId, brokers } = this.#record
     const { listeners, durability, config, logLevel, slowRequestMs, heapMiB } = this.#spec
     const voters = brokers
@@ -93,7 +98,7 @@ export class Members {
       contacts: brokers.map(broker => broker.brokerId),
       listeners:
         host === undefined
-          ? shifted(listeners, brokerId - 1)
+          ? withPortOffset(listeners, brokerId - 1)
           : listeners.map(plan => ({ ...plan, host })),
       firstUsers: this.#firstUsers,
       dataDirectory: path === undefined ? undefined : directoryOf(path, brokerId),
@@ -124,7 +129,7 @@ export class Members {
       isVoter: false,
       host: hostFor(home, this.#spec, brokers),
     }
-    const { path } = this.#place
+    const { path } = this.#storage
     if (path !== undefined) await markFirstStart(directoryOf(path, brokerId))
     await this.#change({ brokers: [...brokers, member], nextBrokerId: brokerId + 1 })
     const added = this.options().at(-1)
@@ -137,13 +142,13 @@ export class Members {
     const { brokers, nextBrokerId } = this.#record
     const left = brokers.filter(broker => broker.brokerId !== brokerId)
     await this.#change({ brokers: left, nextBrokerId })
-    const { path } = this.#place
+    const { path } = this.#storage
     if (path !== undefined) await rm(directoryOf(path, brokerId), { recursive: true, force: true })
   }
 
   async #change(change: Pick<ClusterRecord, 'brokers' | 'nextBrokerId'>): Promise<void> {
     const changed = { ...this.#record, ...change }
-    await this.#place.save(changed)
+    await this.#storage.save(changed)
     this.#record = changed
   }
 }

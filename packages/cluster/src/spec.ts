@@ -8,7 +8,7 @@ import { z } from 'zod'
 import { levelOf } from './config/application-logger.ts'
 import { defaultConfig } from './config/config-defaults.ts'
 import { checkedConfig } from './config/config-names.ts'
-import { checkedListeners, shifted } from './config/listeners.ts'
+import { checkedListeners, withPortOffset } from './config/listeners.ts'
 import { areOverlapping, firstAddress, sizeOf } from './config/subnet.ts'
 
 /** Where brokers run: in this event loop, or each in a worker thread or a process of its own. */
@@ -117,7 +117,7 @@ export function checkSpec(spec: ClusterSpec): CheckedSpec {
   // Validate the listeners once for each host, because listeners that are valid on one host may be
   // invalid on another.
   const [listeners = []] = hosts.map(host => listenersOf(said, { ...data, host }))
-  for (const { port } of shifted(listeners, subnets === undefined ? brokers - 1 : 0)) {
+  for (const { port } of withPortOffset(listeners, subnets === undefined ? brokers - 1 : 0)) {
     if (port > 65_535) {
       const problem = `${brokers} brokers need consecutive ports up to ${port}, but the maximum is 65535`
       throw new ConfigError(`port: ${problem}; choose a port of at most ${65_536 - brokers}`)

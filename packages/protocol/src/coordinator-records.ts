@@ -17,7 +17,7 @@ import {
 import { decodeVersioned, encodeVersioned } from './versioned.ts'
 
 /** The first tag of Klamm-specific fields, far above the tags that Kafka uses. */
-const ownTag = 10_000
+const firstKlammTag = 10_000
 
 /** Brokers before Kafka 0.9 wrote key v0, which has its own value layout. Later ones write v1. */
 export const OffsetCommitKey = dataSchema({
@@ -48,7 +48,7 @@ export const OffsetCommitValue = dataSchema({
     /** The zero uuid when unknown. */
     topicId: uuid({ since: 4, tag: 0 }),
     /** Klamm-specific, ignored by Kafka's tools: stores `expireTimestamp` in v4, which lacks it. */
-    taggedExpireTimestamp: int64({ since: 4, tag: ownTag, default: -1 }),
+    taggedExpireTimestamp: int64({ since: 4, tag: firstKlammTag, default: -1 }),
   },
 })
 
@@ -94,12 +94,12 @@ export const GroupMetadataValue = dataSchema({
        * each with its metadata. An empty list means that the member supports only the group's
        * selected assignor.
        */
-      protocols: array({ name: string(), metadata: bytes() }, { since: 4, tag: ownTag }),
+      protocols: array({ name: string(), metadata: bytes() }, { since: 4, tag: firstKlammTag }),
       /**
        * Klamm-specific. If the member runs in the same process as an embedded cluster, this id
        * identifies the period from that cluster's start to its stop. Empty for other members.
        */
-      runId: string({ since: 4, tag: ownTag + 1 }),
+      runId: string({ since: 4, tag: firstKlammTag + 1 }),
     }),
   },
 })

@@ -99,7 +99,7 @@ export interface FrameReaderOptions {
 
 /** Chunks smaller than this are coalesced, to avoid keeping one object per tiny chunk. */
 const smallChunkBytes = 4096
-const gatheringBytes = 16 * 1024
+const coalescingBufferBytes = 16 * 1024
 
 /**
  * The maximum number of bytes that `room()` allocates for a frame before its data arrives: enough
@@ -112,8 +112,8 @@ const maxPreallocatedBytes = 32 * 1024 * 1024
  * undefined. A frame within one chunk is a view of that chunk. Unless `room()` is used, memory
  * grows only with the bytes received, never with the length that a peer declares.
  *
- * Invariant: `#gathering` is a buffer owned by the reader, filled up to `#gatheredBytes`. The
- * filled part is never overwritten, because returned frames may be views of it.
+ * Invariant: `#coalescingBuffer` is a buffer owned by the reader, filled up to `#coalescedBytes`.
+ * The filled part is never overwritten, because returned frames may be views of it.
  */
 export class FrameReader {
   /** Maximum frame size, excluding the length prefix. */
@@ -128,10 +128,13 @@ export class FrameReader {
    * The buffer into which small chunks are coalesced. The last chunk, if any, ends where the filled
    * part of this buffer ends.
    */
-  #gathering: Buffer | undefined
-  #gatheredBytes = 0
-  /** Set once `room()` is called. The unused part of `#gathering` is then reserved for `room()`. */
-  #givesRoom = false
+  #coalescingBuffer: Buffer | undefined
+  #coalescedBytes = 0
+  /**
+   * Set once `room()` is called. The unused part of `#coalescingBuffer` is then reserved for
+   * `room()`.
+   */
+  #usesDirectReads = false
 
   constructor(options: FrameReaderOptions = {}) {
     this.maxFrameBytes = options.maxFrameBytes ?? defaultMaxFrameBytes
@@ -153,27 +156,27 @@ export class FrameReader {
    * undefined, so that a large frame gets a buffer of its own and arrives in few reads.
    */
   room(): Uint8Array {
-    this.#givesRoom = true
-    let block = this.#gathering
+    this.#usesDirectReads = true
+    let block = this.#coalescingBuffer
     let neededBytes = this.#frameBytes < 0 ? smallChunkBytes : Math.max(1, this.#missingBytes)
     // A buffer this large is already at the current allocation limit, so fill it completely before
     // allocating a larger one.
     if (block !== undefined && block.length >= maxPreallocatedBytes) neededBytes = 1
-    if (block === undefined || block.length - this.#gatheredBytes < neededBytes) {
+    if (block === undefined || block.length - this.#coalescedBytes < neededBytes) {
       block = this.#newBlock()
     }
-    return block.subarray(this.#gatheredBytes)
+    return block.subarray(this.#coalescedBytes)
   }
 
   /** Adds a received chunk, which the caller must not modify afterwards. */
   push(chunk: Uint8Array): void {
     if (chunk.byteLength === 0) return
     this.#bufferedBytes += chunk.byteLength
-    if (this.#isFromRoom(chunk)) this.#filled(chunk.byteLength)
-    else if (this.#chunks.length > 0 && chunk.byteLength < smallChunkBytes) this.#gather(chunk)
+    if (this.#isFromRoom(chunk)) this.#extendLastChunk(chunk.byteLength)
+    else if (this.#chunks.length > 0 && chunk.byteLength < smallChunkBytes) this.#coalesce(chunk)
     else {
       this.#chunks.push(chunk)
-      this.#gathering = undefined
+      this.#coalescingBuffer = undefined
     }
   }
 
@@ -199,7 +202,7 @@ export class FrameReader {
     this.#bufferedBytes = 0
     this.#frameBytes = -1
     this.#drop(this.#chunks.length)
-    this.#gathering = undefined
+    this.#coalescingBuffer = undefined
   }
 
   get #missingBytes(): number {
@@ -216,31 +219,31 @@ export class FrameReader {
   }
 
   #isFromRoom(chunk: Uint8Array): boolean {
-    const block = this.#gathering
-    if (!this.#givesRoom || block === undefined || chunk.buffer !== block.buffer) return false
-    return chunk.byteOffset === block.byteOffset + this.#gatheredBytes
+    const block = this.#coalescingBuffer
+    if (!this.#usesDirectReads || block === undefined || chunk.buffer !== block.buffer) return false
+    return chunk.byteOffset === block.byteOffset + this.#coalescedBytes
   }
 
   /** Appends a small chunk to the unused part of the coalescing buffer. */
-  #gather(chunk: Uint8Array): void {
-    let block = this.#gathering
-    if (block === undefined || this.#gatheredBytes + chunk.byteLength > block.byteLength) {
-      block = Buffer.allocUnsafeSlow(gatheringBytes)
-      this.#gathering = block
-      this.#gatheredBytes = 0
+  #coalesce(chunk: Uint8Array): void {
+    let block = this.#coalescingBuffer
+    if (block === undefined || this.#coalescedBytes + chunk.byteLength > block.byteLength) {
+      block = Buffer.allocUnsafeSlow(coalescingBufferBytes)
+      this.#coalescingBuffer = block
+      this.#coalescedBytes = 0
       this.#chunks.push(block.subarray(0, 0))
     }
-    block.set(chunk, this.#gatheredBytes)
-    this.#filled(chunk.byteLength)
+    block.set(chunk, this.#coalescedBytes)
+    this.#extendLastChunk(chunk.byteLength)
   }
 
-  /** Creates or extends the last chunk with the next `byteLength` bytes of `#gathering`. */
-  #filled(byteLength: number): void {
-    const block = this.#gathering as Buffer
+  /** Creates or extends the last chunk with the next `byteLength` bytes of `#coalescingBuffer`. */
+  #extendLastChunk(byteLength: number): void {
+    const block = this.#coalescingBuffer as Buffer
     const last = this.#chunks.at(-1)
-    const start = last === undefined ? this.#gatheredBytes : last.byteOffset - block.byteOffset
-    this.#gatheredBytes += byteLength
-    this.#chunks[Math.max(0, this.#chunks.length - 1)] = block.subarray(start, this.#gatheredBytes)
+    const start = last === undefined ? this.#coalescedBytes : last.byteOffset - block.byteOffset
+    this.#coalescedBytes += byteLength
+    this.#chunks[Math.max(0, this.#chunks.length - 1)] = block.subarray(start, this.#coalescedBytes)
   }
 
   /**
@@ -251,15 +254,15 @@ export class FrameReader {
     const bytes = this.#bufferedBytes
     const neededBytes = this.#missingBytes > 0 ? this.#frameBytes : bytes + smallChunkBytes
     const allowedBytes = Math.max(maxPreallocatedBytes, 2 * bytes)
-    const size = Math.max(gatheringBytes, Math.min(neededBytes, allowedBytes))
+    const size = Math.max(coalescingBufferBytes, Math.min(neededBytes, allowedBytes))
     const block = Buffer.allocUnsafeSlow(size)
     if (bytes > 0) {
       this.#copyTo(block, bytes)
       this.#chunks = [block.subarray(0, bytes)]
     }
     this.#headOffset = 0
-    this.#gathering = block
-    this.#gatheredBytes = bytes
+    this.#coalescingBuffer = block
+    this.#coalescedBytes = bytes
     return block
   }
 
@@ -314,7 +317,7 @@ export class FrameReader {
       return
     }
     this.#chunks = []
-    const isLeft = this.#givesRoom && this.#gatheredBytes !== this.#gathering?.length
-    if (!isLeft) this.#gathering = undefined
+    const isLeft = this.#usesDirectReads && this.#coalescedBytes !== this.#coalescingBuffer?.length
+    if (!isLeft) this.#coalescingBuffer = undefined
   }
 }

@@ -110,7 +110,7 @@ export class Reader {
     const start = this.#offset
     let value = 0
     for (let shift = 0; shift < 35; shift += 7) {
-      if (this.#offset >= this.#end) throw this.#short(1)
+      if (this.#offset >= this.#end) throw this.#truncatedError(1)
       const byte = bytes[this.#offset++] as number
       if (shift === 28 && byte > 0x0f) break
       value |= (byte & 0x7f) << shift
@@ -177,7 +177,7 @@ export class Reader {
    * the previous limit, which the caller passes to `leave`.
    */
   enter(byteLength: number): number {
-    if (byteLength > this.#end - this.#offset) throw this.#short(byteLength)
+    if (byteLength > this.#end - this.#offset) throw this.#truncatedError(byteLength)
     const outerEnd = this.#end
     this.#end = this.#offset + byteLength
     return outerEnd
@@ -207,12 +207,12 @@ export class Reader {
   /** Consumes the next `byteLength` bytes and returns their offset. */
   #take(byteLength: number): number {
     const at = this.#offset
-    if (byteLength > this.#end - at) throw this.#short(byteLength)
+    if (byteLength > this.#end - at) throw this.#truncatedError(byteLength)
     this.#offset = at + byteLength
     return at
   }
 
-  #short(wanted: number): DecodeError {
+  #truncatedError(wanted: number): DecodeError {
     return new DecodeError(`expected ${wanted} bytes, only ${this.remaining} left`, this.#offset)
   }
 }

@@ -112,7 +112,7 @@ export class Writer {
   bytes(value: Uint8Array): void {
     const length = value.byteLength
     if (length >= minBytesByReference && this.#openParts === 0) {
-      this.#cut()
+      this.#emitChunk()
       this.#chunks.push(value)
       this.#chunkBytes += length
       return
@@ -148,7 +148,7 @@ export class Writer {
   /** Returns all chunks in order. The writer must not be used afterwards. */
   finish(): Uint8Array[] {
     assert(this.#openParts === 0, 'finish() was called between openPart() and closePart()')
-    this.#cut()
+    this.#emitChunk()
     return this.#chunks
   }
 
@@ -188,7 +188,7 @@ export class Writer {
   }
 
   /** Turns the bytes written so far into a chunk. */
-  #cut(): void {
+  #emitChunk(): void {
     if (this.#offset === this.#start) return
     this.#chunks.push(this.#block.subarray(this.#start, this.#offset))
     this.#chunkBytes += this.#offset - this.#start

@@ -35,7 +35,7 @@ export function appendOwn(core: RaftCore, body: EntryBody): LogPosition {
   leadership.needsBroadcast = true
   if (entry.kind === 'config') {
     core.membership.appended(entry)
-    followVoters(core, leadership, position.index - 1)
+    trackVoters(core, leadership, position.index - 1)
     // If this entry removes a voter, a majority of the remaining voters may already have some of
     // the uncommitted entries.
     maybeCommit(core)
@@ -47,7 +47,7 @@ export function appendOwn(core: RaftCore, body: EntryBody): LogPosition {
  * Starts replicating to every current voter. The leader also continues to replicate to a removed
  * voter, which becomes an observer.
  */
-export function followVoters(core: RaftCore, leadership: Leadership, lastIndex: LogIndex): void {
+export function trackVoters(core: RaftCore, leadership: Leadership, lastIndex: LogIndex): void {
   for (const voter of core.membership.voters) {
     if (!sameVoter(voter, core.id)) leadership.follow(voter, lastIndex, core.nowMs)
   }
@@ -88,7 +88,7 @@ export function maybeCommit(core: RaftCore): void {
   if (!hadCommitted && core.hasCommittedInTerm) leadership.reads.startPostponed(index)
   const { membership } = core
   if (rules.mustRetire(membership.isVoter(core.id), membership.index <= index)) {
-    retire(core, leadership)
+    stepDownAfterRemoval(core, leadership)
   }
 }
 
@@ -97,7 +97,7 @@ export function maybeCommit(core: RaftCore): void {
  * asks the most up-to-date voter to campaign (avoiding an election timeout), and becomes an
  * observer.
  */
-function retire(core: RaftCore, leadership: Leadership): void {
+function stepDownAfterRemoval(core: RaftCore, leadership: Leadership): void {
   sendAppendsToAll(core, leadership)
   const successor = mostUpToDate(core, leadership)
   if (successor !== undefined) core.send(successor, { kind: 'timeoutNow', term: core.term })

@@ -18,7 +18,7 @@ export function startPreVote(core: RaftCore): void {
   core.mayFollowHint = true
   core.votes.clear()
   resetElectionTimer(core)
-  const { index, term } = ownEnd(core)
+  const { index, term } = lastLogPosition(core)
   for (const voter of otherVoters(core)) {
     core.send(voter, {
       kind: 'preVote',
@@ -64,7 +64,7 @@ export function campaign(core: RaftCore, options: { readonly transfer: boolean }
 }
 
 function requestVote(core: RaftCore, voter: VoterId, transfer: boolean): void {
-  const { index, term } = ownEnd(core)
+  const { index, term } = lastLogPosition(core)
   core.send(voter, { kind: 'vote', term: core.term, lastIndex: index, lastTerm: term, transfer })
 }
 
@@ -86,7 +86,7 @@ export function onPreVote(core: RaftCore, from: VoterId, message: PreVote): void
   const granted =
     message.term >= core.term &&
     !rules.isDisruptive(core.hasLeaderContact, false) &&
-    rules.isUpToDate(end, ownEnd(core))
+    rules.isUpToDate(end, lastLogPosition(core))
   core.send(from, {
     kind: 'preVoteResponse',
     term: core.term,
@@ -113,7 +113,7 @@ export function onVote(core: RaftCore, from: VoterId, message: Vote): void {
     message.term === core.term &&
     core.leader === undefined &&
     rules.mayVoteFor(core.votedFor, from) &&
-    rules.isUpToDate(end, ownEnd(core))
+    rules.isUpToDate(end, lastLogPosition(core))
   if (granted) {
     core.votedFor = from
     resetElectionTimer(core)
@@ -148,7 +148,7 @@ function countVote(core: RaftCore, from: VoterId, granted: boolean): void {
   else becomeLeader(core)
 }
 
-function ownEnd(core: RaftCore): LogPosition {
+function lastLogPosition(core: RaftCore): LogPosition {
   return { term: core.log.lastTerm, index: core.log.lastIndex }
 }
 

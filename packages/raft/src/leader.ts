@@ -1,7 +1,7 @@
 // Leader behaviour: appends the first entry of a term, handles follower responses, sends
 // heartbeats, and steps down when it loses contact with a majority.
 
-import { appendOwn, type EntryBody, followVoters, maybeCommit, voterValues } from './commit.ts'
+import { appendOwn, type EntryBody, maybeCommit, trackVoters, voterValues } from './commit.ts'
 import type { RaftCore } from './core.ts'
 import { Leadership } from './leadership.ts'
 import type {
@@ -12,7 +12,7 @@ import type {
 } from './message.ts'
 import type { Progress } from './progress.ts'
 import { quorumValue } from './quorum.ts'
-import { commitReads } from './reads.ts'
+import { confirmReads } from './reads.ts'
 import {
   appendAccepted,
   appendRejected,
@@ -37,7 +37,7 @@ export function becomeLeader(core: RaftCore): void {
   for (const entry of log.entriesFrom(log.commitIndex + 1)) {
     leadership.uncommittedBytes += entryBytes(entry)
   }
-  followVoters(core, leadership, lastIndex)
+  trackVoters(core, leadership, lastIndex)
   appendOwn(core, firstEntry(core))
 }
 
@@ -75,7 +75,7 @@ export function onHeartbeatResponse(
   if (progress === undefined || core.leadership === undefined) return
   const round = Math.min(message.round, core.leadership.reads.round)
   progress.ackedRound = Math.max(progress.ackedRound, round)
-  commitReads(core)
+  confirmReads(core)
   retryAppends(core, progress)
 }
 
@@ -119,7 +119,7 @@ export function flushLeader(core: RaftCore): void {
   if (leadership.reads.needsRound) {
     leadership.reads.beginRound()
     broadcastHeartbeat(core, leadership)
-    commitReads(core)
+    confirmReads(core)
   }
   if (leadership.needsBroadcast) {
     leadership.needsBroadcast = false

@@ -13,18 +13,18 @@ import {
   type VoterId,
 } from './types.ts'
 
-interface Placed {
+interface ConfigurationAtIndex {
   readonly index: LogIndex
   readonly configuration: Configuration
 }
 
 export class Membership {
   /** The configuration at the snapshot, then the ones in the log after it, oldest first. */
-  #placed: Placed[]
+  #configurations: ConfigurationAtIndex[]
 
   constructor(state: PersistedState) {
     const { snapshot, entries } = state
-    this.#placed = [{ index: snapshot.index, configuration: snapshot.configuration }]
+    this.#configurations = [{ index: snapshot.index, configuration: snapshot.configuration }]
     for (const entry of entries) if (entry.index > snapshot.index) this.appended(entry)
   }
 
@@ -53,40 +53,42 @@ export class Membership {
   isElectable(id: VoterId, commitIndex: LogIndex): boolean {
     if (this.isVoter(id)) return true
     if (this.index <= commitIndex) return false
-    const certain = this.#placed.findLastIndex(placed => placed.index <= commitIndex)
-    return this.#placed
+    const certain = this.#configurations.findLastIndex(placed => placed.index <= commitIndex)
+    return this.#configurations
       .slice(Math.max(0, certain))
       .some(placed => placed.configuration.voters.some(voter => sameVoter(voter, id)))
   }
 
   /** The configuration active at `index`, which must not precede the snapshot. */
   at(index: LogIndex): Configuration {
-    const placed = this.#placed.findLast(candidate => candidate.index <= index)
+    const placed = this.#configurations.findLast(candidate => candidate.index <= index)
     return present(placed, 'cannot look up a configuration before the snapshot index').configuration
   }
 
   appended(entry: Entry): void {
     if (entry.kind !== 'config') return
-    this.#placed.push({ index: entry.index, configuration: entry.configuration })
+    this.#configurations.push({ index: entry.index, configuration: entry.configuration })
   }
 
   truncatedFrom(index: LogIndex): void {
-    this.#placed = this.#placed.filter((placed, i) => i === 0 || placed.index < index)
+    this.#configurations = this.#configurations.filter(
+      (placed, i) => i === 0 || placed.index < index,
+    )
   }
 
   /** Drops the configurations superseded by a snapshot at `index`. */
   compactedTo(index: LogIndex): void {
     const configuration = this.at(index)
-    const later = this.#placed.filter(placed => placed.index > index)
-    this.#placed = [{ index, configuration }, ...later]
+    const later = this.#configurations.filter(placed => placed.index > index)
+    this.#configurations = [{ index, configuration }, ...later]
   }
 
   restored(configuration: Configuration, index: LogIndex): void {
-    this.#placed = [{ index, configuration }]
+    this.#configurations = [{ index, configuration }]
   }
 
-  get #last(): Placed {
-    return present(this.#placed.at(-1), 'the list of Raft configurations is empty')
+  get #last(): ConfigurationAtIndex {
+    return present(this.#configurations.at(-1), 'the list of Raft configurations is empty')
   }
 }
 

@@ -12,7 +12,7 @@ import { anyDirectory, sameVoter, type VoterId } from './types.ts'
  * Sends an `observe` message to the next known node, in round-robin order. Called when an observer
  * has no contact with a leader.
  */
-export function announce(core: RaftCore): void {
+export function searchForLeader(core: RaftCore): void {
   // The target may be down too, so try the next node after a short delay.
   const { heartbeatMs } = core.config
   core.electionDeadlineMs = core.nowMs + 2 * heartbeatMs + core.random.below(heartbeatMs)

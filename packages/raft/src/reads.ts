@@ -20,7 +20,7 @@ export function requestRead(core: RaftCore, requestId: number): ReadIndexResult 
   return { ok: true }
 }
 
-export function commitReads(core: RaftCore): void {
+export function confirmReads(core: RaftCore): void {
   const { leadership, rules } = core
   if (leadership === undefined) return
   const { reads } = leadership

@@ -3,7 +3,7 @@
 import type { RaftCore } from './core.ts'
 import { startPreVote } from './election.ts'
 import { tickLeader } from './leader.ts'
-import { announce } from './observers.ts'
+import { searchForLeader } from './observers.ts'
 
 export function tick(core: RaftCore): void {
   if (core.role === 'unreadable') return
@@ -12,7 +12,7 @@ export function tick(core: RaftCore): void {
     return
   }
   if (core.nowMs < core.electionDeadlineMs) return
-  if (core.role === 'observer') announce(core)
+  if (core.role === 'observer') searchForLeader(core)
   else startPreVote(core)
 }
 

@@ -121,7 +121,7 @@ export class SimDisk {
   #stalledUntilMs = 0
   #dropsFlushes = false
   /** Space used by other programs on the machine. */
-  #foreignBytes = 0
+  #otherProgramsBytes = 0
   #owner: Gate | undefined
 
   constructor(scheduler: Scheduler, random: Random, options: Partial<DiskOptions> = {}) {
@@ -161,7 +161,7 @@ export class SimDisk {
   }
 
   get freeBytes(): number {
-    return Math.max(0, this.#options.capacityBytes - this.#foreignBytes - this.usedBytes)
+    return Math.max(0, this.#options.capacityBytes - this.#otherProgramsBytes - this.usedBytes)
   }
 
   /**
@@ -174,7 +174,7 @@ export class SimDisk {
       capacityBytes < Number.POSITIVE_INFINITY,
       'a disk must have a finite capacity to be filled',
     )
-    this.#foreignBytes = Math.max(0, capacityBytes - this.usedBytes - freeBytes)
+    this.#otherProgramsBytes = Math.max(0, capacityBytes - this.usedBytes - freeBytes)
   }
 
   get names(): readonly string[] {

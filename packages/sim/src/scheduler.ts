@@ -14,12 +14,12 @@ interface Event extends Timer {
  * Cancelled events are purged from the heap once their number reaches both this minimum and half of
  * the heap's size.
  */
-const maxCancelledBeforeCleaning = 1_000
+const minCancelledToPurge = 1_000
 
 /**
  * Maximum number of `setImmediate` callbacks queued at once. Node runs all microtasks between them.
  */
-const maxTurnsAhead = 256
+const maxQueuedImmediates = 256
 
 /** Runs events deterministically: by time, then in the order they were scheduled. */
 export class Scheduler {
@@ -163,7 +163,7 @@ export class Scheduler {
       else reject(failure.error)
     }
     const queueTurns = (): void => {
-      batch = Math.min(maxTurnsAhead, batch * 2)
+      batch = Math.min(maxQueuedImmediates, batch * 2)
       turnsAhead = batch
       for (let i = 0; i < batch; i++) setImmediate(turn)
     }
@@ -195,7 +195,7 @@ export class Scheduler {
     if (event.isCancelled) return
     event.isCancelled = true
     this.#cancelledCount += 1
-    if (this.#cancelledCount < maxCancelledBeforeCleaning) return
+    if (this.#cancelledCount < minCancelledToPurge) return
     if (this.#cancelledCount * 2 < this.#heap.size) return
     this.#heap.retain(kept => !kept.isCancelled)
     this.#cancelledCount = 0

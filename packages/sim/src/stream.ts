@@ -56,7 +56,7 @@ export class SimStream implements ByteStream {
 
   // Outgoing state.
   #inFlight: Segment[] = []
-  #isArmed = false
+  #isArrivalScheduled = false
   #lastArrivalMs = 0
   #stalledSinceMs: number | undefined
   #queuedBytes = 0
@@ -89,7 +89,7 @@ export class SimStream implements ByteStream {
     return this.#options.node
   }
 
-  get #far(): SimStream {
+  get #peer(): SimStream {
     return present(this.#other, 'the stream has no other end: join() was not called')
   }
 
@@ -132,7 +132,7 @@ export class SimStream implements ByteStream {
     if (this.#state !== 'open' || !this.#options.gate.isAlive) return
     this.#state = 'ending'
     // Discard unread data, and count it as consumed so that the peer does not wait for it.
-    for (const chunk of this.#inbox.splice(0)) this.#far.#consumed(chunk.length)
+    for (const chunk of this.#inbox.splice(0)) this.#peer.#consumed(chunk.length)
     this.#send({ kind: 'end', arrivesMs: 0 })
     this.#deliverSoon()
   }
@@ -188,15 +188,15 @@ export class SimStream implements ByteStream {
     if (segment.kind === 'data') segment.arrivesMs += link.transferMs(totalBytes(segment.parts))
     this.#lastArrivalMs = segment.arrivesMs
     this.#inFlight.push(segment)
-    this.#arm()
+    this.#scheduleNextArrival()
   }
 
-  #arm(): void {
+  #scheduleNextArrival(): void {
     const first = this.#inFlight[0]
-    if (this.#isArmed || first === undefined) return
-    this.#isArmed = true
+    if (this.#isArrivalScheduled || first === undefined) return
+    this.#isArrivalScheduled = true
     this.#options.scheduler.at(first.arrivesMs, () => {
-      this.#isArmed = false
+      this.#isArrivalScheduled = false
       this.#arrive()
     })
   }
@@ -221,16 +221,16 @@ export class SimStream implements ByteStream {
       const segment = this.#inFlight[0]
       if (segment === undefined || segment.arrivesMs > scheduler.nowMs) break
       this.#inFlight.shift()
-      this.#far.#receive(segment, link)
+      this.#peer.#receive(segment, link)
     }
-    this.#arm()
+    this.#scheduleNextArrival()
   }
 
   #stall(): void {
     const { link, plane, scheduler, stallLimitMs } = this.#options
-    this.#isArmed = true
+    this.#isArrivalScheduled = true
     link.whenOpen(plane, () => {
-      this.#isArmed = false
+      this.#isArrivalScheduled = false
       this.#arrive()
     })
     if (this.#stalledSinceMs !== undefined) return
@@ -261,7 +261,7 @@ export class SimStream implements ByteStream {
   #breakBoth(reason: string): void {
     this.#inFlight = []
     this.break(reason, 0)
-    this.#far.break(reason, 0)
+    this.#peer.break(reason, 0)
   }
 
   #receive(segment: Segment, link: Link): void {
@@ -269,7 +269,7 @@ export class SimStream implements ByteStream {
       // A closed end does not acknowledge data, so the sender times out unless it closes first.
       const { stallLimitMs } = this.#options
       if (segment.kind === 'data')
-        this.#far.break('connection timed out: the peer is closed', stallLimitMs)
+        this.#peer.break('connection timed out: the peer is closed', stallLimitMs)
       return
     }
     this.#record(segment)
@@ -280,7 +280,7 @@ export class SimStream implements ByteStream {
     } else if (segment.kind === 'end') {
       this.#closing ??= { error: undefined }
     } else if (this.#state === 'ending') {
-      for (const part of segment.parts) this.#far.#consumed(part.length)
+      for (const part of segment.parts) this.#peer.#consumed(part.length)
     } else {
       this.#inbox.push(...split(segment.parts, link))
     }
@@ -303,7 +303,7 @@ export class SimStream implements ByteStream {
     while (this.#state === 'open' && !this.#isPaused) {
       const chunk = this.#inbox.shift()
       if (chunk === undefined) break
-      this.#far.#consumed(chunk.length)
+      this.#peer.#consumed(chunk.length)
       handlers.onData(chunk)
     }
     const closing = this.#closing

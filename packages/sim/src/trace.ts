@@ -39,10 +39,10 @@ export class Trace {
   /** Records data received by a node on a connection. The text line shows a hash of the data. */
   data(nowMs: number, node: string, connection: string, parts: readonly Uint8Array[]): void {
     this.#mix(nowMs, node, 'data', connection)
-    for (const part of parts) mixEnds(this.#hash, part)
+    for (const part of parts) hashHeadAndTail(this.#hash, part)
     if (this.#keepLines === 0) return
     const own = new RollingHash()
-    for (const part of parts) mixEnds(own, part)
+    for (const part of parts) hashHeadAndTail(own, part)
     this.#keep(nowMs, node, 'data', `${connection} ${own.digest()}`)
   }
 
@@ -72,7 +72,7 @@ const endBytes = 48
 /**
  * Hashes only the length, head and tail: enough to distinguish frames without reading megabytes.
  */
-function mixEnds(hash: RollingHash, bytes: Uint8Array): void {
+function hashHeadAndTail(hash: RollingHash, bytes: Uint8Array): void {
   const { length } = bytes
   hash.u32(length)
   hash.bytes(bytes, 0, Math.min(length, endBytes))

@@ -59,7 +59,7 @@ export const iamMutations: readonly Mutation[] = [
     apply: () =>
       method(SaslMachine.prototype, 'authenticated', original => {
         return function ({ principal, validMs }, nowMs) {
-          const kept = this.hasOpened ? this.principal : principal
+          const kept = this.hasAuthenticated ? this.principal : principal
           return original.call(this, { principal: kept, validMs }, nowMs)
         }
       }),

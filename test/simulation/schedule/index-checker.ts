@@ -32,7 +32,7 @@ export function indexProblem(partition: Partition): string | undefined {
   const actual = (['waiting', 'blocked', 'dedup', 'move'] as const).flatMap(list =>
     index
       .list(list, Number.POSITIVE_INFINITY)
-      .filter(entry => entry.undecided === 0)
+      .filter(entry => entry.openTransactionRecords === 0)
       .map(
         ({ offset, dueMs }) => `${list === 'blocked' ? 'waiting' : list} ${offset} due ${dueMs}`,
       ),

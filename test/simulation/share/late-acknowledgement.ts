@@ -47,7 +47,7 @@ async function delayAcknowledgement(world: SimWorld): Promise<void> {
     return settle(consumer.joined())
   }
   const kafka = new Kafka({ brokers, env: world.node('operator').start() })
-  await settle(kafka.admin().createTopics({ topics: [{ topic, partitions: 1 }] }))
+  await settle(kafka.admin().createTopics({ topics: [{ topic, numPartitions: 1 }] }))
 
   const firstDelivery = Promise.withResolvers<void>()
   const delayRequests = (): void => {

@@ -38,7 +38,7 @@ export class LocalStream implements ByteStream {
   #unreportedClose: Closing | undefined
 
   private constructor(clock: Clock, remoteAddress: string) {
-    this.#nextTurn = new NextTurn(clock, () => this.#turn())
+    this.#nextTurn = new NextTurn(clock, () => this.#deliverQueued())
     this.remoteAddress = remoteAddress
   }
 
@@ -73,7 +73,7 @@ export class LocalStream implements ByteStream {
     if (bytes > 0) {
       this.#queuedBytes += bytes
       // Copy, because the receiver may modify the chunk.
-      this.#far.#receive(concatBytes(chunks))
+      this.#peer.#receive(concatBytes(chunks))
     }
     if (this.#queuedBytes < highMarkBytes) return true
     this.#mustDrain = true
@@ -93,31 +93,31 @@ export class LocalStream implements ByteStream {
     if (this.#state !== 'open') return
     this.#state = 'ending'
     this.#discardInbox()
-    this.#far.#closedByOther(undefined)
+    this.#peer.#closedByPeer(undefined)
     this.#nextTurn.schedule()
   }
 
   destroy(error?: Error): void {
     if (this.#state === 'closed') return
     this.#discardInbox()
-    this.#far.#closedByOther(new NetworkError('closed', 'connection reset by peer'))
+    this.#peer.#closedByPeer(new NetworkError('closed', 'connection reset by peer'))
     this.#close(error)
   }
 
-  get #far(): LocalStream {
+  get #peer(): LocalStream {
     return present(this.#other, 'the local stream is not connected to its other end')
   }
 
   #receive(chunk: Uint8Array): void {
     if (this.#state !== 'open') {
-      this.#far.#consumed(chunk.length)
+      this.#peer.#consumed(chunk.length)
       return
     }
     this.#inbox.push(chunk)
     this.#nextTurn.schedule()
   }
 
-  #closedByOther(error: Error | undefined): void {
+  #closedByPeer(error: Error | undefined): void {
     if (this.#state === 'closed') return
     if (error !== undefined) this.#discardInbox()
     this.#closing ??= { error }
@@ -128,7 +128,7 @@ export class LocalStream implements ByteStream {
    * Delivers the queued chunks. Chunks that arrive meanwhile wait for the next event loop
    * iteration, so other streams do not starve.
    */
-  #turn(): void {
+  #deliverQueued(): void {
     const handlers = this.#handlers
     if (handlers === undefined) return
     this.#deliver(handlers)
@@ -138,7 +138,7 @@ export class LocalStream implements ByteStream {
     }
     const closing = this.#closing
     if (this.#state !== 'closed' && closing !== undefined && this.#inbox.length === 0) {
-      if (closing.error === undefined) this.#far.#closedByOther(undefined)
+      if (closing.error === undefined) this.#peer.#closedByPeer(undefined)
       this.#close(closing.error)
     }
     const unreportedClose = this.#unreportedClose
@@ -152,14 +152,14 @@ export class LocalStream implements ByteStream {
       if (this.#state !== 'open' || this.#isPaused) return
       const chunk = this.#inbox.shift()
       if (chunk === undefined) return
-      this.#far.#consumed(chunk.length)
+      this.#peer.#consumed(chunk.length)
       handlers.onData(chunk)
     }
     if (this.#inbox.length > 0) this.#nextTurn.schedule()
   }
 
   #discardInbox(): void {
-    for (const chunk of this.#inbox.splice(0)) this.#far.#consumed(chunk.length)
+    for (const chunk of this.#inbox.splice(0)) this.#peer.#consumed(chunk.length)
   }
 
   #consumed(bytes: number): void {

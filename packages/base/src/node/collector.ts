@@ -50,7 +50,8 @@ export function collectByAllMemory(): void {
   setFlagsFromString(`--heap-growing-percent=${growthPercent}`)
   setFlagsFromString(`--scavenger-max-new-space-capacity-mb=${youngMb.ours}`)
   // V8 13 can free WebAssembly code twice, and abort the process, when a thread exits while another
-  // starts. Each thread runs WebAssembly if Node strips types, and that code is small enough to keep.
+  // starts. Each thread runs WebAssembly if Node strips types, and that code is small enough to
+  // keep.
   setFlagsFromString('--no-wasm-code-gc')
   const block = new ArrayBuffer(largestBlockBytes) as ArrayBuffer & { transfer(bytes: 0): unknown }
   block.transfer(0)

@@ -65,7 +65,7 @@ const readBufferBytes = 2 * 1024 * 1024
 export const learningRuns = 5
 
 /** The delay before the cache is saved. By then a broker has handled its first requests. */
-const keepAfterMs = 5_000
+const saveAfterMs = 5_000
 
 /**
  * Runs an ASCII CommonJS file, given its absolute path, and the sibling files it requires. Call
@@ -78,15 +78,15 @@ export function start(path: string): void {
     return
   }
   const files = new CompiledFiles(cachePathFor(path))
-  const keepEarly = (): void => files.keep(false)
+  const saveOnExit = (): void => files.keep(false)
   // Save the cache once, after a delay. If we waited until the process exits, V8 might already have
   // discarded the bytecode of functions that are no longer in use.
   const timer = setTimeout(() => {
-    process.off('exit', keepEarly)
+    process.off('exit', saveOnExit)
     files.keep(true)
-  }, keepAfterMs)
+  }, saveAfterMs)
   timer.unref()
-  process.once('exit', keepEarly)
+  process.once('exit', saveOnExit)
   files.load(path)
 }
 

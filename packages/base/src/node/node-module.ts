@@ -1,6 +1,6 @@
 // Built-in modules loaded lazily, because they slow startup.
 
-interface Late {
+interface LazyModules {
   readonly child_process: typeof import('node:child_process')
   readonly cluster: typeof import('node:cluster')
   readonly http: typeof import('node:http')
@@ -12,6 +12,6 @@ interface Late {
  * Loads the module on first use. `import` would load it at startup. For `node:http`, `import` would
  * also load the fetch and WebSocket clients, which take longer to load than everything else.
  */
-export function nodeModule<Name extends keyof Late>(name: Name): Late[Name] {
-  return process.getBuiltinModule(`node:${name}`) as Late[Name]
+export function nodeModule<Name extends keyof LazyModules>(name: Name): LazyModules[Name] {
+  return process.getBuiltinModule(`node:${name}`) as LazyModules[Name]
 }

@@ -27,7 +27,7 @@ export async function lockDirectory(directory: string): Promise<ProcessLock> {
   // Acquire the socket lock first, so that no lock file is created in a directory that another
   // process has locked with the socket alone.
   const path = lockPath(directory)
-  const server = (await tryLock(path)) ?? (await tryStale(path))
+  const server = (await tryLock(path)) ?? (await tryReplaceStaleLock(path))
   if (server === undefined) throw inUse()
   server.unref()
   stack.defer(() => released(server))
@@ -61,13 +61,13 @@ function tryLock(path: string): Promise<Server | undefined> {
  * Replaces a socket file that a killed process left behind. The file is considered stale if a
  * connection to it is refused.
  */
-async function tryStale(path: string): Promise<Server | undefined> {
-  if (path.startsWith('\0') || (await isAnswered(path))) return undefined
+async function tryReplaceStaleLock(path: string): Promise<Server | undefined> {
+  if (path.startsWith('\0') || (await acceptsConnections(path))) return undefined
   unlinkSync(path)
   return tryLock(path)
 }
 
-function isAnswered(path: string): Promise<boolean> {
+function acceptsConnections(path: string): Promise<boolean> {
   return new Promise(resolve => {
     const socket = createConnection({ path })
     socket.once('connect', () => {

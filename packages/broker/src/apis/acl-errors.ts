@@ -7,10 +7,11 @@ import type { Access } from '../security/authorization/access.ts'
  * Throws SECURITY_DISABLED if there is no authorizer, as Kafka does: unenforced ACLs would give a
  * false sense of security.
  */
-export function mustBeEnforced({ isEnforced }: Access): void {
+export function requireAuthorizer({ isEnforced }: Access): void {
   if (isEnforced) return
   const error: ErrorName = 'SECURITY_DISABLED'
   throw new KafkaError(error, 'No Authorizer is configured on the broker.')
 }
 
-export const unknownCode = 'Unknown resource type, pattern type, operation or permission type.'
+export const unknownCodeMessage =
+  'Unknown resource type, pattern type, operation or permission type.'

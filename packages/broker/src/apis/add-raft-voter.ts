@@ -4,7 +4,7 @@
 import { AddRaftVoter, type AddRaftVoterRequest, type AddRaftVoterResponse } from '@klamm/protocol'
 import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
-import { votersChanged } from './voters-changed.ts'
+import { votersChanged } from './voter-change.ts'
 
 type Needs = Pick<BrokerServices, 'clock' | 'clusterId' | 'changeVoters'>
 
@@ -12,7 +12,7 @@ export const addRaftVoter = handler({
   schema: AddRaftVoter,
   versions: [0, 1],
   runsOn: 'controller',
-  isRepeatable: false,
+  isIdempotent: false,
   handle(needs: Needs, { signal }, request: AddRaftVoterRequest): Promise<AddRaftVoterResponse> {
     const { clusterId, voterId: nodeId, voterDirectoryId: directoryId, timeoutMs } = request
     const change = { kind: 'addVoter', voter: { nodeId, directoryId } } as const

@@ -33,15 +33,19 @@ export async function alterResources<R extends Resource, Change>(
   const responses = resources.map((resource, index) => {
     const result = changes[index] === undefined ? undefined : results.next().value
     const { error, message } = result ?? invalidResource
-    return answer(resource, errorCodes[error], message)
+    return resourceResponse(resource, errorCodes[error], message)
   })
   return { throttleTimeMs: 0, responses }
 }
 
 export function refuseResources(resources: readonly Resource[], errorCode: number) {
-  return { throttleTimeMs: 0, responses: resources.map(each => answer(each, errorCode)) }
+  return { throttleTimeMs: 0, responses: resources.map(each => resourceResponse(each, errorCode)) }
 }
 
-function answer({ resourceType, resourceName }: Resource, errorCode: number, message?: string) {
+function resourceResponse(
+  { resourceType, resourceName }: Resource,
+  errorCode: number,
+  message?: string,
+) {
   return { errorCode, errorMessage: message ?? null, resourceType, resourceName }
 }

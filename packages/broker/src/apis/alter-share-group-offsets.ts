@@ -11,7 +11,7 @@ import {
 import type { Failure } from '../coordinator/group/core/consumer/types.ts'
 import type { StartOffset } from '../coordinator/share/share-groups.ts'
 import { handler } from '../request/handler.ts'
-import { firstTime } from './deduplicate.ts'
+import { firstOccurrenceFilter } from './deduplicate.ts'
 import type { BrokerServices } from './services.ts'
 import { failureOf, groupIdFailure, shareGroupsFailure } from './share-group-errors.ts'
 
@@ -26,7 +26,7 @@ export const alterShareGroupOffsets = handler({
     request: AlterShareGroupOffsetsRequest,
   ): Promise<AlterShareGroupOffsetsResponse> {
     const { groupId } = request
-    const isFirst = firstTime()
+    const isFirst = firstOccurrenceFilter()
     const offsets: StartOffset[] = []
     const responses = request.topics.map(({ topicName, partitions }) => {
       const topic = needs.metadata.image.topics.byName(topicName)

@@ -21,7 +21,7 @@ export const alterUserScramCredentials = handler({
   versions: [0, 0],
   runsOn: 'controller',
   // Not safe to retry: deleting a credential again fails with RESOURCE_NOT_FOUND.
-  isRepeatable: false,
+  isIdempotent: false,
   async handle(
     { controller, decoyKey }: Needs,
     _context,
@@ -29,7 +29,7 @@ export const alterUserScramCredentials = handler({
   ): Promise<AlterUserScramCredentialsResponse> {
     const alterations = [
       ...deletions.map(({ name, mechanism }): CredentialAlteration => {
-        return { user: name, mechanism: mechanismIn(mechanism) ?? '', credential: undefined }
+        return { user: name, mechanism: mechanismOfCode(mechanism) ?? '', credential: undefined }
       }),
       ...upsertions.map(upserted),
     ]
@@ -53,7 +53,7 @@ export const alterUserScramCredentials = handler({
 })
 
 /** The wire code of a mechanism is its 1-based position in `scramMechanisms`. */
-function mechanismIn(code: number) {
+function mechanismOfCode(code: number) {
   return scramMechanisms[code - 1]
 }
 
@@ -64,7 +64,7 @@ function upserted({
   salt,
   saltedPassword,
 }: AlterUserScramCredentialsRequest['upsertions'][number]): CredentialAlteration {
-  const known = mechanismIn(mechanism)
+  const known = mechanismOfCode(mechanism)
   // An unknown mechanism is rejected later. Build a credential anyway, so that the change is
   // treated as an upsert and not as a deletion.
   const verifier = verifierOf(known ?? 'SCRAM-SHA-512', saltedPassword, { salt, iterations })

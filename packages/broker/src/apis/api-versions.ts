@@ -6,7 +6,7 @@
 
 import { ApiVersions, errorCodes } from '@klamm/protocol'
 import { supportedFeatures } from '../metadata/index.ts'
-import { apiVersionsAnswer } from '../request/advertised-versions.ts'
+import { buildApiVersionsResponse } from '../request/advertised-versions.ts'
 import { type Handler, handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 
@@ -22,22 +22,22 @@ export const apiVersions: Handler<Needs, typeof ApiVersions> = handler({
     const { clientSoftwareName, clientSoftwareVersion } = request
     if (context.apiVersion >= 3) {
       if (!softwareName.test(clientSoftwareName) || !softwareName.test(clientSoftwareVersion)) {
-        return apiVersionsAnswer(errorCodes.INVALID_REQUEST, [])
+        return buildApiVersionsResponse(errorCodes.INVALID_REQUEST, [])
       }
     }
     if (context.apiVersion >= 5) {
       // The expected cluster id and node id must be given together or not at all.
       const isNamed = request.clusterId !== null
       if (isNamed !== (request.nodeId !== -1)) {
-        return apiVersionsAnswer(errorCodes.INVALID_REQUEST, [])
+        return buildApiVersionsResponse(errorCodes.INVALID_REQUEST, [])
       }
       if (isNamed && (request.clusterId !== clusterId || request.nodeId !== brokerId)) {
-        return apiVersionsAnswer(errorCodes.REBOOTSTRAP_REQUIRED, [])
+        return buildApiVersionsResponse(errorCodes.REBOOTSTRAP_REQUIRED, [])
       }
     }
     const { image } = metadata
     return {
-      ...apiVersionsAnswer(errorCodes.NONE, advertisedApis),
+      ...buildApiVersionsResponse(errorCodes.NONE, advertisedApis),
       supportedFeatures: supportedFeatures
         .filter(({ minLevel }) => minLevel > 0 || context.apiVersion >= 4)
         .map(({ name, minLevel, maxLevel }) => ({
@@ -53,5 +53,5 @@ export const apiVersions: Handler<Needs, typeof ApiVersions> = handler({
       })),
     }
   },
-  refuse: (_request, errorCode) => apiVersionsAnswer(errorCode, []),
+  refuse: (_request, errorCode) => buildApiVersionsResponse(errorCode, []),
 })

@@ -171,7 +171,7 @@ test('AllocateProducerIds hands out blocks', async () => {
 
 test('what would be told of its own effect is not asked of the controller twice', () => {
   const names = handlers
-    .filter(({ isRepeatable }) => !isRepeatable)
+    .filter(({ isIdempotent }) => !isIdempotent)
     .map(({ schema }) => schema.name)
   expect(names).toEqual([
     'CreateTopics',

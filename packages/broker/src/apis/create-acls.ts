@@ -9,7 +9,7 @@ import {
 } from '@klamm/protocol'
 import { aclOf } from '../metadata/acl-codes.ts'
 import { handler } from '../request/handler.ts'
-import { mustBeEnforced, unknownCode } from './acl-errors.ts'
+import { requireAuthorizer, unknownCodeMessage } from './acl-errors.ts'
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'controller'>
@@ -23,7 +23,7 @@ export const createAcls = handler({
     { access },
     { creations }: CreateAclsRequest,
   ): Promise<CreateAclsResponse> {
-    mustBeEnforced(access)
+    requireAuthorizer(access)
     const asked = creations.map(acl => aclOf({ ...acl, patternType: acl.resourcePatternType }, acl))
     const known = asked.filter(acl => acl !== undefined)
     const results = (await controller.run(active => active.createAcls(known))).values()
@@ -31,7 +31,10 @@ export const createAcls = handler({
       throttleTimeMs: 0,
       results: asked.map(acl => {
         const result = acl === undefined ? undefined : results.next().value
-        const { error, message } = result ?? { error: 'INVALID_REQUEST', message: unknownCode }
+        const { error, message } = result ?? {
+          error: 'INVALID_REQUEST',
+          message: unknownCodeMessage,
+        }
         return { errorCode: errorCodes[error], errorMessage: message ?? null }
       }),
     }

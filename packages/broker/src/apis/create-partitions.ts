@@ -17,7 +17,7 @@ export const createPartitions = handler({
   schema: CreatePartitions,
   versions: [0, 3],
   runsOn: 'controller',
-  isRepeatable: false,
+  isIdempotent: false,
   async handle(
     { controller }: Needs,
     { account, apiVersion },

@@ -23,7 +23,7 @@ export const createTopics = handler({
   schema: CreateTopics,
   versions: [2, 7],
   runsOn: 'controller',
-  isRepeatable: false,
+  isIdempotent: false,
   async handle(
     { controller, metadata, staticConfigs }: Needs,
     { account, apiVersion },

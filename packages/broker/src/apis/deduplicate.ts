@@ -2,12 +2,15 @@
 // each, so a small request could otherwise cause a large or expensive response.
 
 /** Removes duplicates, in order of first appearance. */
-export function once<T>(asked: readonly T[], keyOf: (item: T) => string | number): readonly T[] {
+export function deduplicate<T>(
+  asked: readonly T[],
+  keyOf: (item: T) => string | number,
+): readonly T[] {
   return [...new Map(asked.map(item => [keyOf(item), item])).values()]
 }
 
 /** Returns a function that returns true only the first time it is called for each partition. */
-export function firstTime(): (topic: string, partitionIndex: number) => boolean {
+export function firstOccurrenceFilter(): (topic: string, partitionIndex: number) => boolean {
   const seen = new Map<string, Set<number>>()
   return (topic, partitionIndex) => {
     const known = seen.get(topic)

@@ -10,7 +10,7 @@ import {
 import { aclCodes, aclFilterOf } from '../metadata/acl-codes.ts'
 import type { Acl } from '../metadata/index.ts'
 import { handler } from '../request/handler.ts'
-import { mustBeEnforced, unknownCode } from './acl-errors.ts'
+import { requireAuthorizer, unknownCodeMessage } from './acl-errors.ts'
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'controller'>
@@ -20,13 +20,13 @@ export const deleteAcls = handler({
   versions: [1, 3],
   runsOn: 'controller',
   // Not safe to retry: a repeated request would report that no ACLs matched.
-  isRepeatable: false,
+  isIdempotent: false,
   async handle(
     { controller }: Needs,
     { access },
     request: DeleteAclsRequest,
   ): Promise<DeleteAclsResponse> {
-    mustBeEnforced(access)
+    requireAuthorizer(access)
     const filters = request.filters.map(aclFilterOf)
     const known = filters.filter(filter => filter !== undefined)
     const results = (await controller.run(active => active.deleteAcls(known))).values()
@@ -34,7 +34,7 @@ export const deleteAcls = handler({
       throttleTimeMs: 0,
       filterResults: filters.map(filter => {
         const result = filter === undefined ? undefined : results.next().value
-        if (result === undefined) return refused(errorCodes.INVALID_REQUEST, unknownCode)
+        if (result === undefined) return refused(errorCodes.INVALID_REQUEST, unknownCodeMessage)
         const { error, message, acls } = result
         return { ...refused(errorCodes[error], message), matchingAcls: acls.map(deletedAcl) }
       }),

@@ -17,14 +17,14 @@ import { PendingResponses } from './pending-responses.ts'
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'clock' | 'partitions' | 'confirmNotFenced'>
-type Answer = DeleteRecordsResponse['topics'][number]['partitions'][number]
+type PartitionResponse = DeleteRecordsResponse['topics'][number]['partitions'][number]
 
 /** One partition's part of the response, while it is being built. */
-type Draft = { -readonly [K in keyof Answer]: Answer[K] }
+type MutablePartitionResponse = { -readonly [K in keyof PartitionResponse]: PartitionResponse[K] }
 
 /** An OFFSET_OUT_OF_RANGE result, and the partition's leader state at the time of the check. */
-interface Missing {
-  readonly draft: Draft
+interface OutOfRangeResult {
+  readonly draft: MutablePartitionResponse
   readonly partition: Partition
   readonly leader: Partition['leader']
 }
@@ -34,16 +34,20 @@ export const deleteRecords: Handler<Needs, typeof DeleteRecords> = handler({
   versions: [0, 2],
   async handle({ clock, partitions, confirmNotFenced }: Needs, { signal }, request) {
     const pending = new PendingResponses()
-    const missing: Missing[] = []
+    const missing: OutOfRangeResult[] = []
     const topics = request.topics.map(({ name, partitions: asked }) => ({
       name,
       partitions: asked.map(({ partitionIndex, offset }) => {
-        const draft: Draft = { partitionIndex, lowWatermark: -1, errorCode: errorCodes.NONE }
+        const draft: MutablePartitionResponse = {
+          partitionIndex,
+          lowWatermark: -1,
+          errorCode: errorCodes.NONE,
+        }
         const { partition, error } = partitions.find(undefined, name, partitionIndex)
         if (partition === undefined) draft.errorCode = errorCodes[error]
         // Deleting from an internal topic would destroy coordinator state.
         else if (isInternalTopic(name)) draft.errorCode = errorCodes.INVALID_TOPIC_EXCEPTION
-        else begin(partition, offset, draft, pending)
+        else startDeletion(partition, offset, draft, pending)
         if (partition !== undefined && draft.errorCode === errorCodes.OFFSET_OUT_OF_RANGE) {
           missing.push({ draft, partition, leader: partition.leader })
         }
@@ -64,10 +68,10 @@ export const deleteRecords: Handler<Needs, typeof DeleteRecords> = handler({
   refuse: refusal,
 })
 
-function begin(
+function startDeletion(
   partition: Partition,
   requested: number,
-  draft: Draft,
+  draft: MutablePartitionResponse,
   pending: PendingResponses,
 ): void {
   const deletion = deleteFrom(partition, requested)

@@ -19,7 +19,7 @@ export const deleteTopics = handler({
   schema: DeleteTopics,
   versions: [1, 6],
   runsOn: 'controller',
-  isRepeatable: false,
+  isIdempotent: false,
   async handle(
     { controller }: Needs,
     { account, apiVersion },

@@ -11,7 +11,7 @@ import {
 import { aclCodes, aclFilterOf } from '../metadata/acl-codes.ts'
 import { type Acl, isAclMatching } from '../metadata/index.ts'
 import { handler } from '../request/handler.ts'
-import { mustBeEnforced, unknownCode } from './acl-errors.ts'
+import { requireAuthorizer, unknownCodeMessage } from './acl-errors.ts'
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'metadata'>
@@ -21,9 +21,9 @@ export const describeAcls = handler({
   schema: DescribeAcls,
   versions: [1, 3],
   handle({ metadata }: Needs, { access }, request: DescribeAclsRequest): DescribeAclsResponse {
-    mustBeEnforced(access)
+    requireAuthorizer(access)
     const filter = aclFilterOf(request)
-    if (filter === undefined) throw new KafkaError('INVALID_REQUEST', unknownCode)
+    if (filter === undefined) throw new KafkaError('INVALID_REQUEST', unknownCodeMessage)
     const found = metadata.image.acls.all().filter(acl => isAclMatching(filter, acl))
     return { ...answer(errorCodes.NONE), resources: byResource(found) }
   },

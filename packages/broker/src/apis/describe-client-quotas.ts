@@ -16,8 +16,8 @@ type Needs = Pick<BrokerServices, 'metadata'>
 type Component = DescribeClientQuotasRequest['components'][number]
 
 /** The match types of a filter component: exact name, default entity, or any name. */
-const exactly = 0
-const byDefault = 1
+const matchExact = 0
+const matchDefault = 1
 const matchAny = 2
 
 export const describeClientQuotas = handler({
@@ -64,10 +64,10 @@ function problemWith(components: readonly Component[]): readonly [ErrorName, str
     if (!quotaEntityTypes.some(known => known === entityType)) {
       return ['UNSUPPORTED_VERSION', `Unsupported entity type ${entityType}`]
     }
-    if (![exactly, byDefault, matchAny].includes(matchType)) {
+    if (![matchExact, matchDefault, matchAny].includes(matchType)) {
       return ['INVALID_REQUEST', `Unknown match type ${matchType}`]
     }
-    if ((matchType === exactly) !== (match !== null)) {
+    if ((matchType === matchExact) !== (match !== null)) {
       return ['INVALID_REQUEST', 'The name must be set for an exact match, and null otherwise.']
     }
   }

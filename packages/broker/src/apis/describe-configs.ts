@@ -30,7 +30,7 @@ import {
   problemWithTopicName,
 } from '../metadata/index.ts'
 import { handler } from '../request/handler.ts'
-import { once } from './deduplicate.ts'
+import { deduplicate } from './deduplicate.ts'
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'brokerId' | 'metadata' | 'staticConfigs'>
@@ -45,7 +45,7 @@ export const describeConfigs = handler({
   schema: DescribeConfigs,
   versions: [1, 4],
   handle(needs: Needs, _context, request: DescribeConfigsRequest): DescribeConfigsResponse {
-    const resources = once(request.resources, ({ configurationKeys, ...resource }) => {
+    const resources = deduplicate(request.resources, ({ configurationKeys, ...resource }) => {
       return JSON.stringify([resource.resourceType, resource.resourceName, configurationKeys ?? []])
     })
     // A request may repeat a resource for each config key, so cache the lookups.

@@ -11,7 +11,7 @@ import {
 import type { DescribedGroup } from '../coordinator/group/core/types.ts'
 import { handler, type RequestContext } from '../request/handler.ts'
 import { authorizedOperations, operationsNotRequested } from './authorized-operations.ts'
-import { once } from './deduplicate.ts'
+import { deduplicate } from './deduplicate.ts'
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'groups'>
@@ -26,7 +26,7 @@ export const describeGroups = handler({
     request: DescribeGroupsRequest,
   ): Promise<DescribeGroupsResponse> {
     const described = await groups.describeGroups(
-      once(request.groups, groupId => groupId),
+      deduplicate(request.groups, groupId => groupId),
       context.signal,
     )
     const { includeAuthorizedOperations } = request

@@ -12,7 +12,7 @@ import {
   errorCodes,
 } from '@klamm/protocol'
 import { handler } from '../request/handler.ts'
-import { once } from './deduplicate.ts'
+import { deduplicate } from './deduplicate.ts'
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'metadata' | 'brokerId' | 'partitions' | 'staticConfigs' | 'disk'>
@@ -49,7 +49,7 @@ function topicsOf(
   asked: DescribeLogDirsRequest['topics'],
 ): Topic[] {
   const wanted =
-    (asked && once(asked, ({ topic }) => topic)) ??
+    (asked && deduplicate(asked, ({ topic }) => topic)) ??
     image.topics.sortedNames().map(topic => ({ topic, partitions: undefined }))
   return wanted.flatMap(({ topic: name, partitions: asked }) => {
     const indexes = asked && new Set(asked)

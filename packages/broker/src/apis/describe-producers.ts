@@ -10,7 +10,7 @@ import {
 } from '@klamm/protocol'
 import type { Partition } from '../partition/partition.ts'
 import { handler } from '../request/handler.ts'
-import { firstTime } from './deduplicate.ts'
+import { firstOccurrenceFilter } from './deduplicate.ts'
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'partitions'>
@@ -20,7 +20,7 @@ export const describeProducers = handler({
   schema: DescribeProducers,
   versions: [0, 0],
   handle({ partitions }: Needs, _context, request: DescribeProducersRequest) {
-    const isFirst = firstTime()
+    const isFirst = firstOccurrenceFilter()
     return {
       throttleTimeMs: 0,
       topics: request.topics.map(({ name, partitionIndexes }) => ({

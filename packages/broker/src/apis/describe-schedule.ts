@@ -17,8 +17,8 @@ import { type ReadBudget, readEntries } from '../schedule/log-reads.ts'
 import { dueJobOf } from '../schedule/move-plan.ts'
 import type { ProduceContext } from '../schedule/produced-batch.ts'
 import { idOf } from '../schedule/schedule-records.ts'
-import { indexIsBehind } from '../schedule/schedule-replica.ts'
-import { firstTime } from './deduplicate.ts'
+import { indexIsBehindMessage } from '../schedule/schedule-replica.ts'
+import { firstOccurrenceFilter } from './deduplicate.ts'
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'clock' | 'partitions' | 'schedules'>
@@ -66,9 +66,9 @@ export const describeSchedule = handler({
         return refused(query, 'INVALID_REQUEST', `klamm.schedule.target is not set on ${topic}`)
       }
       const described = replica.read(context => describeIndex(context, query, list, budget))
-      return described ?? refused(query, 'LEADER_NOT_AVAILABLE', indexIsBehind)
+      return described ?? refused(query, 'LEADER_NOT_AVAILABLE', indexIsBehindMessage)
     }
-    const isFirst = firstTime()
+    const isFirst = firstOccurrenceFilter()
     const described: Described[] = []
     for (const query of request.partitions) {
       if (isFirst(topic, query.partitionIndex)) described.push(await describe(query))
@@ -100,7 +100,9 @@ function describeIndex(
     const start = { dueMs: Math.max(from.dueMs, 0), offset: Math.max(from.offset, 0) }
     found = index.list(list, count + 1, undefined, start)
   }
-  const read = readEntries(partition, found.slice(0, count), budget).filter(each => !each.isAhead)
+  const read = readEntries(partition, found.slice(0, count), budget).filter(
+    each => !each.followsSkippedEntry,
+  )
   const next = found[read.length]
   if (ids.length > 0 && next !== undefined) {
     const message = 'the requested jobs exceed the response size limit; request fewer job ids'

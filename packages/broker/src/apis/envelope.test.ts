@@ -11,14 +11,14 @@ const request = {
   clientHostAddress: Uint8Array.of(10, 0, 0, 1),
 }
 
-function asked(answerEnvelope: () => Promise<Uint8Array>) {
-  return ask(envelope, { answerEnvelope }, { apiVersion: 0 }, request)
+function asked(handleEnvelope: () => Promise<Uint8Array>) {
+  return ask(envelope, { handleEnvelope }, { apiVersion: 0 }, request)
 }
 
 test('the controller knows who has asked the other broker, and takes him for nobody else', async () => {
-  const answerEnvelope = vi.fn(() => Promise.resolve(new Uint8Array()))
-  await asked(answerEnvelope)
-  expect(answerEnvelope).toHaveBeenCalledExactlyOnceWith(
+  const handleEnvelope = vi.fn(() => Promise.resolve(new Uint8Array()))
+  await asked(handleEnvelope)
+  expect(handleEnvelope).toHaveBeenCalledExactlyOnceWith(
     request.requestData,
     expect.objectContaining({
       listener: 'client',

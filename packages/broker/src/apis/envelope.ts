@@ -6,16 +6,16 @@ import { fromEnvelope } from '../network/envelope-sender.ts'
 import { CloseConnection, type Handler, handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 
-type Needs = Pick<BrokerServices, 'answerEnvelope'>
+type Needs = Pick<BrokerServices, 'handleEnvelope'>
 
 export const envelope: Handler<Needs, typeof Envelope> = handler({
   schema: Envelope,
   versions: [0, 0],
   allowedCallers: 'peer',
-  async handle({ answerEnvelope }: Needs, context, request) {
+  async handle({ handleEnvelope }: Needs, context, request) {
     try {
       const sender = { ...context, listener: 'client' as const, ...fromEnvelope(request) }
-      const responseData = await answerEnvelope(request.requestData, sender)
+      const responseData = await handleEnvelope(request.requestData, sender)
       return { responseData, errorCode: errorCodes.NONE }
     } catch (error) {
       // A malformed client request must not close the inter-broker connection.

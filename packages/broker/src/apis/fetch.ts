@@ -49,7 +49,7 @@ type PartitionResponse = TopicResponse['partitions'][number]
 const longestWaitMs = 5 * 60_000
 
 /** Upper bound on `maxWaitMs` for large requests, which hold memory that other requests need. */
-const longestWaitOfLargeMs = 500
+const maxWaitMsForLargeRequests = 500
 
 export const fetch: Handler<Needs, typeof Fetch> = handler({
   schema: Fetch,
@@ -184,7 +184,7 @@ function isEmpty({ sessionId, topics }: FetchRequest): boolean {
 }
 
 function longestWait({ requestBytes }: RequestContext): number {
-  return requestBytes > freeRequestBytesPerConnection ? longestWaitOfLargeMs : longestWaitMs
+  return requestBytes > freeRequestBytesPerConnection ? maxWaitMsForLargeRequests : longestWaitMs
 }
 
 /**

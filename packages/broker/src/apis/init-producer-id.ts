@@ -17,9 +17,10 @@ export const initProducerId: Handler<Needs, typeof InitProducerId> = handler({
   versions: [0, 5],
   async handle({ producerIds, transactions }: Needs, { apiVersion, signal }, request) {
     const { transactionalId, producerId, producerEpoch } = request
-    if (transactionalId === '') return answer(errorCodes.INVALID_REQUEST)
+    if (transactionalId === '') return responseWith(errorCodes.INVALID_REQUEST)
     // Producer id and epoch must be given together (KIP-360).
-    if ((producerId === -1) !== (producerEpoch === -1)) return answer(errorCodes.INVALID_REQUEST)
+    if ((producerId === -1) !== (producerEpoch === -1))
+      return responseWith(errorCodes.INVALID_REQUEST)
     if (transactionalId !== null) {
       const expected = producerId === -1 ? undefined : { producerId, producerEpoch }
       const timeoutMs = request.transactionTimeoutMs
@@ -27,16 +28,24 @@ export const initProducerId: Handler<Needs, typeof InitProducerId> = handler({
         { transactionalId, timeoutMs, expected },
         signal,
       )
-      return answer(fencedCode(reply.error, apiVersion >= 4), reply.producerId, reply.producerEpoch)
+      return responseWith(
+        fencedCode(reply.error, apiVersion >= 4),
+        reply.producerId,
+        reply.producerEpoch,
+      )
     }
     // Always assign a new producer id: without a transactional id, the broker cannot verify that
     // the client owns an existing id.
-    return answer(errorCodes.NONE, await producerIds.next(signal), 0)
+    return responseWith(errorCodes.NONE, await producerIds.next(signal), 0)
   },
-  refuse: (_request, errorCode) => answer(errorCode),
+  refuse: (_request, errorCode) => responseWith(errorCode),
 })
 
-function answer(errorCode: number, producerId = -1, producerEpoch = -1): InitProducerIdResponse {
+function responseWith(
+  errorCode: number,
+  producerId = -1,
+  producerEpoch = -1,
+): InitProducerIdResponse {
   return {
     throttleTimeMs: 0,
     errorCode,

@@ -16,20 +16,20 @@ import {
 import {
   isEarliest,
   listOffset,
-  type OffsetAnswer,
   type OffsetQuery,
+  type OffsetResolution,
 } from '../fetch/core/list-offsets.ts'
 import { TimestampLookup } from '../fetch/timestamp-lookup.ts'
 import { decompressionCredit } from '../limits.ts'
 import type { Partition } from '../partition/partition.ts'
 import { type Handler, handler } from '../request/handler.ts'
-import { firstTime } from './deduplicate.ts'
+import { firstOccurrenceFilter } from './deduplicate.ts'
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'partitions' | 'confirmNotFenced' | 'recordWork'>
 
 /** The first API version that supports each sentinel timestamp. */
-const specialSince = new Map([
+const minVersionBySentinel = new Map([
   [-3, 7],
   [-4, 8],
   [-5, 9],
@@ -48,18 +48,19 @@ export const listOffsets: Handler<Needs, typeof ListOffsets> = handler({
   versions: [1, 11],
   async handle({ partitions, confirmNotFenced, recordWork }: Needs, context, request) {
     const { apiVersion, signal, connectionId } = context
-    const isFirst = firstTime()
-    const isAboutEnd = request.topics.some(topic =>
+    const isFirst = firstOccurrenceFilter()
+    const dependsOnLogEnd = request.topics.some(topic =>
       topic.partitions.some(({ timestamp }) => !isEarliest(timestamp)),
     )
-    const isInDoubt = isAboutEnd && !(await confirmNotFenced(signal))
+    const isInDoubt = dependsOnLogEnd && !(await confirmNotFenced(signal))
     const isolation = request.isolationLevel === 1 ? 'readCommitted' : 'readUncommitted'
     const budget = recordWork.budget(connectionId, 0)
     const answer = (name: string, question: PartitionRequest): Found | Promise<Found> => {
       const { partitionIndex, timestamp, currentLeaderEpoch } = question
       // Duplicate partitions are rejected, as in Kafka.
       if (!isFirst(name, partitionIndex)) return failed('INVALID_REQUEST')
-      if ((specialSince.get(timestamp) ?? 0) > apiVersion) return failed('UNSUPPORTED_VERSION')
+      if ((minVersionBySentinel.get(timestamp) ?? 0) > apiVersion)
+        return failed('UNSUPPORTED_VERSION')
       const { partition, error } = partitions.find(undefined, name, partitionIndex)
       if (partition === undefined) return failed(error)
       return find(partition, { timestamp, currentLeaderEpoch, isolation }, isInDoubt, endOffset => {
@@ -113,7 +114,7 @@ function find(
 /** Finds the exact record, not just its batch. */
 async function lookUp(
   partition: Partition,
-  answer: Extract<OffsetAnswer, { readonly kind: 'lookup' | 'lookupMax' }>,
+  answer: Extract<OffsetResolution, { readonly kind: 'lookup' | 'lookupMax' }>,
   lookup: TimestampLookup,
 ): Promise<Found> {
   try {

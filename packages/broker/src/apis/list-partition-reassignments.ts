@@ -9,7 +9,7 @@ import {
 } from '@klamm/protocol'
 import { isReassigning, type TopicImage } from '../metadata/index.ts'
 import { handler } from '../request/handler.ts'
-import { once } from './deduplicate.ts'
+import { deduplicate } from './deduplicate.ts'
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'controller'>
@@ -32,9 +32,9 @@ export const listPartitionReassignments = handler({
   ): Promise<ListPartitionReassignmentsResponse> {
     const topics = await controller.run(({ image }) => {
       const named: readonly RequestedTopic[] =
-        (asked && once(asked, ({ name }) => name)) ??
+        (asked && deduplicate(asked, ({ name }) => name)) ??
         image.topics.sortedNames().map(name => ({ name }))
-      const reply = named.flatMap(one => movesOf(image.topics.byName(one.name), one))
+      const reply = named.flatMap(one => reassignmentsOf(image.topics.byName(one.name), one))
       return { records: [], reply }
     })
     return { throttleTimeMs: 0, errorCode: errorCodes.NONE, errorMessage: null, topics }
@@ -51,7 +51,10 @@ export const listPartitionReassignments = handler({
  * Returns the topic's reassignments in progress. The result is empty if there are none or the topic
  * does not exist.
  */
-function movesOf(topic: TopicImage | undefined, { partitionIndexes }: RequestedTopic): Topic[] {
+function reassignmentsOf(
+  topic: TopicImage | undefined,
+  { partitionIndexes }: RequestedTopic,
+): Topic[] {
   if (topic === undefined) return []
   const asked = partitionIndexes && new Set(partitionIndexes)
   const partitions = topic.partitions.flatMap((partition, partitionIndex) => {

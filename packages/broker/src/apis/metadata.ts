@@ -148,7 +148,7 @@ function answer(needs: Needs, asking: RequestScope, { name, topicId }: Requested
     return missing(name, zeroUuid, 'INVALID_TOPIC_EXCEPTION')
   }
   // The topic is created in the background, and the client retries.
-  if (isCreated(needs, asking.request, name)) {
+  if (shouldAutoCreate(needs, asking.request, name)) {
     if (!mayCreate(asking.access, name)) return missing(name, zeroUuid, refusal)
     needs.topicsOnDemand.ensure(name)
   }
@@ -161,7 +161,7 @@ function mayCreate(access: Access, name: string): boolean {
   return access.may('create', 'cluster', clusterResource) || access.may('create', 'topic', name)
 }
 
-function isCreated(needs: Needs, request: MetadataRequest, name: string): boolean {
+function shouldAutoCreate(needs: Needs, request: MetadataRequest, name: string): boolean {
   if (!request.allowAutoTopicCreation) return false
   const { image } = needs.metadata
   if (name === transactionsTopic) return transactionsEnabled(image)

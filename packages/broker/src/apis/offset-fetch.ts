@@ -16,7 +16,7 @@ import {
 import type { OffsetFetchReply, OffsetFetchTopic } from '../coordinator/group/core/types.ts'
 import type { MetadataImage } from '../metadata/index.ts'
 import { handler, type RequestContext } from '../request/handler.ts'
-import { once } from './deduplicate.ts'
+import { deduplicate } from './deduplicate.ts'
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'groups' | 'metadata' | 'confirmNotFenced'>
@@ -41,7 +41,7 @@ export const offsetFetch = handler({
   schema: OffsetFetch,
   versions: [1, 10],
   async handle(needs: Needs, context, request: OffsetFetchRequest): Promise<OffsetFetchResponse> {
-    const asked = once(groupsOf(request, context.apiVersion), ({ groupId }) => groupId)
+    const asked = deduplicate(groupsOf(request, context.apiVersion), ({ groupId }) => groupId)
     // This read does not wait for replication, so a coordinator that has been replaced without
     // noticing could return stale offsets. Confirm first that this broker is not fenced.
     const isUnfenced = await needs.confirmNotFenced(context.signal)

@@ -13,7 +13,7 @@ import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'partitions'>
 type PartitionRequest = OffsetForLeaderEpochRequest['topics'][number]['partitions'][number]
-type Answer = OffsetForLeaderEpochResponse['topics'][number]['partitions'][number]
+type PartitionResponse = OffsetForLeaderEpochResponse['topics'][number]['partitions'][number]
 
 export const offsetForLeaderEpoch: Handler<Needs, typeof OffsetForLeaderEpoch> = handler({
   schema: OffsetForLeaderEpoch,
@@ -21,39 +21,39 @@ export const offsetForLeaderEpoch: Handler<Needs, typeof OffsetForLeaderEpoch> =
   handle: ({ partitions }: Needs, _context, request) =>
     responseFor(request, (topic, question) => answer(partitions, topic, question)),
   refuse: (request, errorCode) =>
-    responseFor(request, (_topic, { partition }) => without(partition, errorCode)),
+    responseFor(request, (_topic, { partition }) => withoutOffset(partition, errorCode)),
 })
 
 function answer(
   partitions: Needs['partitions'],
   topic: string,
   question: PartitionRequest,
-): Answer {
+): PartitionResponse {
   const { partition: index, currentLeaderEpoch, leaderEpoch } = question
   const { partition, error } = partitions.find(undefined, topic, index)
   const leader = partition?.leader
-  if (partition === undefined) return without(index, errorCodes[error])
-  if (leader === undefined) return without(index, errorCodes.NOT_LEADER_OR_FOLLOWER)
+  if (partition === undefined) return withoutOffset(index, errorCodes[error])
+  if (leader === undefined) return withoutOffset(index, errorCodes.NOT_LEADER_OR_FOLLOWER)
   if (currentLeaderEpoch >= 0 && currentLeaderEpoch < leader.leaderEpoch) {
-    return without(index, errorCodes.FENCED_LEADER_EPOCH)
+    return withoutOffset(index, errorCodes.FENCED_LEADER_EPOCH)
   }
   if (currentLeaderEpoch > leader.leaderEpoch) {
-    return without(index, errorCodes.UNKNOWN_LEADER_EPOCH)
+    return withoutOffset(index, errorCodes.UNKNOWN_LEADER_EPOCH)
   }
   // If the request has no leader epoch, return no offset: the client could mistake any returned
   // offset for a sign of log truncation.
   const end = leaderEpoch < 0 ? undefined : partition.endOfEpoch(leaderEpoch)
-  if (end === undefined) return without(index, errorCodes.NONE)
+  if (end === undefined) return withoutOffset(index, errorCodes.NONE)
   return { errorCode: errorCodes.NONE, partition: index, ...end }
 }
 
-function without(partition: number, errorCode: number): Answer {
+function withoutOffset(partition: number, errorCode: number): PartitionResponse {
   return { errorCode, partition, leaderEpoch: -1, endOffset: -1 }
 }
 
 function responseFor(
   { topics }: OffsetForLeaderEpochRequest,
-  each: (topic: string, question: PartitionRequest) => Answer,
+  each: (topic: string, question: PartitionRequest) => PartitionResponse,
 ): OffsetForLeaderEpochResponse {
   return {
     throttleTimeMs: 0,

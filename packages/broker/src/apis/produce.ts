@@ -17,7 +17,7 @@ import { isInternalTopic } from '../metadata/index.ts'
 import type { Located } from '../partition/lookup.ts'
 import type { AppendOutcome, ProduceTransaction } from '../produce/append.ts'
 import { CloseConnection, type Handler, handler, noResponse } from '../request/handler.ts'
-import { firstTime } from './deduplicate.ts'
+import { firstOccurrenceFilter } from './deduplicate.ts'
 import { leaderEndpoints, leaderHint } from './leader-hints.ts'
 import { PendingResponses } from './pending-responses.ts'
 import type { BrokerServices } from './services.ts'
@@ -29,7 +29,7 @@ type Needs = Pick<
 type PartitionResponse = ProduceResponse['responses'][number]['partitionResponses'][number]
 
 /** One partition's part of the response, while it is being built. */
-type Draft = { -readonly [K in keyof PartitionResponse]: PartitionResponse[K] }
+type MutablePartitionResponse = { -readonly [K in keyof PartitionResponse]: PartitionResponse[K] }
 
 export const produce: Handler<Needs, typeof Produce> = handler({
   schema: Produce,
@@ -40,7 +40,7 @@ export const produce: Handler<Needs, typeof Produce> = handler({
     if (acks < -1 || acks > 1) return refusal(request, errorCodes.INVALID_REQUIRED_ACKS)
     const pending = new PendingResponses()
     const hints = new Set<number>()
-    const isFirst = firstTime()
+    const isFirst = firstOccurrenceFilter()
     const credit = context.requestBytes * decompressionCredit.perRequestByte
     const options = {
       acks,
@@ -107,7 +107,7 @@ function respondWhenStored(
   partition: NonNullable<Located['partition']>,
   outcome: AppendOutcome,
   acks: number,
-  draft: Draft,
+  draft: MutablePartitionResponse,
   pending: PendingResponses,
 ): void {
   if (outcome.error !== 'NONE') {
@@ -134,12 +134,16 @@ function respondWhenStored(
   pending.onCancel(giveUp)
 }
 
-function hint(draft: Draft, { image }: Located, hints: Set<number>): void {
+function hint(draft: MutablePartitionResponse, { image }: Located, hints: Set<number>): void {
   draft.currentLeader = leaderHint(image)
   if (image !== undefined) hints.add(image.leader)
 }
 
-function fail(draft: Draft, error: ErrorName, message: string | undefined): void {
+function fail(
+  draft: MutablePartitionResponse,
+  error: ErrorName,
+  message: string | undefined,
+): void {
   draft.errorCode = errorCodes[error]
   draft.errorMessage = message ?? null
 }
@@ -158,7 +162,7 @@ function withoutResponse(responses: ProduceResponse['responses']): typeof noResp
   return noResponse
 }
 
-function newDraft(index: number): Draft {
+function newDraft(index: number): MutablePartitionResponse {
   return {
     index,
     errorCode: errorCodes.NONE,

@@ -8,7 +8,7 @@ import {
 } from '@klamm/protocol'
 import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
-import { votersChanged } from './voters-changed.ts'
+import { votersChanged } from './voter-change.ts'
 
 type Needs = Pick<BrokerServices, 'clock' | 'clusterId' | 'changeVoters'>
 
@@ -22,7 +22,7 @@ export const removeRaftVoter = handler({
   schema: RemoveRaftVoter,
   versions: [0, 0],
   runsOn: 'controller',
-  isRepeatable: false,
+  isIdempotent: false,
   handle(
     needs: Needs,
     { signal },

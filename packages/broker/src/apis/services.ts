@@ -87,5 +87,5 @@ export interface BrokerServices {
    * Handles a request frame that was forwarded to the controller; resolves with the response frame.
    * Rejects with KafkaError NOT_CONTROLLER if this broker is not the active controller.
    */
-  readonly answerEnvelope: (frame: Uint8Array, context: RequestContext) => Promise<Uint8Array>
+  readonly handleEnvelope: (frame: Uint8Array, context: RequestContext) => Promise<Uint8Array>
 }

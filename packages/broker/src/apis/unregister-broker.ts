@@ -17,7 +17,7 @@ export const unregisterBroker = handler({
   schema: UnregisterBroker,
   versions: [0, 0],
   runsOn: 'controller',
-  isRepeatable: false,
+  isIdempotent: false,
   async handle(
     { controller }: Needs,
     _context,

@@ -18,7 +18,7 @@ import type { MarkerToAppend } from '../log/core/producer-state.ts'
 import { transactionsEnabled, transactionsTopic } from '../metadata/index.ts'
 import { appendMarker } from '../produce/append-marker.ts'
 import { type Handler, handler } from '../request/handler.ts'
-import { firstTime } from './deduplicate.ts'
+import { firstOccurrenceFilter } from './deduplicate.ts'
 import { PendingResponses } from './pending-responses.ts'
 import type { BrokerServices } from './services.ts'
 
@@ -33,7 +33,7 @@ interface Write {
   readonly partitionIndex: number
   readonly done: (error: ErrorName) => void
   /** Collects unexpected errors, which the handler rethrows. */
-  readonly bugs: unknown[]
+  readonly unexpectedErrors: unknown[]
 }
 
 export const writeTxnMarkers: Handler<Needs, typeof WriteTxnMarkers> = handler({
@@ -44,8 +44,8 @@ export const writeTxnMarkers: Handler<Needs, typeof WriteTxnMarkers> = handler({
       return refusal(request, errorCodes.UNSUPPORTED_VERSION)
     }
     const pending = new PendingResponses()
-    const isFirst = firstTime()
-    const bugs: unknown[] = []
+    const isFirst = firstOccurrenceFilter()
+    const unexpectedErrors: unknown[] = []
     const response = responseFor(request, (marker, topicName, partitionIndex) => {
       const draft = { partitionIndex, errorCode: errorCodes.NONE as number }
       const done = pending.add(error => {
@@ -54,12 +54,12 @@ export const writeTxnMarkers: Handler<Needs, typeof WriteTxnMarkers> = handler({
       const { producerId, producerEpoch } = marker
       const isValid = producerId >= 0 && producerEpoch >= 0
       if (isValid && isFirst(`${producerId} ${producerEpoch} ${topicName}`, partitionIndex)) {
-        write(needs, { marker, topicName, partitionIndex, done, bugs }, pending, signal)
+        write(needs, { marker, topicName, partitionIndex, done, unexpectedErrors }, pending, signal)
       } else done('INVALID_REQUEST')
       return draft
     })
     await pending.settled(needs.clock, markerTimeoutMs, signal)
-    if (bugs.length > 0) throw bugs[0]
+    if (unexpectedErrors.length > 0) throw unexpectedErrors[0]
     return response
   },
   refuse: refusal,
@@ -67,7 +67,7 @@ export const writeTxnMarkers: Handler<Needs, typeof WriteTxnMarkers> = handler({
 
 function write(
   { clock, partitions, groups }: Needs,
-  { marker, topicName, partitionIndex, done, bugs }: Write,
+  { marker, topicName, partitionIndex, done, unexpectedErrors }: Write,
   pending: PendingResponses,
   signal: AbortSignal,
 ): void {
@@ -80,7 +80,7 @@ function write(
     groups.appendMarker(partitionIndex, marker, signal).then(
       () => done('NONE'),
       cause => {
-        if (cause instanceof InvariantError) bugs.push(cause)
+        if (cause instanceof InvariantError) unexpectedErrors.push(cause)
         done(cause instanceof KafkaError ? cause.errorName : 'NOT_LEADER_OR_FOLLOWER')
       },
     )

@@ -12,7 +12,7 @@ import {
 } from '@klamm/protocol'
 import { rawBatch } from '@klamm/protocol/testing'
 import { expect, test } from 'vitest'
-import { type Cleaned, clean, noteKeys } from './cleaner.ts'
+import { type CleanResult, clean, noteKeys } from './cleaner.ts'
 import { KeyOffsets } from './key-offsets.ts'
 
 type Entry = readonly [key: string | null, value: string | null]
@@ -37,7 +37,7 @@ interface Options {
   readonly keepsTombstones?: boolean
 }
 
-function compacted(batches: readonly Uint8Array[], options: Options = {}): readonly Cleaned[] {
+function compacted(batches: readonly Uint8Array[], options: Options = {}): readonly CleanResult[] {
   const { dirty = batches, isNeeded = [], wallMs = 5_000, deleteRetentionMs = 100 } = options
   const keys = new ArrayBuffer(KeyOffsets.bytesFor(1_000))
   noteKeys({ batches: concatBytes(dirty), keys })
@@ -45,7 +45,7 @@ function compacted(batches: readonly Uint8Array[], options: Options = {}): reado
   return clean({ ...task, batches: concatBytes(batches) })
 }
 
-function after(batches: readonly Uint8Array[], outcomes: readonly Cleaned[]): Uint8Array[] {
+function after(batches: readonly Uint8Array[], outcomes: readonly CleanResult[]): Uint8Array[] {
   return batches.flatMap((batch, i) => {
     const outcome = outcomes[i]
     if (outcome === 'gone' || outcome === undefined) return []

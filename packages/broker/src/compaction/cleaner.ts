@@ -29,7 +29,7 @@ const maxDeleteHorizonMs = 2 ** 52
  * The input for indexing keys: concatenated batches, none of them aborted, and the backing memory
  * of the KeyOffsets table to fill.
  */
-export interface NoteKeysTask {
+export interface IndexKeysTask {
   readonly batches: Uint8Array
   readonly keys: ArrayBufferLike
 }
@@ -55,20 +55,23 @@ export interface CleanTask {
 export interface CleanedTransactions {
   /** For each batch, whether its transaction was aborted. */
   readonly isAborted: readonly boolean[]
-  /** Producers whose current transaction has a batch earlier in the log; see `noteCleaned`. */
+  /**
+   * Producers whose current transaction has a batch earlier in the log; see
+   * `trackRemainingBatches`.
+   */
   readonly withBatches: ReadonlySet<number>
   /** False while another replica may have a transaction's records but not yet its marker. */
   readonly mayRemoveMarkers: boolean
 }
 
 /** The result for one batch: unchanged, removed, or its rewritten bytes. */
-export type Cleaned = 'same' | 'gone' | Uint8Array
+export type CleanResult = 'same' | 'gone' | Uint8Array
 
 /** Runs compaction tasks, inline or in a worker thread. */
 export interface Cleaner extends AsyncDisposable {
-  noteKeys(task: NoteKeysTask): Promise<void>
+  noteKeys(task: IndexKeysTask): Promise<void>
   /** Resolves with one result per batch. */
-  clean(task: CleanTask): Promise<readonly Cleaned[]>
+  clean(task: CleanTask): Promise<readonly CleanResult[]>
 }
 
 export const inlineCleaner: Cleaner = {
@@ -77,7 +80,7 @@ export const inlineCleaner: Cleaner = {
   [Symbol.asyncDispose]: async () => undefined,
 }
 
-export function noteKeys({ batches, keys }: NoteKeysTask): void {
+export function noteKeys({ batches, keys }: IndexKeysTask): void {
   const offsets = new KeyOffsets(keys)
   for (const batch of splitBatches(batches)) {
     const header = readBatchHeader(batch)
@@ -95,14 +98,14 @@ export function noteKeys({ batches, keys }: NoteKeysTask): void {
   }
 }
 
-export function clean(task: CleanTask): readonly Cleaned[] {
+export function clean(task: CleanTask): readonly CleanResult[] {
   const { transactions } = task
   const offsets = new KeyOffsets(task.keys)
   const withBatches = new Set(transactions?.withBatches)
   return splitBatches(task.batches).map((batch, i) => {
     const header = readBatchHeader(batch)
     const isNeeded = task.isNeeded[i] === true
-    const outcome = ifReadable((): Cleaned => {
+    const outcome = ifReadable((): CleanResult => {
       if (isControlBatch(header)) {
         const isSpent = transactions?.mayRemoveMarkers && !withBatches.has(header.producerId)
         return isSpent ? cleanMarker(batch, header, isNeeded, task) : 'same'
@@ -110,7 +113,7 @@ export function clean(task: CleanTask): readonly Cleaned[] {
       if (transactions?.isAborted[i] === true) return cleanAborted(batch, header, isNeeded)
       return cleanBatch(batch, header, offsets, isNeeded, task)
     })
-    noteCleaned(withBatches, header, outcome ?? 'same')
+    trackRemainingBatches(withBatches, header, outcome ?? 'same')
     return outcome ?? 'same'
   })
 }
@@ -120,10 +123,10 @@ export function clean(task: CleanTask): readonly Cleaned[] {
  * the log. Even an empty batch needs its transaction marker: without the marker, a replay of the
  * log would treat the transaction as open forever.
  */
-export function noteCleaned(
+export function trackRemainingBatches(
   withBatches: Set<number>,
   header: Pick<BatchHeader, 'attributes' | 'producerId'>,
-  outcome: Cleaned,
+  outcome: CleanResult,
 ): void {
   if (isControlBatch(header)) withBatches.delete(header.producerId)
   else if (isTransactionalBatch(header) && outcome !== 'gone') withBatches.add(header.producerId)
@@ -138,14 +141,14 @@ function cleanMarker(
   header: BatchHeader,
   isNeeded: boolean,
   task: CleanTask,
-): Cleaned {
+): CleanResult {
   if (!hasDeleteHorizon(header)) {
     return filterBatch(batch, header, { keeps: () => true, deleteHorizonMs: horizonOf(task) })
   }
   return isNeeded || header.baseTimestamp > task.wallMs ? 'same' : 'gone'
 }
 
-function cleanAborted(batch: Uint8Array, header: BatchHeader, isNeeded: boolean): Cleaned {
+function cleanAborted(batch: Uint8Array, header: BatchHeader, isNeeded: boolean): CleanResult {
   if (!isNeeded) return 'gone'
   return header.recordCount === 0 ? 'same' : filterBatch(batch, header, { keeps: () => false })
 }
@@ -160,7 +163,7 @@ function cleanBatch(
   offsets: KeyOffsets,
   isNeeded: boolean,
   task: CleanTask,
-): Cleaned {
+): CleanResult {
   const isPastHorizon = hasDeleteHorizon(header) && header.baseTimestamp <= task.wallMs
   const mayLoseTombstones = isPastHorizon && task.keepsTombstones !== true
   const record = openRecords(batch, header)

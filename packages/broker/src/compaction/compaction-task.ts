@@ -8,7 +8,7 @@ import { pause } from '../background/pause.ts'
 import { batchTimeOf, withAppendTime } from '../log/core/append-time.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { BatchInfo, StoredBatch } from '../storage/segments/segment-store.ts'
-import { type Cleaned, type Cleaner, noteCleaned } from './cleaner.ts'
+import { type Cleaner, type CleanResult, trackRemainingBatches } from './cleaner.ts'
 import { type CompactionPlan, compactionPlan } from './core/compaction-plan.ts'
 import { KeyOffsets } from './key-offsets.ts'
 
@@ -44,7 +44,7 @@ const pieceBytes = 1024 * 1024
  * The number of partitions for which compaction is planned before yielding to the event loop. Each
  * plan may read an index page from disk.
  */
-const stepPartitions = 64
+const partitionsPerStep = 64
 
 interface Planned extends CompactionPlan {
   readonly partition: Partition
@@ -121,7 +121,7 @@ export class CompactionTask implements AsyncDisposable {
     const plans: Planned[] = []
     const candidates = [...partitions].filter(({ config }) => config.isCompacted)
     for (const [i, partition] of candidates.entries()) {
-      if ((i + 1) % stepPartitions === 0) await clock.sleep(1, signal)
+      if ((i + 1) % partitionsPerStep === 0) await clock.sleep(1, signal)
       const plan = await this.#plan(partition, signal)
       if (plan !== undefined) plans.push(plan)
     }
@@ -145,7 +145,7 @@ export class CompactionTask implements AsyncDisposable {
       },
       partition.config,
       clock.wallMs(),
-      KeyOffsets.countIn(settings().keyBytes),
+      KeyOffsets.capacityOf(settings().keyBytes),
     )
     const isSame = (): boolean =>
       settings().isEnabled &&
@@ -153,7 +153,7 @@ export class CompactionTask implements AsyncDisposable {
       log.logStartOffset === logStartOffset &&
       log.truncationCount === truncationCount &&
       partitions.get(topicId, partitionIndex) === partition
-    const plan = await this.#finish(steps, isSame, signal)
+    const plan = await this.#runSteps(steps, isSame, signal)
     return plan && { ...plan, partition, truncationCount }
   }
 
@@ -174,24 +174,24 @@ export class CompactionTask implements AsyncDisposable {
     }
     const keys = new SharedArrayBuffer(KeyOffsets.bytesFor(recordCount))
     for (let offset = dirtyOffset; offset < endOffset; ) {
-      const piece = isSame() ? pieceOf(partition, offset, endOffset) : undefined
+      const piece = isSame() ? readPiece(partition, offset, endOffset) : undefined
       if (piece === undefined) return false
       // An aborted record must not supersede the committed value of its key.
       const live = piece.batches.filter((_batch, i) => piece.infos[i]?.isAborted !== true)
       await cleaner.noteKeys({ batches: concatBytes(live), keys })
       offset = piece.nextOffset
-      await this.#rest(piece, signal)
+      await this.#throttle(piece, signal)
     }
-    const lastHeaders = await this.#finish(log.lastProducerHeaders(endOffset), isSame, signal)
+    const lastHeaders = await this.#runSteps(log.lastProducerHeaders(endOffset), isSame, signal)
     if (lastHeaders === undefined) return false
     const withBatches = new Set<number>()
     for (let offset = log.logStartOffset; offset < endOffset; ) {
-      const piece = isSame() ? pieceOf(partition, offset, endOffset) : undefined
+      const piece = isSame() ? readPiece(partition, offset, endOffset) : undefined
       if (piece === undefined) return false
       const cleaned = await cleaner.clean({
         batches: concatBytes(piece.batches),
         keys,
-        isNeeded: neededOf(piece, [log.neededHeaders(), lastHeaders]),
+        isNeeded: headersToKeep(piece, [log.neededHeaders(), lastHeaders]),
         wallMs: clock.wallMs(),
         deleteRetentionMs: partition.config.deleteRetentionMs,
         keepsTombstones: !partition.isFullyReplicated,
@@ -201,12 +201,12 @@ export class CompactionTask implements AsyncDisposable {
           mayRemoveMarkers: partition.isFullyReplicated,
         },
       })
-      if (!isSame() || !(await replaceBy(partition, piece, cleaned))) return false
+      if (!isSame() || !(await replaceWithCleaned(partition, piece, cleaned))) return false
       for (const [i, info] of piece.infos.entries()) {
-        noteCleaned(withBatches, info, cleaned[i] ?? 'same')
+        trackRemainingBatches(withBatches, info, cleaned[i] ?? 'same')
       }
       offset = piece.nextOffset
-      await this.#rest(piece, signal)
+      await this.#throttle(piece, signal)
     }
     if (!isSame()) return false
     log.compactedTo(endOffset)
@@ -218,7 +218,7 @@ export class CompactionTask implements AsyncDisposable {
   /**
    * Runs a scan, one step per event loop iteration. Returns undefined if `isSame` becomes false.
    */
-  async #finish<T>(
+  async #runSteps<T>(
     steps: Generator<void, T>,
     isSame: () => boolean,
     signal: AbortSignal,
@@ -232,7 +232,7 @@ export class CompactionTask implements AsyncDisposable {
   }
 
   /** Throttles compaction I/O. */
-  async #rest({ batches }: Piece, signal: AbortSignal): Promise<void> {
+  async #throttle({ batches }: Piece, signal: AbortSignal): Promise<void> {
     const { clock, settings } = this.#options
     let bytes = 0
     for (const { length } of batches) bytes += length
@@ -245,7 +245,7 @@ export class CompactionTask implements AsyncDisposable {
  * Reads about `pieceBytes` of batches, starting at offset `from` and stopping before `endOffset`.
  * Returns undefined if the log is corrupt.
  */
-function pieceOf(partition: Partition, from: number, endOffset: number): Piece | undefined {
+function readPiece(partition: Partition, from: number, endOffset: number): Piece | undefined {
   const { log } = partition
   // Retention may have advanced the log start offset.
   const offset = Math.max(from, log.logStartOffset)
@@ -263,7 +263,7 @@ function pieceOf(partition: Partition, from: number, endOffset: number): Piece |
  * last batch, because the segment store can replace a range of batches only with batches that end
  * at the same offset.
  */
-function neededOf({ infos }: Piece, needed: readonly ReadonlySet<number>[]): boolean[] {
+function headersToKeep({ infos }: Piece, needed: readonly ReadonlySet<number>[]): boolean[] {
   return infos.map(
     ({ baseOffset }, i) =>
       i === infos.length - 1 || needed.some(offsets => offsets.has(baseOffset)),
@@ -274,10 +274,10 @@ function neededOf({ infos }: Piece, needed: readonly ReadonlySet<number>[]): boo
  * Replaces the batches in the log with their cleaned versions. Returns false if the log changed in
  * the meantime.
  */
-async function replaceBy(
+async function replaceWithCleaned(
   { log }: Partition,
   { infos, batches }: Piece,
-  cleaned: readonly Cleaned[],
+  cleaned: readonly CleanResult[],
 ): Promise<boolean> {
   const first = cleaned.findIndex(outcome => outcome !== 'same')
   if (first < 0) return true

@@ -27,6 +27,8 @@ test('offset 0 is an offset', () => {
 
 test('memory holds as many keys as it is said to', () => {
   for (const bytes of [1, 100, 10_000, 128 * 1024 * 1024]) {
-    expect(KeyOffsets.bytesFor(KeyOffsets.countIn(bytes))).toBeLessThanOrEqual(Math.max(bytes, 72))
+    expect(KeyOffsets.bytesFor(KeyOffsets.capacityOf(bytes))).toBeLessThanOrEqual(
+      Math.max(bytes, 72),
+    )
   }
 })

@@ -34,7 +34,7 @@ export class KeyOffsets {
   }
 
   /** The number of keys that fit in `bytes`. */
-  static countIn(bytes: number): number {
+  static capacityOf(bytes: number): number {
     return Math.max(1, Math.floor(Math.floor(bytes / slotBytes) * maxLoad) - 1)
   }
 

@@ -2,16 +2,16 @@
 
 import { siblingUrl } from '@klamm/base/node'
 import { WorkerThread } from '../background/worker-thread.ts'
-import type { Cleaned, Cleaner, CleanTask, NoteKeysTask } from './cleaner.ts'
+import type { Cleaner, CleanResult, CleanTask, IndexKeysTask } from './cleaner.ts'
 
 export class PooledCleaner implements Cleaner {
   readonly #thread = new WorkerThread(siblingUrl('cleaner', import.meta.url))
 
-  noteKeys(task: NoteKeysTask): Promise<void> {
+  noteKeys(task: IndexKeysTask): Promise<void> {
     return this.#thread.run('noteKeys', task)
   }
 
-  clean(task: CleanTask): Promise<readonly Cleaned[]> {
+  clean(task: CleanTask): Promise<readonly CleanResult[]> {
     return this.#thread.run('clean', task)
   }
 

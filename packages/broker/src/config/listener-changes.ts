@@ -21,7 +21,7 @@ export function changesListener(
 ): boolean {
   return listeners.some(({ name, protocol }) => {
     if (listener !== undefined && listener.toLowerCase() !== name.toLowerCase()) return false
-    if (!reads(protocol, base)) return false
+    if (!protocolUsesConfig(protocol, base)) return false
     // Do not compare a secret with its current value: the caller could use the result to test
     // guesses.
     return isSecret(definition) || listenerValue(staticConfigs, name, base)?.trim() !== value.trim()
@@ -29,7 +29,7 @@ export function changesListener(
 }
 
 /** Whether a listener with this protocol uses the config `name`, which has no listener prefix. */
-export function reads(protocol: SecurityProtocol, name: string): boolean {
+export function protocolUsesConfig(protocol: SecurityProtocol, name: string): boolean {
   if (name.startsWith('ssl.')) return protocol.endsWith('SSL')
   const isSasl = name.startsWith('sasl.') || name === 'connections.max.reauth.ms'
   return !isSasl || protocol.startsWith('SASL')

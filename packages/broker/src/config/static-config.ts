@@ -9,7 +9,7 @@ export { voterCount } from './voter-count.ts'
 import { brokerKey } from './broker-key.ts'
 import { isInEffect, isSecret, problemWith, rejectionOf } from './definition.ts'
 import { staticBrokerDefinitions, topicDefinitions } from './definitions.ts'
-import { type RunningListener, reads } from './listener-changes.ts'
+import { protocolUsesConfig, type RunningListener } from './listener-changes.ts'
 
 export function staticConfigNames(): readonly string[] {
   return [...staticBrokerDefinitions.keys()]
@@ -44,7 +44,9 @@ export function isIgnoredAtStart(name: string, listeners: readonly RunningListen
   const addressed = listeners.filter(
     each => listener === undefined || each.name.toLowerCase() === listener,
   )
-  return !addressed.some(({ protocol }) => reads(protocol, base)) || !isInEffect(definition)
+  return (
+    !addressed.some(({ protocol }) => protocolUsesConfig(protocol, base)) || !isInEffect(definition)
+  )
 }
 
 export function isSecretConfigName(name: string): boolean {

@@ -38,7 +38,7 @@ const version = 7
 const maxCreating = 100
 
 /** The settings of an auto-created client topic. */
-const ordinary: TopicSpec = {
+const defaultTopicSpec: TopicSpec = {
   partitionCount: -1,
   replicationFactor: -1,
   configs: new Map(),
@@ -54,7 +54,7 @@ export class TopicCreator implements TopicsOnDemand, AsyncDisposable {
     this.#scope = new TaskScope((_task, error) => options.onFailure(error))
   }
 
-  ensure(name: string, configs = ordinary.configs): void {
+  ensure(name: string, configs = defaultTopicSpec.configs): void {
     const spec = this.#specOf(name, configs)
     if (spec === undefined || this.#creating.has(name)) return
     if (this.#creating.size >= maxCreating) return
@@ -75,7 +75,7 @@ export class TopicCreator implements TopicsOnDemand, AsyncDisposable {
   /** Returns undefined for an internal topic of a feature that this broker does not provide. */
   #specOf(name: string, configs: TopicSpec['configs']): TopicSpec | undefined {
     const spec = this.#options.specs.get(name)
-    return spec === undefined && !isInternalTopic(name) ? { ...ordinary, configs } : spec
+    return spec === undefined && !isInternalTopic(name) ? { ...defaultTopicSpec, configs } : spec
   }
 
   async #create(name: string, spec: TopicSpec, signal: AbortSignal): Promise<void> {

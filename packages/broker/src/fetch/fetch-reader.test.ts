@@ -419,10 +419,10 @@ test('a follower that is held up gets its records as soon as it may', async () =
   produce(replica)
   await settled()
   const waits = [300, 20]
-  const copied = vi.fn()
+  const recordBytes = vi.fn()
   const fetch = reading(replica, {
     follower,
-    throttle: { waitMs: () => waits.shift() ?? 0, copied },
+    throttle: { waitMs: () => waits.shift() ?? 0, recordBytes },
   })
   await settled()
   clock.advance(300)
@@ -431,7 +431,7 @@ test('a follower that is held up gets its records as soon as it may', async () =
   clock.advance(20)
   await settled()
   expect(fetch.answer?.chunks).toHaveLength(1)
-  expect(copied).toHaveBeenCalledExactlyOnceWith(partition, 2, fetch.answer?.sizeInBytes)
+  expect(recordBytes).toHaveBeenCalledExactlyOnceWith(partition, 2, fetch.answer?.sizeInBytes)
 })
 
 test('a follower that has yet to hear of a deletion does not wait long', async () => {

@@ -57,7 +57,7 @@ export interface ReadMemory {
 export interface ReplicationThrottle {
   /** How long to withhold the partition's data from the replica, in ms; 0 if not throttled. */
   waitMs(partition: Partition, replicaId: number): number
-  copied(partition: Partition, replicaId: number, bytes: number): void
+  recordBytes(partition: Partition, replicaId: number, bytes: number): void
 }
 
 export interface FetchReaderOptions {
@@ -90,7 +90,7 @@ export interface FetchReaderOptions {
   readonly signal: AbortSignal
 }
 
-interface Reading {
+interface PartitionRead {
   readonly request: FetchPartition
   readonly located: Located
   /**
@@ -102,7 +102,7 @@ interface Reading {
 
 export class FetchReader {
   readonly #options: FetchReaderOptions
-  readonly #readings: Reading[]
+  readonly #readings: PartitionRead[]
   /** Ends the current wait. */
   #endWait: (() => void) | undefined
   /**
@@ -111,7 +111,7 @@ export class FetchReader {
    */
   #isReleased = false
   /** Time until a throttled follower may receive data again. */
-  #heldUpMs = Number.POSITIVE_INFINITY
+  #throttleWaitMs = Number.POSITIVE_INFINITY
 
   /**
    * If the fetch is from a follower, the constructor records the follower's replication progress,
@@ -131,8 +131,9 @@ export class FetchReader {
     for (;;) {
       const remainingMs = deadlineMs - clock.monotonicMs()
       // If too little data was read, it is not kept in memory during the wait.
-      const data = this.#dataUnless(remainingMs > 0, isCertain)
-      if (data === 'too little') await this.#waitForUpdate(Math.min(remainingMs, this.#heldUpMs))
+      const data = this.#tryRead(remainingMs > 0, isCertain)
+      if (data === 'too little')
+        await this.#waitForUpdate(Math.min(remainingMs, this.#throttleWaitMs))
       else if (data === 'in doubt') isCertain = await confirmNotFenced(signal)
       else return data
     }
@@ -147,12 +148,15 @@ export class FetchReader {
     return Math.min(maxWaitMs, grantedWaitMs(replicaLagTimeMaxMs()))
   }
 
-  #dataUnless(mayWait: boolean, isCertain: boolean | undefined) {
+  #tryRead(mayWait: boolean, isCertain: boolean | undefined) {
     const { isSatisfied, data } = this.#attempt()
     const goesOn = !isSatisfied && mayWait && !this.#isReleased && !this.#options.signal.aborted
     if (goesOn) return 'too little'
-    if (isCertain === true || !this.#needsLeaderConfirmation(data)) return this.#counted(data)
-    return isCertain === undefined ? 'in doubt' : this.#counted(data.map(withoutStaleError))
+    if (isCertain === true || !this.#needsLeaderConfirmation(data))
+      return this.#recordConsumerRead(data)
+    return isCertain === undefined
+      ? 'in doubt'
+      : this.#recordConsumerRead(data.map(withoutStaleError))
   }
 
   /**
@@ -163,7 +167,7 @@ export class FetchReader {
     return this.#options.follower === undefined && data.some(isOutOfRange)
   }
 
-  #counted(data: readonly FetchedData[]): readonly FetchedData[] {
+  #recordConsumerRead(data: readonly FetchedData[]): readonly FetchedData[] {
     const { follower, memory, clock } = this.#options
     if (follower !== undefined) return data
     const nowMs = clock.monotonicMs()
@@ -176,7 +180,7 @@ export class FetchReader {
     return data
   }
 
-  #begin(request: FetchPartition): Reading {
+  #begin(request: FetchPartition): PartitionRead {
     const { topicId, topicName, partitionIndex } = request
     const located = this.#options.lookup.find(topicId, topicName, partitionIndex)
     const { follower } = this.#options
@@ -191,7 +195,7 @@ export class FetchReader {
     request: FetchPartition,
     partition: Partition,
     { replicaId, brokerEpoch, hasDiskSpace }: FollowerId,
-  ): Reading['verdict'] {
+  ): PartitionRead['verdict'] {
     const { leader } = partition
     if (leader === undefined) return { error: 'NOT_LEADER_OR_FOLLOWER', end: undefined }
     const result = leader.followerFetched({
@@ -233,9 +237,9 @@ export class FetchReader {
     this.#addWoken()
     const availableBytes = memory === undefined ? limits.maxBytes : memory.availableBytes
     const isShort = availableBytes !== undefined && availableBytes < limits.maxBytes
-    const plan = new ReadPlan(isShort ? smaller(limits, availableBytes) : limits)
+    const plan = new ReadPlan(isShort ? limitedToAvailableMemory(limits, availableBytes) : limits)
     let mustRespond = false
-    this.#heldUpMs = Number.POSITIVE_INFINITY
+    this.#throttleWaitMs = Number.POSITIVE_INFINITY
     const data = this.#readings.map(reading => {
       const fetched = this.#read(plan, reading, availableBytes !== undefined)
       if (fetched.error !== 'NONE' || fetched.divergingEpoch !== undefined) mustRespond = true
@@ -246,7 +250,11 @@ export class FetchReader {
     return { isSatisfied: mustRespond || plan.isSatisfied, data }
   }
 
-  #read(plan: ReadPlan, { request, located, verdict }: Reading, hasCapacity: boolean): FetchedData {
+  #read(
+    plan: ReadPlan,
+    { request, located, verdict }: PartitionRead,
+    hasCapacity: boolean,
+  ): FetchedData {
     const { partition } = located
     const topicName = request.topicName ?? located.topic?.name
     const refusal = topicName === undefined ? undefined : this.#options.refusal(topicName)
@@ -263,8 +271,8 @@ export class FetchReader {
     }
     const step = plan.next(request, log)
     if (step.kind === 'error') return emptyResult(located, step.error)
-    if (step.kind === 'askLeader') return this.#sentToLeader(request, partition)
-    if (step.kind === 'nothing' || !hasCapacity || this.#isHeldUp(partition)) {
+    if (step.kind === 'askLeader') return this.#redirectToLeader(request, partition)
+    if (step.kind === 'nothing' || !hasCapacity || this.#isThrottled(partition)) {
       return found(located, partition, noChunks, 0)
     }
     const { fromOffset, maxBytes, endOffset, atLeastOne } = step
@@ -272,7 +280,7 @@ export class FetchReader {
     if (result === undefined) return emptyResult(located, 'KAFKA_STORAGE_ERROR')
     const { chunks, sizeBytes } = result
     plan.read(sizeBytes)
-    this.#copied(partition, sizeBytes)
+    this.#recordBytes(partition, sizeBytes)
     this.#notePropagation(partition)
     const isCommitted = this.#options.limits.isolation === 'readCommitted'
     const aborted = isCommitted ? partition.log.abortedIn(fromOffset, result.nextOffset) : undefined
@@ -284,7 +292,7 @@ export class FetchReader {
    * clients obey. If they received an error instead, many clients would keep fetching from this
    * broker for minutes, and KafkaJS would reset its offset.
    */
-  #sentToLeader({ topicId, topicName, partitionIndex }: FetchPartition, partition: Partition) {
+  #redirectToLeader({ topicId, topicName, partitionIndex }: FetchPartition, partition: Partition) {
     // The leader may have changed since the fetch arrived.
     const located = this.#options.lookup.find(topicId, topicName, partitionIndex)
     const leader = located.image?.leader ?? noLeader
@@ -294,17 +302,17 @@ export class FetchReader {
     return { ...found(located, partition, noChunks, 0), preferredReadReplica: leader }
   }
 
-  #isHeldUp(partition: Partition): boolean {
+  #isThrottled(partition: Partition): boolean {
     const { follower, throttle } = this.#options
     if (follower === undefined) return false
     const waitMs = throttle.waitMs(partition, follower.replicaId)
-    if (waitMs > 0) this.#heldUpMs = Math.min(this.#heldUpMs, waitMs)
+    if (waitMs > 0) this.#throttleWaitMs = Math.min(this.#throttleWaitMs, waitMs)
     return waitMs > 0
   }
 
-  #copied(partition: Partition, bytes: number): void {
+  #recordBytes(partition: Partition, bytes: number): void {
     const { follower, throttle } = this.#options
-    if (follower !== undefined) throttle.copied(partition, follower.replicaId, bytes)
+    if (follower !== undefined) throttle.recordBytes(partition, follower.replicaId, bytes)
   }
 
   #preferredReplica({ leader }: Partition, fetchOffset: number): number | undefined {
@@ -386,7 +394,10 @@ function withoutStaleError(data: FetchedData): FetchedData {
  * Lowers maxBytes to the available memory. Also lowers minBytes, because a fetch could never
  * collect more than the available memory.
  */
-function smaller(limits: ReadPlanOptions, availableBytes: number): ReadPlanOptions {
+function limitedToAvailableMemory(
+  limits: ReadPlanOptions,
+  availableBytes: number,
+): ReadPlanOptions {
   return {
     ...limits,
     maxBytes: availableBytes,

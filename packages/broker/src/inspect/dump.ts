@@ -81,7 +81,7 @@ function* dumpReplica(
   { offset = 0, withRecords = false }: DumpOptions,
 ): Generator<DumpedBatch> {
   const { index } = state
-  let n = index.holding(Math.max(offset, state.startOffset))
+  let n = index.findPosition(Math.max(offset, state.startOffset))
   for (; n < index.end; n = index.next(n)) {
     const bytes = ifIntact(() => storedBatches(segments, index, [n], topic)[0])
     const info = index.info(n)

@@ -52,7 +52,7 @@ export class StoredData implements AsyncDisposable {
       lost.push('the newest writes are missing: any partition may have lost its latest records')
     }
     this.damages = [...damages, ...lost]
-    this.replicas = recovered.logs.map(log => named(log, metadata)).sort(byName)
+    this.replicas = recovered.logs.map(log => withTopicAndPartition(log, metadata)).sort(byName)
   }
 
   /**
@@ -66,8 +66,8 @@ export class StoredData implements AsyncDisposable {
       throw new StorageError('foreign', `${path} is not the data directory of a broker`)
     }
     const damages: string[] = []
-    const meta = await readable(() => readMetaStore(engine), damages)
-    const metadata = await readable(() => metadataIn(engine, meta), damages)
+    const meta = await readUnlessCorrupt(() => readMetaStore(engine), damages)
+    const metadata = await readUnlessCorrupt(() => metadataIn(engine, meta), damages)
     const minEndSequence = meta?.isCleanlyClosed === true ? knownEndSequence(meta.facts) : 0
     let temporary: StorageEngine | undefined
     const scratch = (): StorageEngine => {
@@ -88,7 +88,10 @@ export class StoredData implements AsyncDisposable {
  * Returns the result of `read`. If the data is corrupt, adds a description to `damages` and returns
  * undefined.
  */
-async function readable<T>(read: () => Promise<T>, damages: string[]): Promise<T | undefined> {
+async function readUnlessCorrupt<T>(
+  read: () => Promise<T>,
+  damages: string[],
+): Promise<T | undefined> {
   try {
     return await read()
   } catch (error) {
@@ -117,7 +120,10 @@ async function metadataIn(engine: StorageEngine, meta: Meta | undefined): Promis
 }
 
 /** Adds the topic name and partition index to `log`, whose id has the form `topicId-partition`. */
-function named(log: RecoveredLog, metadata: MetadataImage | undefined): StoredReplica {
+function withTopicAndPartition(
+  log: RecoveredLog,
+  metadata: MetadataImage | undefined,
+): StoredReplica {
   const { id } = log.state
   const dash = id.lastIndexOf('-')
   const topicId = id.slice(0, dash)

@@ -209,7 +209,7 @@ export class ReplicaLog {
   /** Hides the records before `offset` from readers. Their space is reclaimed later. */
   advanceStart(offset: number): void {
     if (offset <= this.logStartOffset) return
-    void this.#log.setLogStartOffset(offset, this.#producedBefore(offset))
+    void this.#log.setLogStartOffset(offset, this.#producerBatchOffsetsBefore(offset))
     this.#epochs.truncateFromStart(offset, this.logEndOffset)
     this.#derived.startAdvanced()
   }
@@ -363,7 +363,7 @@ export class ReplicaLog {
    * The batches before `offset` that hold producer state. They are needed to detect a retry and
    * accept the next batch after a restart (IDEM-2).
    */
-  #producedBefore(offset: number): number[] {
+  #producerBatchOffsetsBefore(offset: number): number[] {
     const offsets: number[] = []
     for (const { batches, lastMarkerOffset } of this.producers.producers()) {
       for (const { baseOffset, lastOffset } of batches) {

@@ -3,7 +3,7 @@
 
 import type { Clock } from '@klamm/base/env'
 import type { Entry } from '@klamm/raft'
-import { RecentParts } from './recent.ts'
+import { SlidingWindow } from './sliding-window.ts'
 
 export interface RaftRates {
   /**
@@ -29,14 +29,14 @@ const partMs = 30_000
 
 export class RaftMeter {
   readonly #clock: Clock
-  readonly #recent: RecentParts<Sums>
+  readonly #recent: SlidingWindow<Sums>
   /** Proposal times of this node's uncommitted entries, by index. */
   readonly #proposedMs = new Map<number, number>()
   #isLeader = false
 
   constructor(clock: Clock) {
     this.#clock = clock
-    this.#recent = new RecentParts(partMs, clock.monotonicMs(), () => new Sums())
+    this.#recent = new SlidingWindow(partMs, clock.monotonicMs(), () => new Sums())
   }
 
   /** Stops timing the pending proposals, because the next leader decides whether they commit. */

@@ -7,7 +7,7 @@
 
 import type { Clock, Logger } from '@klamm/base/env'
 import { apiNameOf, peekRequestHeader, SaslAuthenticate } from '@klamm/protocol'
-import { RecentParts } from './recent.ts'
+import { SlidingWindow } from './sliding-window.ts'
 
 /** Timestamps of one request, in ms of the monotonic clock. */
 export interface RequestTimes {
@@ -79,10 +79,10 @@ class Sums {
   waitingMs = 0
   sendingMs = 0
   readonly buckets = emptyBuckets()
-  readonly recent: RecentParts<number[]>
+  readonly recent: SlidingWindow<number[]>
 
   constructor(nowMs: number) {
-    this.recent = new RecentParts(recentMs, nowMs, emptyBuckets)
+    this.recent = new SlidingWindow(recentMs, nowMs, emptyBuckets)
   }
 }
 
@@ -162,7 +162,7 @@ export class RequestMeter {
     sums.buckets[bucket] = (sums.buckets[bucket] ?? 0) + 1
     const recent = sums.recent.at(sentMs)
     recent[bucket] = (recent[bucket] ?? 0) + 1
-    if (times.requester !== undefined) this.#slow(times, sentMs, remoteAddress)
+    if (times.requester !== undefined) this.#logSlowRequest(times, sentMs, remoteAddress)
   }
 
   /** Totals for the completed requests, by API. */
@@ -181,7 +181,7 @@ export class RequestMeter {
     return counts
   }
 
-  #slow(times: RequestTimes, sentMs: number, remoteAddress: string): void {
+  #logSlowRequest(times: RequestTimes, sentMs: number, remoteAddress: string): void {
     if (!this.#mayLog(sentMs)) return
     const { receivedMs, begunMs, returnedMs, answeredMs } = times
     this.#options.log.warn('slow request', {

@@ -164,7 +164,7 @@ test('who takes no answers is closed when others need the memory, not before', a
   await turns(clock)
   asked[1]?.answer([frameOf(new Uint8Array(3 * mib))])
   await settled()
-  expect(memory.isShort).toBe(true)
+  expect(memory.isExhausted).toBe(true)
   clock.advance(idleCheckMs)
   await turns(clock)
   expect([stuck.isClosed, reads.isClosed]).toEqual([true, false])

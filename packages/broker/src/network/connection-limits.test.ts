@@ -6,7 +6,7 @@ import { problemWith } from '../config/definition.ts'
 import { brokerDefinitions } from '../config/definitions.ts'
 import { maxConnections } from '../limits.ts'
 import { hostOf } from '../security/remote-host.ts'
-import { connectionLimits, mayConnect, refusalOf } from './connection-limits.ts'
+import { connectionLimits, mayConnect, rejectionReason } from './connection-limits.ts'
 
 function limitsOf(configs: Readonly<Record<string, string>>) {
   const nothing = new Map<string, string>()
@@ -35,9 +35,9 @@ test('nobody can shut the door that is needed to open it again', () => {
 
 test('a connection too many is refused, over all or from one address', () => {
   const limits = limitsOf({ 'max.connections': '5', 'max.connections.per.ip': '2' })
-  expect(refusalOf(limits, 4, 1, '10.0.0.1')).toBeUndefined()
-  expect(refusalOf(limits, 5, 0, '10.0.0.1')).toBe('too many connections')
-  expect(refusalOf(limits, 4, 2, '10.0.0.1')).toBe('too many connections from 10.0.0.1')
+  expect(rejectionReason(limits, 4, 1, '10.0.0.1')).toBeUndefined()
+  expect(rejectionReason(limits, 5, 0, '10.0.0.1')).toBe('too many connections')
+  expect(rejectionReason(limits, 4, 2, '10.0.0.1')).toBe('too many connections from 10.0.0.1')
 })
 
 test('an address may have a number of its own, greater or smaller', () => {
@@ -45,10 +45,10 @@ test('an address may have a number of its own, greater or smaller', () => {
     'max.connections.per.ip': '2',
     'max.connections.per.ip.overrides': '10.0.0.1:3, 0:0:0:0:0:0:0:1:0, nonsense, x:y',
   })
-  expect(refusalOf(limits, 0, 2, '10.0.0.1')).toBeUndefined()
-  expect(refusalOf(limits, 0, 3, '10.0.0.1')).toBeDefined()
-  expect(refusalOf(limits, 0, 0, '::1')).toBeDefined()
-  expect(refusalOf(limits, 0, 1, 'nonsense')).toBeUndefined()
+  expect(rejectionReason(limits, 0, 2, '10.0.0.1')).toBeUndefined()
+  expect(rejectionReason(limits, 0, 3, '10.0.0.1')).toBeDefined()
+  expect(rejectionReason(limits, 0, 0, '::1')).toBeDefined()
+  expect(rejectionReason(limits, 0, 1, 'nonsense')).toBeUndefined()
 })
 
 test('who may connect at all is said by block and port; nonsense lets nobody in', () => {

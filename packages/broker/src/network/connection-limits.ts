@@ -6,8 +6,8 @@ import { listOf } from '../config/definition.ts'
 import { type BrokerLayers, brokerValue } from '../config/effective.ts'
 import { numberOf } from '../config/topic-config.ts'
 import {
+  authenticationTimeoutMs,
   firstRequestTimeoutMs,
-  loginTimeoutMs,
   maxConnections,
   stalledReaderMs,
 } from '../limits.ts'
@@ -43,7 +43,7 @@ export function connectionLimits(layers: BrokerLayers, listener?: string): Conne
     idle: {
       maxIdleMs: maxIdleMs < 0 ? Number.POSITIVE_INFINITY : maxIdleMs,
       firstRequestMs: firstRequestTimeoutMs,
-      loginMs: loginTimeoutMs,
+      loginMs: authenticationTimeoutMs,
       stalledMs: stalledReaderMs,
     },
     maxConnections: Math.min(maxConnections, number('max.connections')),
@@ -52,12 +52,12 @@ export function connectionLimits(layers: BrokerLayers, listener?: string): Conne
     maxListenerCreationRate: ofListener('max.connection.creation.rate'),
     maxConnectionsPerIp: number('max.connections.per.ip'),
     overrides: connectionsByAddress(brokerValue('max.connections.per.ip.overrides', layers) ?? ''),
-    allowed: allowedOf(brokerValue('allowed.connections', layers) ?? ''),
+    allowed: parseAllowedSources(brokerValue('allowed.connections', layers) ?? ''),
   }
 }
 
 /** Returns the reason to reject a new connection from `host`, or undefined to accept it. */
-export function refusalOf(
+export function rejectionReason(
   limits: ConnectionLimits,
   openConnections: number,
   openFromHost: number,
@@ -77,7 +77,7 @@ export function mayConnect({ allowed }: ConnectionLimits, host: string, port: nu
 }
 
 /** Parses the value of `allowed.connections`. A malformed entry matches no address. */
-function allowedOf(text: string): readonly AllowedSource[] | undefined {
+function parseAllowedSources(text: string): readonly AllowedSource[] | undefined {
   const pairs = listOf(text)
   if (pairs.length === 0) return undefined
   return pairs.map(allowedSource).filter(source => source !== undefined)

@@ -4,12 +4,12 @@ import { present } from '@klamm/base'
 import type { ByteStream, Network, StreamHandlers } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
-import { advancedRequestBytes, freeRequestBytesPerConnection } from '../limits.ts'
+import { freeRequestBytesPerConnection, preallocatedRequestBytes } from '../limits.ts'
 import { settled } from '../testing/turns.ts'
 import { RequestMemory } from './request-memory.ts'
 import { ids, listening, request } from './testing/listening.ts'
 
-const { each, all } = advancedRequestBytes
+const { each, all } = preallocatedRequestBytes
 const mib = 1024 * 1024
 
 /** A socket that asks for room after every read, as real ones do. */

@@ -111,7 +111,7 @@ export class Connection {
   #requestsInFlight = 0
   #requestBytesInFlight = 0
   #isPaused = false
-  #isTaking = false
+  #isProcessingFrames = false
   /** Closing was requested; no more responses are sent. */
   #isClosing = false
   #isClosed = false
@@ -124,22 +124,22 @@ export class Connection {
    * Set while the connection waits for a later event loop iteration or for request memory. This
    * wait does not count as idle time.
    */
-  #isInLine = false
+  #isWaitingForResources = false
   readonly #openedMs: number
   #lastActiveMs: number
   #lastReceivedMs = 0
   #hasRequested = false
   /** Bytes received since the connection was last marked active. */
-  #quietBytes = 0
+  #bytesSinceActive = 0
   /** `write` returned false, and the stream has not drained yet. */
   #mustDrain = false
   /** Set while the connection is throttled by a quota. */
   #muted: Timer | undefined
   #mutedUntilMs = 0
   /** The bytes of unsent responses that this connection has reported to `ResponseMemory`. */
-  #answerBytes = 0
+  #responseBytes = 0
   /** When the client last read response bytes, or when unread responses began to queue up. */
-  #lastTakenMs = 0
+  #lastResponseReadMs = 0
 
   constructor(options: ConnectionOptions) {
     this.id = options.id
@@ -154,7 +154,7 @@ export class Connection {
     this.#lastActiveMs = this.#openedMs
     this.#requestMemory = options.requestMemory
     this.#claim = options.requestMemory?.claim({
-      readOn: () => this.#balance(),
+      resumeReading: () => this.#pauseOrResume(),
       evict: reason => this.close(reason),
     })
     const isPeer = options.listener === 'peer'
@@ -190,16 +190,16 @@ export class Connection {
 
   /** Returns the reason to close the connection now, or undefined to keep it. */
   idleReason(limits: IdleLimits): string | undefined {
-    this.#countAnswers()
+    this.#updateResponseMemory()
     const nowMs = this.#options.clock.monotonicMs()
-    const isUnauthenticated = this.sasl?.hasOpened === false
+    const isUnauthenticated = this.sasl?.hasAuthenticated === false
     if (isUnauthenticated && nowMs - this.#openedMs >= limits.loginMs)
       return 'authentication timed out'
-    if (this.#answerBytes > 0 && this.#options.responseMemory?.isShort === true) {
-      if (nowMs - this.#lastTakenMs >= limits.stalledMs)
+    if (this.#responseBytes > 0 && this.#options.responseMemory?.isExhausted === true) {
+      if (nowMs - this.#lastResponseReadMs >= limits.stalledMs)
         return 'client is not reading its responses'
     }
-    if (this.#requestsInFlight > 0 || this.#isInLine || this.#muted !== undefined) {
+    if (this.#requestsInFlight > 0 || this.#isWaitingForResources || this.#muted !== undefined) {
       this.#lastActiveMs = nowMs
       return undefined
     }
@@ -220,7 +220,7 @@ export class Connection {
     this.#muted?.cancel()
     this.#muted = this.#options.clock.setTimer(durationMs, () => {
       this.#muted = undefined
-      this.#takeFrames()
+      this.#processFrames()
     })
   }
 
@@ -240,7 +240,9 @@ export class Connection {
   #readBuffer(): Uint8Array | undefined {
     const { awaitedBytes } = this.#frames
     if (awaitedBytes <= freeRequestBytesPerConnection || this.#claim === undefined) return undefined
-    return this.#requestMemory?.advance(this.#claim, awaitedBytes) ? this.#frames.room() : undefined
+    return this.#requestMemory?.reserveBuffer(this.#claim, awaitedBytes)
+      ? this.#frames.room()
+      : undefined
   }
 
   #onData(chunk: Uint8Array): void {
@@ -253,34 +255,34 @@ export class Connection {
     }
     this.#frames.push(chunk)
     this.#lastReceivedMs = this.#options.clock.monotonicMs()
-    this.#quietBytes += chunk.byteLength
+    this.#bytesSinceActive += chunk.byteLength
     // Receiving a large request over a slow network resets the idle timeout, but receiving an
     // occasional byte does not.
-    if (this.#quietBytes >= freeRequestBytesPerConnection) this.#markActive()
-    this.#takeFrames()
+    if (this.#bytesSinceActive >= freeRequestBytesPerConnection) this.#markActive()
+    this.#processFrames()
   }
 
   #onDrain(): void {
     this.#mustDrain = false
     this.#markActive()
-    this.#countAnswers()
-    this.#takeFrames()
+    this.#updateResponseMemory()
+    this.#processFrames()
   }
 
   #markActive(): void {
-    this.#quietBytes = 0
+    this.#bytesSinceActive = 0
     this.#lastActiveMs = this.#options.clock.monotonicMs()
   }
 
-  readonly #resume = (): void => this.#takeFrames()
+  readonly #resume = (): void => this.#processFrames()
 
   /**
    * Starts as many buffered requests as the limits allow. One chunk from the socket may contain
    * more requests than can be started.
    */
-  #takeFrames(): void {
-    if (this.#isTaking) return
-    this.#isTaking = true
+  #processFrames(): void {
+    if (this.#isProcessingFrames) return
+    this.#isProcessingFrames = true
     this.#awaitsTurn = false
     try {
       while (!this.#isClosing && !this.#isClosed && !this.#isBusy) {
@@ -296,17 +298,17 @@ export class Connection {
       if (!(error instanceof DecodeError)) throw error
       this.close(error.message)
     } finally {
-      this.#isTaking = false
+      this.#isProcessingFrames = false
     }
-    this.#balance()
+    this.#pauseOrResume()
   }
 
   #onFrame(frame: Uint8Array): void {
     const { answer, meter, requestTurns } = this.#options
-    const isToken = this.sasl?.expectsBareToken === true
+    const isToken = this.sasl?.expectsRawToken === true
     const times = meter.begin(frame, this.#lastReceivedMs, isToken)
     const slot = this.#responses.enter(times)
-    if (this.#claim !== undefined) this.#requestMemory?.settle(this.#claim)
+    if (this.#claim !== undefined) this.#requestMemory?.releaseBuffer(this.#claim)
     this.#hasRequested = true
     this.#markActive()
     this.#requestsInFlight += 1
@@ -319,14 +321,14 @@ export class Connection {
         meter.answered(times, frame)
         this.#finished(frame.byteLength)
         this.#responses.settle(slot, chunks)
-        this.#countAnswers()
-        if (this.sasl?.isOver === true) this.#end()
-        else this.#takeFrames()
+        this.#updateResponseMemory()
+        if (this.sasl?.hasFailed === true) this.#end()
+        else this.#processFrames()
       },
       (error: unknown) => {
         this.#finished(frame.byteLength)
         this.close(error instanceof Error ? error.message : 'unknown failure')
-        this.#balance()
+        this.#pauseOrResume()
       },
     )
   }
@@ -359,7 +361,7 @@ export class Connection {
     // The result of a SASL exchange determines how the next frame is interpreted.
     if (this.sasl?.isExchanging === true && this.#requestsInFlight > 0) return true
     // Response memory is exhausted: the client must read its pending responses first.
-    if (this.#answerBytes > 0 && this.#options.responseMemory?.isShort === true) return true
+    if (this.#responseBytes > 0 && this.#options.responseMemory?.isExhausted === true) return true
     return (
       this.#muted !== undefined ||
       this.#requestsInFlight >= this.#maxRequests ||
@@ -369,8 +371,8 @@ export class Connection {
   }
 
   /** Pauses or resumes reading, based on this connection's load and the shared request memory. */
-  #balance(): void {
-    this.#countRequests()
+  #pauseOrResume(): void {
+    this.#updateRequestMemory()
     if (this.#isDisconnected) return
     const mustWait = !this.#mayRead()
     if (mustWait === this.#isPaused) return
@@ -381,35 +383,35 @@ export class Connection {
 
   #mayRead(): boolean {
     const [memory, claim] = [this.#requestMemory, this.#claim]
-    this.#isInLine = this.#awaitsTurn
+    this.#isWaitingForResources = this.#awaitsTurn
     if (this.#awaitsTurn || this.#isBusy) {
       if (claim !== undefined) memory?.leave(claim)
       return false
     }
     if (memory === undefined || claim === undefined) return true
-    this.#isInLine = !memory.mayRead(claim)
-    return !this.#isInLine
+    this.#isWaitingForResources = !memory.mayRead(claim)
+    return !this.#isWaitingForResources
   }
 
-  #countRequests(): void {
+  #updateRequestMemory(): void {
     if (this.#claim === undefined) return
     const receivingBytes = this.#isDisconnected ? 0 : this.#frames.bufferedBytes
-    this.#requestMemory?.holds(this.#claim, receivingBytes, this.#requestBytesInFlight)
+    this.#requestMemory?.setHeldBytes(this.#claim, receivingBytes, this.#requestBytesInFlight)
     // Release the reserved memory only after the last request has finished: an in-flight request
     // keeps the socket alive, and the socket holds the preallocated buffer.
     if (this.#isDisconnected && this.#requestsInFlight === 0)
-      this.#requestMemory?.settle(this.#claim)
+      this.#requestMemory?.releaseBuffer(this.#claim)
   }
 
-  #countAnswers(): void {
+  #updateResponseMemory(): void {
     const memory = this.#options.responseMemory
     if (memory === undefined) return
     const queuedBytes = this.#mustDrain ? this.#stream.queuedBytes : 0
     const bytes = this.#isDisconnected ? 0 : queuedBytes + this.#responses.bytes
-    const before = this.#answerBytes
+    const before = this.#responseBytes
     if (bytes === before) return
-    if (bytes < before || before === 0) this.#lastTakenMs = this.#options.clock.monotonicMs()
-    this.#answerBytes = bytes
+    if (bytes < before || before === 0) this.#lastResponseReadMs = this.#options.clock.monotonicMs()
+    this.#responseBytes = bytes
     memory.changed(bytes - before)
   }
 
@@ -419,8 +421,8 @@ export class Connection {
     this.#muted?.cancel()
     this.#muted = undefined
     if (this.#claim !== undefined) this.#requestMemory?.end(this.#claim)
-    this.#countRequests()
-    this.#countAnswers()
+    this.#updateRequestMemory()
+    this.#updateResponseMemory()
   }
 
   #onClose(): void {

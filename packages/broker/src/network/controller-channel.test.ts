@@ -16,7 +16,7 @@ type Answer = ResponseOf<typeof Heartbeat>
 const body = { groupId: 'g', generationId: 1, memberId: 'm', groupInstanceId: null }
 const fine: Answer = { throttleTimeMs: 0, errorCode: 0 }
 /** As CreateTopics: who asks again may be told of its own topic. */
-const once = { isRepeatable: false }
+const once = { isIdempotent: false }
 const notController: Answer = { throttleTimeMs: 0, errorCode: errorCodes.NOT_CONTROLLER }
 
 function from(signal: AbortSignal) {
@@ -36,7 +36,7 @@ function channelOf(remote: (brokerId: number) => Promise<unknown>, local = remot
     controllerId: () => state.controllerId,
     local: () => local(1) as never,
   })
-  const ask = (more: { readonly isRepeatable?: boolean } = {}) =>
+  const ask = (more: { readonly isIdempotent?: boolean } = {}) =>
     channel
       .request(Heartbeat, 4, body, {
         timeoutMs: 1_000,
@@ -174,7 +174,7 @@ const refused = new NetworkError('refused', 'nobody listens')
 test('a request whose outcome nobody knows is sent again only when that is harmless', async () => {
   const responseData = Uint8Array.of(4, 5)
   const answer = { responseData, errorCode: 0 }
-  for (const [isRepeatable, first, outcome, tries] of [
+  for (const [isIdempotent, first, outcome, tries] of [
     [true, lost, responseData, 2],
     [false, lost, { errorName: 'REQUEST_TIMED_OUT' }, 1],
     // It never left this broker, or was refused before anything was decided.
@@ -185,7 +185,7 @@ test('a request whose outcome nobody knows is sent again only when that is harml
     remote.mockImplementationOnce(() => Promise.reject(first))
     const { abort, state, channel, wait } = channelOf(remote)
     state.controllerId = 2
-    const options = { isRepeatable }
+    const options = { isIdempotent }
     const told = channel
       .forward(new Uint8Array(1), from(abort.signal), options)
       .catch((error: Error) => error)

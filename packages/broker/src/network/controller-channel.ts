@@ -74,7 +74,7 @@ export class ControllerChannel {
   /**
    * Sends a request to the active controller. `errorOf` extracts the response's error code, to
    * detect NOT_CONTROLLER. By default, the request may be sent several times, so it must be
-   * idempotent. With `isRepeatable: false`, a request whose connection is lost after sending is not
+   * idempotent. With `isIdempotent: false`, a request whose connection is lost after sending is not
    * resent, and the promise rejects with KafkaError REQUEST_TIMED_OUT. Rejects with TimeoutError
    * after `timeoutMs`, or with `signal.reason` on abort.
    */
@@ -86,7 +86,7 @@ export class ControllerChannel {
       readonly timeoutMs: number
       readonly signal: AbortSignal
       readonly errorOf: (response: ResponseOf<S>) => number
-      readonly isRepeatable?: boolean
+      readonly isIdempotent?: boolean
     },
   ): Promise<ResponseOf<S>> {
     const { clock } = this.#options
@@ -98,13 +98,13 @@ export class ControllerChannel {
       if (controllerId !== -1) {
         try {
           const answer = this.#send(controllerId, schema, version, body, deadline.signal)
-          const response = await (options.isRepeatable === false
+          const response = await (options.isIdempotent === false
             ? answer
-            : this.#unlessMoved(answer, controllerId))
+            : this.#unlessControllerChanges(answer, controllerId))
           if (options.errorOf(response) !== errorCodes.NOT_CONTROLLER) return response
         } catch (error) {
           if (!isRetriable(error)) throw error
-          if (options.isRepeatable === false && mayHaveArrived(error)) throw outcomeUnknown(error)
+          if (options.isIdempotent === false && mayHaveArrived(error)) throw outcomeUnknown(error)
         }
       }
       const isNews = await this.#controllerFound.wait(backoff.failed(), deadline.signal)
@@ -125,7 +125,7 @@ export class ControllerChannel {
   }
 
   /** Returns the response, or rejects with NetworkError if the controller changes first. */
-  async #unlessMoved<T>(answer: Promise<T>, controllerId: number): Promise<T> {
+  async #unlessControllerChanges<T>(answer: Promise<T>, controllerId: number): Promise<T> {
     const attempt = new AbortController()
     this.#inFlight.set(attempt, controllerId)
     try {
@@ -137,13 +137,13 @@ export class ControllerChannel {
 
   /**
    * Forwards a client request to the controller (KIP-590) and resolves with the response frame.
-   * Rejects with KafkaError REQUEST_TIMED_OUT on timeout or, unless `isRepeatable`, when the
+   * Rejects with KafkaError REQUEST_TIMED_OUT on timeout or, unless `isIdempotent`, when the
    * connection is lost. The request may still have taken effect.
    */
   async forward(
     frame: Uint8Array,
     sender: Sender & { readonly signal: AbortSignal },
-    { isRepeatable }: { readonly isRepeatable: boolean },
+    { isIdempotent }: { readonly isIdempotent: boolean },
   ): Promise<Uint8Array> {
     const { clock } = this.#options
     using deadline = new Deadline(clock, forwardTimeoutMs, 'forwarding a request', sender.signal)
@@ -155,7 +155,7 @@ export class ControllerChannel {
         timeoutMs: forwardTimeoutMs,
         signal: deadline.signal,
         errorOf: ({ errorCode }) => errorCode,
-        isRepeatable,
+        isIdempotent,
       }).finally(() => this.#forwarded.release(bytes))
       if (response.responseData !== null && response.errorCode === errorCodes.NONE) {
         return response.responseData

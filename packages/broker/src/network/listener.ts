@@ -14,7 +14,7 @@ import {
 import { hostOf } from '../security/remote-host.ts'
 import { Connection, type ConnectionOptions, type Identity } from './connection.ts'
 import type { ConnectionCounts } from './connection-counts.ts'
-import { type ConnectionLimits, mayConnect, refusalOf } from './connection-limits.ts'
+import { type ConnectionLimits, mayConnect, rejectionReason } from './connection-limits.ts'
 import type { ListenerKind } from './listener-kind.ts'
 
 export interface BrokerListenerOptions {
@@ -55,10 +55,10 @@ export const refusalDelayMs = 1_000
  * Rate-limited connections that are waiting to be closed may use at most this fraction of
  * max.connections. Further rate-limited connections are closed immediately.
  */
-const shareToDelay = 0.1
+const maxDelayedFraction = 0.1
 
 /** Minimum interval between log messages about rejected connections, in ms. */
-const refusalPauseMs = 10_000
+const rejectionLogIntervalMs = 10_000
 
 /** Interval between idle checks, in ms. Closing an idle connection may be delayed by this long. */
 export const idleCheckMs = 5_000
@@ -75,7 +75,7 @@ export class BrokerListener implements AsyncDisposable {
 
   private constructor(options: BrokerListenerOptions) {
     this.#options = options
-    this.#refusals = new LogThrottle(options.clock, refusalPauseMs)
+    this.#refusals = new LogThrottle(options.clock, rejectionLogIntervalMs)
   }
 
   /** Fails with NetworkError `addressInUse` if the address is already bound. */
@@ -103,7 +103,7 @@ export class BrokerListener implements AsyncDisposable {
       return
     }
     if (limits !== undefined && this.#options.admits?.(host, limits.maxCreationRate) === false) {
-      const isDelayed = this.#refused.size < limits.maxConnections * shareToDelay
+      const isDelayed = this.#refused.size < limits.maxConnections * maxDelayedFraction
       this.#refuse(stream, 'connection rate limit exceeded', isDelayed ? refusalDelayMs : 0)
       return
     }
@@ -145,7 +145,7 @@ export class BrokerListener implements AsyncDisposable {
     }
     const { connectionCounts } = this.#options
     const openConnections = connectionCounts.count + this.#refused.size
-    return refusalOf(limits, openConnections, connectionCounts.countOf(host), host)
+    return rejectionReason(limits, openConnections, connectionCounts.countOf(host), host)
   }
 
   #refuse(stream: ByteStream, reason: string, delayMs: number): void {

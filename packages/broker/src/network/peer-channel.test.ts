@@ -12,7 +12,7 @@ import {
 } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import { maxPeerBytesQueued, peerConnectTimeoutMs, peerDeadMs, peerSilenceMs } from '../limits.ts'
-import { apiVersionsAnswer } from '../request/advertised-versions.ts'
+import { buildApiVersionsResponse } from '../request/advertised-versions.ts'
 import { settled, turns } from '../testing/turns.ts'
 import { PeerChannel } from './peer-channel.ts'
 
@@ -20,7 +20,7 @@ const address = { kind: 'peer', brokerId: 2 } as const
 const body = { groupId: 'g', generationId: 1, memberId: 'm', groupInstanceId: null }
 const never = new AbortController().signal
 
-const noApis = apiVersionsAnswer(0, [])
+const noApis = buildApiVersionsResponse(0, [])
 
 /** Broker 2, which answers when the test says so. */
 class OtherBroker {

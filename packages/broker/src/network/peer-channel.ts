@@ -54,7 +54,7 @@ export class PeerChannel implements AsyncDisposable {
    */
   #silentSinceMs: number | undefined
   #isPinged = false
-  #silence: Timer | undefined
+  #silenceTimer: Timer | undefined
   readonly #closed = new AbortController()
 
   constructor(options: PeerChannelOptions) {
@@ -113,7 +113,7 @@ export class PeerChannel implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closed.abort(new NetworkError('closed', 'the broker is shutting down'))
-    this.#silence?.cancel()
+    this.#silenceTimer?.cancel()
     this.#stream?.destroy()
     await this.#connecting?.catch(() => undefined)
   }
@@ -147,7 +147,7 @@ export class PeerChannel implements AsyncDisposable {
         },
       })
       stream.write(chunks)
-      this.#owesAnswer()
+      this.#expectResponse()
     })
   }
 
@@ -226,21 +226,21 @@ export class PeerChannel implements AsyncDisposable {
   #write(stream: ByteStream, chunks: readonly Uint8Array[]): void {
     if (stream.queuedBytes >= maxPeerBytesQueued) return
     stream.write(chunks)
-    this.#owesAnswer()
+    this.#expectResponse()
   }
 
   /**
    * Starts the timer that detects an unresponsive peer. The timer also runs after a one-way frame:
    * a peer that sends nothing back is pinged.
    */
-  #owesAnswer(): void {
+  #expectResponse(): void {
     this.#silentSinceMs ??= this.#options.clock.monotonicMs()
-    if (this.#silence === undefined) this.#listen(peerSilenceMs)
+    if (this.#silenceTimer === undefined) this.#scheduleSilenceCheck(peerSilenceMs)
   }
 
-  #listen(delayMs: number): void {
-    this.#silence = this.#options.clock.setTimer(delayMs, () => {
-      this.#silence = undefined
+  #scheduleSilenceCheck(delayMs: number): void {
+    this.#silenceTimer = this.#options.clock.setTimer(delayMs, () => {
+      this.#silenceTimer = undefined
       this.#checkSilence()
     })
   }
@@ -258,7 +258,7 @@ export class PeerChannel implements AsyncDisposable {
       return
     }
     if (silentMs >= peerSilenceMs && !this.#isPinged) this.#ping(stream)
-    this.#listen((this.#isPinged ? peerDeadMs : peerSilenceMs) - silentMs)
+    this.#scheduleSilenceCheck((this.#isPinged ? peerDeadMs : peerSilenceMs) - silentMs)
   }
 
   /** Sends ApiVersions, which a broker answers immediately even while other requests wait. */
@@ -275,8 +275,8 @@ export class PeerChannel implements AsyncDisposable {
     this.#stream = undefined
     this.#silentSinceMs = undefined
     this.#isPinged = false
-    this.#silence?.cancel()
-    this.#silence = undefined
+    this.#silenceTimer?.cancel()
+    this.#silenceTimer = undefined
     const waiting = [...this.#waiting.values()]
     this.#waiting.clear()
     const error = new NetworkError('closed', `the connection to broker ${this.brokerId} was lost`, {

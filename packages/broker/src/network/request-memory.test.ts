@@ -20,7 +20,7 @@ class Sender {
   constructor(memory: RequestMemory) {
     this.#memory = memory
     this.#claim = memory.claim({
-      readOn: () => this.#balance(),
+      resumeReading: () => this.#balance(),
       evict: () => {
         this.isGone = true
         this.receiving = 0
@@ -49,7 +49,7 @@ class Sender {
   }
 
   #balance(): void {
-    this.#memory.holds(this.#claim, this.receiving, this.inProgress)
+    this.#memory.setHeldBytes(this.#claim, this.receiving, this.inProgress)
     if (!this.isGone) this.isRead = this.#memory.mayRead(this.#claim)
   }
 }

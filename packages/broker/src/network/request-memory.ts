@@ -4,12 +4,12 @@
 
 import { assert } from '@klamm/base'
 import type { Clock, Timer } from '@klamm/base/env'
-import { advancedRequestBytes, freeRequestBytesPerConnection } from '../limits.ts'
+import { freeRequestBytesPerConnection, preallocatedRequestBytes } from '../limits.ts'
 
 /** A connection that uses request memory. */
 export interface RequestHolder {
   /** Resumes reading. */
-  readOn(): void
+  resumeReading(): void
   /** Closes the connection. Its request memory must be released before this method returns. */
   evict(reason: string): void
 }
@@ -71,8 +71,8 @@ const stalledMs = 10_000
  * connections that announce 50 MiB and send one byte per second hold only a few bytes each.
  *
  * Invariant: if L is `limitBytes` and F is the size of the largest frame, at most L + F is in use,
- * plus the few MiB of preallocated buffers (see `advance`) and a small amount per connection. That
- * amount is one stream chunk (already received when exhaustion is detected) plus
+ * plus the few MiB of preallocated buffers (see `reserveBuffer`) and a small amount per connection.
+ * That amount is one stream chunk (already received when exhaustion is detected) plus
  * `freeRequestBytesPerConnection`. A connection that holds no more than this free allowance is
  * always read, so ordinary requests never queue behind large ones.
  *
@@ -97,13 +97,13 @@ export class RequestMemory {
   readonly #lowBytes: number
   readonly #clock: Clock
   /** The queue of paused connections, in arrival order. */
-  readonly #line = new Set<RequestClaim>()
+  readonly #queue = new Set<RequestClaim>()
   /** The connections whose partial frame exceeds `freeRequestBytesPerConnection`, oldest first. */
   readonly #large = new Set<RequestClaim>()
   #largeBytes = 0
   #advancedBytes = 0
   #takenBytes = 0
-  #isShort = false
+  #isExhausted = false
   #turn: Turn | undefined
   #timer: Timer | undefined
 
@@ -120,7 +120,7 @@ export class RequestMemory {
 
   /** Number of connections paused because the memory is exhausted. */
   get waiters(): number {
-    return this.#line.size
+    return this.#queue.size
   }
 
   claim(holder: RequestHolder): RequestClaim {
@@ -128,7 +128,7 @@ export class RequestMemory {
   }
 
   /** Updates the bytes that the connection holds. */
-  holds(claim: RequestClaim, receivingBytes: number, inProgressBytes: number): void {
+  setHeldBytes(claim: RequestClaim, receivingBytes: number, inProgressBytes: number): void {
     const received = receivingBytes - claim.receivingBytes
     const begun = inProgressBytes - claim.inProgressBytes
     if (received === 0 && begun === 0) return
@@ -137,52 +137,55 @@ export class RequestMemory {
     claim.inProgressBytes = inProgressBytes
     this.#takenBytes += received + begun
     this.#noteTurn(claim, received, begun)
-    if (this.#takenBytes >= this.#limitBytes) this.#isShort = true
-    else if (this.#isShort && this.#takenBytes <= this.#lowBytes) this.#enough()
+    if (this.#takenBytes >= this.#limitBytes) this.#isExhausted = true
+    else if (this.#isExhausted && this.#takenBytes <= this.#lowBytes) this.#resumeAll()
   }
 
-  /** Whether the connection may read. If not, it is queued, and `readOn` is called when it may. */
+  /**
+   * Whether the connection may read. If not, it is queued, and `resumeReading` is called when it
+   * may.
+   */
   mayRead(claim: RequestClaim): boolean {
     const turn = this.#turn
     if (turn?.claim === claim) return !turn.isComplete
     const heldBytes = claim.receivingBytes + claim.inProgressBytes
-    if (!this.#isShort || heldBytes <= freeRequestBytesPerConnection) {
-      this.#line.delete(claim)
+    if (!this.#isExhausted || heldBytes <= freeRequestBytesPerConnection) {
+      this.#queue.delete(claim)
       return true
     }
-    this.#line.add(claim)
+    this.#queue.add(claim)
     this.#giveTurn()
-    this.#arm()
+    this.#scheduleCheck()
     return this.#turn?.claim === claim
   }
 
   /**
-   * Reserves memory to preallocate a buffer for the whole frame, until `settle` is called. If this
-   * returns false, the frame is read in chunks that are joined afterwards. So a client that uses up
-   * the reservations by announcing large frames without sending them only makes other clients'
-   * requests a little slower.
+   * Reserves memory to preallocate a buffer for the whole frame, until `releaseBuffer` is called.
+   * If this returns false, the frame is read in chunks that are joined afterwards. So a client that
+   * uses up the reservations by announcing large frames without sending them only makes other
+   * clients' requests a little slower.
    */
-  advance(claim: RequestClaim, frameBytes: number): boolean {
+  reserveBuffer(claim: RequestClaim, frameBytes: number): boolean {
     if (claim.advancedBytes > 0) return true
-    const { each, all } = advancedRequestBytes
-    if (this.#isShort || frameBytes > Math.min(each, all - this.#advancedBytes)) return false
+    const { each, all } = preallocatedRequestBytes
+    if (this.#isExhausted || frameBytes > Math.min(each, all - this.#advancedBytes)) return false
     claim.advancedBytes = frameBytes
     this.#advancedBytes += frameBytes
     return true
   }
 
   /**
-   * Releases the memory that `advance` reserved, once the frame is complete or its buffer is no
-   * longer referenced.
+   * Releases the memory that `reserveBuffer` reserved, once the frame is complete or its buffer is
+   * no longer referenced.
    */
-  settle(claim: RequestClaim): void {
+  releaseBuffer(claim: RequestClaim): void {
     this.#advancedBytes -= claim.advancedBytes
     claim.advancedBytes = 0
   }
 
   /** Dequeues a connection that has paused for a reason other than a lack of request memory. */
   leave(claim: RequestClaim): void {
-    this.#line.delete(claim)
+    this.#queue.delete(claim)
     const turn = this.#turn
     // A connection that was allowed to exceed the limit and has completed its frame blocks the next
     // connection until its request gets a response. Otherwise many complete frames could exceed the
@@ -194,11 +197,11 @@ export class RequestMemory {
 
   /**
    * Releases the memory of a closed connection's partial frame. The connection must still report
-   * its in-flight requests through `holds`.
+   * its in-flight requests through `setHeldBytes`.
    */
   end(claim: RequestClaim): void {
     this.leave(claim)
-    this.holds(claim, 0, claim.inProgressBytes)
+    this.setHeldBytes(claim, 0, claim.inProgressBytes)
   }
 
   #noteLarge(claim: RequestClaim, receivingBytes: number): void {
@@ -224,34 +227,34 @@ export class RequestMemory {
   }
 
   #giveTurn(): void {
-    if (this.#turn !== undefined || !this.#isShort) return
-    for (const claim of this.#line) {
+    if (this.#turn !== undefined || !this.#isExhausted) return
+    for (const claim of this.#queue) {
       // Skip a connection without a partial frame: it is only waiting for its own responses.
       if (claim.receivingBytes === 0) continue
-      this.#line.delete(claim)
+      this.#queue.delete(claim)
       this.#turn = { claim, bytes: 0, checks: 0, isComplete: false }
-      claim.holder.readOn()
+      claim.holder.resumeReading()
       return
     }
   }
 
   /** Memory is available again: resumes all queued connections. */
-  #enough(): void {
-    this.#isShort = false
-    const waiting = [...this.#line]
+  #resumeAll(): void {
+    this.#isExhausted = false
+    const waiting = [...this.#queue]
     // Also resume the connection that was allowed to exceed the limit: it is not in the queue, but
     // it is paused once its frame is complete.
     if (this.#turn !== undefined) waiting.unshift(this.#turn.claim)
     this.#turn = undefined
-    this.#line.clear()
-    for (const { holder } of waiting) holder.readOn()
+    this.#queue.clear()
+    for (const { holder } of waiting) holder.resumeReading()
   }
 
-  #arm(): void {
+  #scheduleCheck(): void {
     this.#timer ??= this.#clock.setTimer(checkMs, () => {
       this.#timer = undefined
       this.#check()
-      if (this.#line.size > 0) this.#arm()
+      if (this.#queue.size > 0) this.#scheduleCheck()
     })
   }
 
@@ -263,17 +266,17 @@ export class RequestMemory {
       turn.checks += 1
       const isSlow = !turn.isComplete && turn.bytes < minTurnBytes
       turn.bytes = 0
-      if (isSlow || turn.checks >= maxTurnChecks) this.#takeBack(turn)
+      if (isSlow || turn.checks >= maxTurnChecks) this.#evictSlowSenders(turn)
     }
-    if (this.#line.size === 0) return
+    if (this.#queue.size === 0) return
     for (const claim of this.#large) {
-      if (this.#line.has(claim) || this.#turn?.claim === claim) continue
+      if (this.#queue.has(claim) || this.#turn?.claim === claim) continue
       if (nowMs - claim.lastBytesMs < stalledMs) continue
       claim.holder.evict('large request stalled while the broker is out of request memory')
     }
   }
 
-  #takeBack({ claim: slow, isComplete }: Turn): void {
+  #evictSlowSenders({ claim: slow, isComplete }: Turn): void {
     slow.holder.evict('large request arrived too slowly while the broker is out of request memory')
     if (isComplete) return
     for (const claim of this.#large) {

@@ -3,7 +3,7 @@
 import { silentLogger, type Timer } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
-import { clientTurnMs } from '../limits.ts'
+import { clientTimeSliceMs } from '../limits.ts'
 import { RequestMeter } from '../metrics/request-meter.ts'
 import { settled } from '../testing/turns.ts'
 import type { ResponseChunks } from './connection.ts'
@@ -51,7 +51,7 @@ async function working(msOf: (id: number) => number) {
 }
 
 /** A little more than half of a turn: some bytes were paid for it. */
-const halfMs = clientTurnMs / 2 + 0.1
+const halfMs = clientTimeSliceMs / 2 + 0.1
 
 const range = (from: number, count: number) => Array.from({ length: count }, (_, i) => from + i)
 const requests = (from: number, count: number) => range(from, count).map(id => request(id))
@@ -83,7 +83,7 @@ test('of those who wait each begins one request before any begins another', asyn
 })
 
 test('what clients usually have in flight begins as it comes', async () => {
-  const { connect, turn } = await working(() => clientTurnMs / 6)
+  const { connect, turn } = await working(() => clientTimeSliceMs / 6)
   const client = await connect()
   for (let from = 0; from < 100; from += 5) {
     client.send(...requests(from, 5))
@@ -92,7 +92,7 @@ test('what clients usually have in flight begins as it comes', async () => {
 })
 
 test('who sends much may keep the broker busy with it', async () => {
-  const { connect, turn } = await working(() => clientTurnMs)
+  const { connect, turn } = await working(() => clientTimeSliceMs)
   const client = await connect()
   client.send(...range(0, 5).map(id => request(id, 1024 * 1024)))
   expect(await turn()).toEqual(range(0, 5))

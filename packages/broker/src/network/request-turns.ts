@@ -3,7 +3,7 @@
 // heartbeats, followers and other clients.
 
 import { type Clock, NextTurn } from '@klamm/base/env'
-import { clientTurnMs } from '../limits.ts'
+import { clientTimeSliceMs } from '../limits.ts'
 
 /**
  * For every this many bytes of a request, 1 ms of its processing time does not count toward the
@@ -11,7 +11,7 @@ import { clientTurnMs } from '../limits.ts'
  * arrive. Appending records takes only a fraction of this allowance, so producers never use up the
  * time limit.
  */
-const paidBytesPerMs = 100 * 1024
+const bytesPerUncountedMs = 100 * 1024
 
 /**
  * The counted processing time is reset in the next event loop iteration only once it has reached
@@ -26,15 +26,15 @@ const countedMs = 1
  * progress, and the busiest connection waits longest.
  *
  * Only the synchronous part of a handler counts toward the limit, minus an allowance that depends
- * on the request size (see `paidBytesPerMs`). Encoding the response is not counted, although it can
- * take as long as the handler.
+ * on the request size (see `bytesPerUncountedMs`). Encoding the response is not counted, although
+ * it can take as long as the handler.
  *
  * Invariant: while the queue is not empty, a callback is scheduled for the next iteration.
  */
 export class RequestTurns {
   readonly #nextTurn: NextTurn
   /** Resume callbacks of the queued connections, in arrival order. */
-  readonly #line = new Set<() => void>()
+  readonly #queue = new Set<() => void>()
   /** The resume callback of the connection that may start one request now. */
   #called: (() => void) | undefined
   #workedMs = 0
@@ -53,32 +53,32 @@ export class RequestTurns {
       this.#called = undefined
       return true
     }
-    if (this.#line.size === 0 && !this.#isOver) return true
-    this.#line.add(goOn)
+    if (this.#queue.size === 0 && !this.#isTimeUsedUp) return true
+    this.#queue.add(goOn)
     return false
   }
 
   /** Records the event loop time that a request of `requestBytes` used. */
   worked(requestBytes: number, durationMs: number): void {
-    this.#workedMs += Math.max(0, durationMs - requestBytes / paidBytesPerMs)
+    this.#workedMs += Math.max(0, durationMs - requestBytes / bytesPerUncountedMs)
     if (this.#workedMs >= countedMs) this.#nextTurn.schedule()
   }
 
-  get #isOver(): boolean {
-    return this.#workedMs >= clientTurnMs
+  get #isTimeUsedUp(): boolean {
+    return this.#workedMs >= clientTimeSliceMs
   }
 
   #turn(): void {
     this.#workedMs = 0
     // A connection with more requests rejoins the end of the queue, so this loop reaches that
     // connection again.
-    for (const goOn of this.#line) {
-      if (this.#isOver) break
-      this.#line.delete(goOn)
+    for (const goOn of this.#queue) {
+      if (this.#isTimeUsedUp) break
+      this.#queue.delete(goOn)
       this.#called = goOn
       goOn()
       this.#called = undefined
     }
-    if (this.#line.size > 0) this.#nextTurn.schedule()
+    if (this.#queue.size > 0) this.#nextTurn.schedule()
   }
 }

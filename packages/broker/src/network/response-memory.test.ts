@@ -10,7 +10,7 @@ test('an answer gets what is left, then one batch, then nothing', () => {
   const memory = new ResponseMemory(100, new TestClock())
   const rooms = [0, 60, 39, 1, 99, 1].map(bytes => {
     memory.changed(bytes)
-    return [memory.availableBytes, memory.isShort]
+    return [memory.availableBytes, memory.isExhausted]
   })
   expect(rooms).toEqual([
     [100, false],

@@ -38,7 +38,7 @@ export class ResponseMemory {
   }
 
   /** Whether unread responses have reached the limit. */
-  get isShort(): boolean {
+  get isExhausted(): boolean {
     return this.takenBytes >= this.#limitBytes
   }
 

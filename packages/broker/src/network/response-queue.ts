@@ -57,7 +57,7 @@ export class ResponseQueue<Request> {
     assert(!slot.isSettled, 'a request must get only one response')
     slot.isSettled = true
     if (!this.#ordered) {
-      this.#leave(slot.request, chunks)
+      this.#sendAndFinish(slot.request, chunks)
       return
     }
     slot.chunks = chunks
@@ -66,7 +66,7 @@ export class ResponseQueue<Request> {
     for (const next of this.#waiting) {
       if (!next.isSettled) break
       if (next.chunks !== undefined) this.#bytes -= totalBytes(next.chunks)
-      this.#leave(next.request, next.chunks)
+      this.#sendAndFinish(next.request, next.chunks)
       sent += 1
     }
     if (sent > 0) this.#waiting = this.#waiting.slice(sent)
@@ -78,7 +78,7 @@ export class ResponseQueue<Request> {
     this.#bytes = 0
   }
 
-  #leave(request: Request, chunks: readonly Uint8Array[] | undefined): void {
+  #sendAndFinish(request: Request, chunks: readonly Uint8Array[] | undefined): void {
     if (chunks !== undefined) this.#options.send(chunks)
     this.#options.finished(request)
   }

@@ -5,7 +5,7 @@ import { Heap } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
 
 /** Cancelled waiters are not purged while there are at most this many. */
-const keptAbandoned = 16
+const maxUnpurgedWaiters = 16
 
 interface Waiter {
   readonly offset: number
@@ -73,7 +73,7 @@ export class OffsetWaiters {
    * Amortized O(1) per waiter.
    */
   #purge(): void {
-    if (this.#abandoned <= keptAbandoned || this.#abandoned * 2 <= this.size) return
+    if (this.#abandoned <= maxUnpurgedWaiters || this.#abandoned * 2 <= this.size) return
     this.#heap?.retain(({ done }) => done !== undefined)
     this.#abandoned = 0
   }

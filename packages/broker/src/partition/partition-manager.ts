@@ -21,7 +21,7 @@ import type { SegmentStore } from '../storage/segments/segment-store.ts'
 import { ChangedReplicas } from './changed-replicas.ts'
 import { DeletedTopics } from './deleted-topics.ts'
 import { type BrokersView, Partition, type PartitionOptions } from './partition.ts'
-import { type HeldReplicasOptions, QuarantinedReplicas } from './quarantined-replicas.ts'
+import { QuarantinedReplicas, type QuarantinedReplicasOptions } from './quarantined-replicas.ts'
 import { logIdOf, type ReplicaId } from './replica-id.ts'
 
 export interface PartitionManagerOptions {
@@ -33,7 +33,7 @@ export interface PartitionManagerOptions {
   readonly staticConfigs: ReadonlyMap<string, string>
   readonly diskRejection: PartitionOptions['diskRejection']
   readonly propose: PartitionOptions['propose']
-  readonly reportLosses: HeldReplicasOptions['report']
+  readonly reportLosses: QuarantinedReplicasOptions['report']
   /** Starts following a partition. Called again for each new leader epoch. */
   readonly follow: (partition: Partition, leaderId: number, leaderEpoch: number) => void
   readonly unfollow: (partition: Partition) => void
@@ -56,7 +56,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   /** By topic id, then by index. */
   readonly #partitions = new Map<string, Map<number, Partition>>()
   #all: readonly Partition[] | undefined
-  readonly #held: QuarantinedReplicas
+  readonly #quarantined: QuarantinedReplicas
   readonly #deletedTopics = new DeletedTopics()
   readonly #traffics = new TopicTraffics()
   /** Topic configs by topic name, computed from `#image`. */
@@ -76,7 +76,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   constructor(options: PartitionManagerOptions) {
     this.#options = options
     const { store, log, reportLosses, onFailure } = options
-    this.#held = new QuarantinedReplicas({
+    this.#quarantined = new QuarantinedReplicas({
       store,
       log,
       report: reportLosses,
@@ -142,7 +142,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     const isFirst = !this.#isRegistered
     this.#isRegistered = true
     if (isFirst) this.#deletedTopics.missedUntil(latest.after)
-    if (isFirst) this.#holdLost(changes)
+    if (isFirst) this.#quarantineLostReplicas(changes)
     if (isFirst || changes.brokers.length > 0) {
       this.#updateBrokers(changes.after, me?.epoch ?? this.#brokers.brokerEpoch)
     }
@@ -150,10 +150,10 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     this.#apply(changes)
     // All partitions were stopped when another process took over this broker's id, so restart the
     // unchanged partitions too.
-    if (wasReplaced) this.#apply(everything(latest))
+    if (wasReplaced) this.#apply(allTopicsAsCreated(latest))
     if (!isFirst) return
     this.#settle()
-    this.#held.report()
+    this.#quarantined.report()
     this.#scheduleTick()
     this.#scheduleCheckpoint()
   }
@@ -184,7 +184,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
    * they referred to another process with this broker's id.
    */
   #changesSinceLast(latest: MetadataChanges): MetadataChanges {
-    if (this.#image === undefined) return everything(latest)
+    if (this.#image === undefined) return allTopicsAsCreated(latest)
     return this.#image === latest.before ? latest : changesBetween(this.#image, latest.after)
   }
 
@@ -197,7 +197,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   }
 
   #assign(change: LocalPartition): void {
-    if (this.#isReplaced || this.#held.isStillQuarantined(change)) return
+    if (this.#isReplaced || this.#quarantined.isStillQuarantined(change)) return
     const { leader } = change.partition
     if (leader === noLeader) this.#demote(this.#open(change))
     else if (leader === this.#options.brokerId) this.#lead(change)
@@ -208,27 +208,28 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
    * Quarantines the replicas whose logs are corrupt or incomplete. Called for the first metadata
    * update after startup.
    */
-  #holdLost(changes: MetadataChanges): void {
+  #quarantineLostReplicas(changes: MetadataChanges): void {
     const { store, brokerId } = this.#options
     const { corruptLogs, lostTail } = store
     if (corruptLogs.size === 0 && lostTail === undefined) return
-    const { leaderless, following, leading } = localChanges(everything(changes), brokerId)
+    const { leaderless, following, leading } = localChanges(allTopicsAsCreated(changes), brokerId)
     for (const change of [...leaderless, ...following, ...leading]) {
       const error = corruptLogs.get(logIdOf(change)) ?? lostTail
-      if (error !== undefined) this.#held.hold(change, change.partition.leaderEpoch, error)
+      if (error !== undefined)
+        this.#quarantined.quarantine(change, change.partition.leaderEpoch, error)
     }
   }
 
   /** Takes a replica offline immediately after a read found corrupt data. */
-  readonly #damaged = (partition: Partition, error: StorageError): void => {
+  readonly #onCorruption = (partition: Partition, error: StorageError): void => {
     const { store } = this.#options
     const { topicId, partitionIndex } = partition
     if (this.get(topicId, partitionIndex) !== partition) return
     const known = this.#image?.topics.partition(topicId, partitionIndex)
     store.markCorrupt(logIdOf(partition), error)
-    this.#held.hold(partition, known?.leaderEpoch ?? 0, error)
+    this.#quarantined.quarantine(partition, known?.leaderEpoch ?? 0, error)
     this.#remove(partition, 'KAFKA_STORAGE_ERROR')
-    this.#held.report()
+    this.#quarantined.report()
   }
 
   readonly #onChange = (partition: Partition): void => this.changed.add(partition)
@@ -250,7 +251,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
    * be detected after another restart.
    */
   #settle(): void {
-    if (this.#isSettled || !this.#held.areReported) return
+    if (this.#isSettled || !this.#quarantined.areReported) return
     this.#isSettled = true
     this.#deleteStrays()
   }
@@ -300,7 +301,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
       diskRejection,
       propose,
       onChange: this.#onChange,
-      onCorruption: this.#damaged,
+      onCorruption: this.#onCorruption,
     })
     let byIndex = this.#partitions.get(topicId)
     if (byIndex === undefined) {
@@ -319,7 +320,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     // Do not fail pending requests with "unknown partition": that error implies that nothing was
     // stored, but the partition may only have moved to other brokers.
     if (partition !== undefined) this.#remove(partition, 'NOT_LEADER_OR_FOLLOWER')
-    this.#held.forget({ topicId, partitionIndex })
+    this.#quarantined.forget({ topicId, partitionIndex })
     store.deleteLog(logIdOf({ topicId, partitionIndex })).catch(onFailure)
   }
 
@@ -345,7 +346,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
       const dash = id.lastIndexOf('-')
       const replica = { topicId: id.slice(0, dash), partitionIndex: Number(id.slice(dash + 1)) }
       if (this.get(replica.topicId, replica.partitionIndex) !== undefined) continue
-      if (this.#held.has(replica)) continue
+      if (this.#quarantined.has(replica)) continue
       log.info('deleting the log of a replica that is no longer assigned to this broker', { id })
       store.deleteLog(id).catch(onFailure)
     }
@@ -423,7 +424,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
 }
 
 /** Returns changes in which every topic is newly created, as in the first update after startup. */
-function everything({ after }: MetadataChanges): MetadataChanges {
+function allTopicsAsCreated({ after }: MetadataChanges): MetadataChanges {
   const topics = [...after.topics.values()]
     .map(topic => ({ topicId: topic.id, before: undefined, after: topic }))
     .sort((a, b) => (a.topicId < b.topicId ? -1 : 1))

@@ -203,11 +203,11 @@ export class Partition {
     const { leader: current } = this
     if (current !== undefined && current.leaderEpoch === partition.leaderEpoch) {
       current.controllerUpdate(partition)
-      this.#perform(current)
+      this.#applyLeaderEffects(current)
       return
     }
     if (current !== undefined && current.leaderEpoch > partition.leaderEpoch) return
-    this.#leave('NOT_LEADER_OR_FOLLOWER')
+    this.#leaveRole('NOT_LEADER_OR_FOLLOWER')
     // Start from the checkpointed high watermark. Otherwise nothing would be readable after a
     // restart, for as long as the ISR is too small for the high watermark to advance.
     this.#highWatermark = Math.max(this.#highWatermark, this.log.checkpointedHighWatermark)
@@ -224,8 +224,8 @@ export class Partition {
       nowMs: clock.monotonicMs(),
     })
     this.#leader = leader
-    logger.info('became partition leader', { ...this.#name(), epoch: leader.leaderEpoch })
-    this.#perform(leader)
+    logger.info('became partition leader', { ...this.#logFields(), epoch: leader.leaderEpoch })
+    this.#applyLeaderEffects(leader)
   }
 
   /** Becomes a follower. Returns true if the leader epoch is new. */
@@ -234,7 +234,7 @@ export class Partition {
     this.#isFullyReplicated = isr.length >= partition.replicas.length
     if (this.#follower !== undefined && this.#follower.leaderEpoch >= leaderEpoch) return false
     if (this.#leader !== undefined && this.#leader.leaderEpoch >= leaderEpoch) return false
-    this.#leave('NOT_LEADER_OR_FOLLOWER')
+    this.#leaveRole('NOT_LEADER_OR_FOLLOWER')
     // A replica that was down during an unclean election may find the partition already marked as
     // recovered, yet it must truncate the committed records that the election lost. So any replica
     // outside the ISR and ELR may do so; the members of those sets hold all committed records.
@@ -252,7 +252,7 @@ export class Partition {
   /** Call when the partition has no leader, or before this replica is removed. */
   stop(error: ErrorName): void {
     this.#isFullyReplicated = false
-    this.#leave(error)
+    this.#leaveRole(error)
   }
 
   configChanged(config: TopicConfig): void {
@@ -260,14 +260,14 @@ export class Partition {
     const leader = this.#leader
     if (leader === undefined) return
     leader.minInsyncReplicasChanged(config.minInsyncReplicas)
-    this.#perform(leader)
+    this.#applyLeaderEffects(leader)
   }
 
   brokersChanged({ eligible }: BrokersView): void {
     const leader = this.#leader
     if (leader === undefined) return
     leader.brokersChanged(eligible)
-    this.#perform(leader)
+    this.#applyLeaderEffects(leader)
   }
 
   tick(nowMs: number): void {
@@ -277,7 +277,7 @@ export class Partition {
     const leader = this.#leader
     if (leader === undefined) return
     leader.tick(nowMs)
-    this.#perform(leader)
+    this.#applyLeaderEffects(leader)
   }
 
   /** Checkpoints the high watermark in the store. */
@@ -314,7 +314,7 @@ export class Partition {
 
   /** Executes the leader state machine's effects. Call it after every input to that machine. */
   performLeader(leader: PartitionLeader): void {
-    if (leader === this.#leader) this.#perform(leader)
+    if (leader === this.#leader) this.#applyLeaderEffects(leader)
   }
 
   /** Call after the leader appends. Wakes waiting follower fetches. */
@@ -342,7 +342,7 @@ export class Partition {
     if (follower !== this.#follower) return
     this.#options.onChange?.(this)
     for (const effect of follower.takeEffects()) {
-      if (effect.kind === 'highWatermarkAdvanced') this.#highWatermarkIs(effect.highWatermark)
+      if (effect.kind === 'highWatermarkAdvanced') this.#setHighWatermark(effect.highWatermark)
       else this.#advanceStart(effect.logStartOffset)
     }
     // The high watermark may have decreased if an unclean election caused a truncation.
@@ -415,7 +415,7 @@ export class Partition {
     const follower = this.#follower
     if (leader !== undefined) {
       leader.durable(durableEndOffset)
-      this.#perform(leader)
+      this.#applyLeaderEffects(leader)
     } else if (follower?.mayBecomeDurable(durableEndOffset)) {
       follower.durable(durableEndOffset)
       this.performFollower(follower)
@@ -424,11 +424,11 @@ export class Partition {
     this.#durable.reached(durableEndOffset)
   }
 
-  #perform(leader: PartitionLeader): void {
+  #applyLeaderEffects(leader: PartitionLeader): void {
     this.#options.onChange?.(this)
     for (const effect of leader.takeEffects()) {
       if (effect.kind === 'highWatermarkAdvanced') {
-        this.#highWatermarkIs(effect.highWatermark)
+        this.#setHighWatermark(effect.highWatermark)
         if (leader.hasFollowerConsumers) wake(this.#followersWaiting)
       } else if (effect.kind === 'logStartAdvanced') this.#advanceStart(effect.logStartOffset)
       else this.#options.propose(this, leader, effect)
@@ -449,7 +449,7 @@ export class Partition {
     if (this.lastStableOffset > lastStableOffset) wake(this.#consumersWaiting)
   }
 
-  #highWatermarkIs(highWatermark: number): void {
+  #setHighWatermark(highWatermark: number): void {
     this.#highWatermark = highWatermark
     this.log.transactions.committed(highWatermark)
     const nowMs = this.#options.clock.monotonicMs()
@@ -463,7 +463,7 @@ export class Partition {
     wake(this.#consumersWaiting)
   }
 
-  #leave(error: ErrorName): void {
+  #leaveRole(error: ErrorName): void {
     this.#options.onChange?.(this)
     this.#leader = undefined
     this.#follower = undefined
@@ -486,7 +486,7 @@ export class Partition {
     return { logStartOffset, highWatermark: this.#highWatermark, durableEndOffset, logEndOffset }
   }
 
-  #name() {
+  #logFields() {
     return { topic: this.topicName, partition: this.partitionIndex }
   }
 }

@@ -8,7 +8,7 @@ import { type LocalPartition, noLeader } from '../metadata/index.ts'
 import type { SegmentStore } from '../storage/segments/segment-store.ts'
 import { logIdOf, type ReplicaId } from './replica-id.ts'
 
-export interface HeldReplicasOptions {
+export interface QuarantinedReplicasOptions {
   readonly store: SegmentStore
   readonly log: Logger
   /** Reports the loss to the controller; resolves once the controller has recorded it. */
@@ -21,7 +21,7 @@ export interface HeldReplicasOptions {
   readonly onFailure: (error: unknown) => void
 }
 
-interface Held extends ReplicaId {
+interface QuarantinedReplica extends ReplicaId {
   /**
    * The leader epoch in which the loss was found. Metadata up to this epoch may assume that this
    * replica still has the lost data.
@@ -37,28 +37,32 @@ const offlineMessage =
   '"klamm leader elect --unclean", which brings the partition online and deletes the corrupt log'
 
 export class QuarantinedReplicas {
-  readonly #options: HeldReplicasOptions
-  readonly #held = new Map<string, Held>()
-  #unsent: Held[] = []
+  readonly #options: QuarantinedReplicasOptions
+  readonly #quarantined = new Map<string, QuarantinedReplica>()
+  #unsent: QuarantinedReplica[] = []
 
-  constructor(options: HeldReplicasOptions) {
+  constructor(options: QuarantinedReplicasOptions) {
     this.#options = options
   }
 
   has(replica: ReplicaId): boolean {
-    return this.#held.has(logIdOf(replica))
+    return this.#quarantined.has(logIdOf(replica))
   }
 
   /** Whether the controller knows of all losses found so far. */
   get areReported(): boolean {
-    for (const { isReported } of this.#held.values()) if (!isReported) return false
+    for (const { isReported } of this.#quarantined.values()) if (!isReported) return false
     return true
   }
 
   /** Quarantines the replica. Call `report` afterwards, once for all losses found together. */
-  hold({ topicId, topicName, partitionIndex }: Lost, leaderEpoch: number, error: Error): void {
+  quarantine(
+    { topicId, topicName, partitionIndex }: Lost,
+    leaderEpoch: number,
+    error: Error,
+  ): void {
     const held = { topicId, partitionIndex, leaderEpoch, isReported: false }
-    this.#held.set(logIdOf(held), held)
+    this.#quarantined.set(logIdOf(held), held)
     this.#unsent.push(held)
     this.#options.log.error(
       'replica is corrupt or incomplete: offline until it is re-replicated from the leader',
@@ -87,7 +91,7 @@ export class QuarantinedReplicas {
   isStillQuarantined({ topicId, topicName, partitionIndex, partition }: LocalPartition): boolean {
     const { store, log, onFailure } = this.#options
     const id = logIdOf({ topicId, partitionIndex })
-    const held = this.#held.get(id)
+    const held = this.#quarantined.get(id)
     if (held === undefined) return false
     if (!held.isReported) return true
     const where = { topic: topicName, partition: partitionIndex }
@@ -96,7 +100,7 @@ export class QuarantinedReplicas {
       return true
     }
     if (partition.leaderEpoch <= held.leaderEpoch) return true
-    this.#held.delete(id)
+    this.#quarantined.delete(id)
     if (store.corruptLogs.has(id)) store.deleteLog(id).catch(onFailure)
     log.info('re-replicating a lost replica from the leader', where)
     return false
@@ -104,7 +108,7 @@ export class QuarantinedReplicas {
 
   /** Call when the replica is no longer assigned to this broker. */
   forget(replica: ReplicaId): void {
-    this.#held.delete(logIdOf(replica))
+    this.#quarantined.delete(logIdOf(replica))
   }
 }
 

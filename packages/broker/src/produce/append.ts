@@ -117,7 +117,7 @@ export function admitBatch(
 ): Admitted | NotAppended {
   const { leader, config } = partition
   if (leader === undefined) return notLeader
-  const unavailable = problemWithLeader(partition, leader, options)
+  const unavailable = checkLeader(partition, leader, options)
   if (unavailable !== undefined) return unavailable
   let headers: BatchHeader[]
   try {
@@ -166,7 +166,7 @@ export function appendAdmitted(
   // A topic that stores scheduled jobs always uses LogAppendTime, and this topic may have become
   // one since the batch arrived.
   const isLogAppendTime = admitted.isLogAppendTime || partition.schedule !== undefined
-  const settled = problemWithLeader(partition, leader, options) ?? checkProducer(admitted, proof)
+  const settled = checkLeader(partition, leader, options) ?? checkProducer(admitted, proof)
   if (settled !== undefined) return settled
   const { maxTimestamp, recompressed } = validated
   let batch = recompressed ?? admitted.batch
@@ -193,7 +193,7 @@ export const notLeader = refused(
   'this broker is not the partition leader',
 )
 
-function problemWithLeader(
+function checkLeader(
   partition: Partition,
   leader: PartitionLeader,
   { acks, origin }: AppendOptions,

@@ -126,7 +126,7 @@ export class TransactionVerifier {
     const errors = await pending.errors
     this.#waitingCount -= 1
     const error = errors.get(nameOf(partition.topicName, partition.partitionIndex))
-    return { error: translated(error), holds }
+    return { error: toVerificationError(error), holds }
   }
 
   /**
@@ -142,7 +142,7 @@ export class TransactionVerifier {
       const partitions = new Set<Partition>()
       const errors = Promise.resolve().then(() => {
         this.#unsent.delete(key)
-        return this.#ask(brokerId, requestFor(claim, partitions))
+        return this.#sendVerification(brokerId, requestFor(claim, partitions))
       })
       pending = { partitions, errors }
       this.#unsent.set(key, pending)
@@ -150,7 +150,7 @@ export class TransactionVerifier {
     return pending
   }
 
-  async #ask(brokerId: number, request: AddPartitionsToTxnRequest) {
+  async #sendVerification(brokerId: number, request: AddPartitionsToTxnRequest) {
     const { clock, send, signal } = this.#options
     using deadline = new Deadline(clock, verificationTimeoutMs, 'transaction verification', signal)
     // Any failure becomes a retriable error for the producer, so its cause can be ignored.
@@ -192,7 +192,7 @@ function nameOf(topicName: string, partitionIndex: number): string {
   return `${partitionIndex} ${topicName}`
 }
 
-function translated(error: ErrorName | undefined): VerificationError {
+function toVerificationError(error: ErrorName | undefined): VerificationError {
   // A producer treats PRODUCER_FENCED as fatal, but its transaction may merely have timed out, so
   // return INVALID_PRODUCER_EPOCH instead.
   if (error === 'PRODUCER_FENCED') return 'INVALID_PRODUCER_EPOCH'

@@ -51,7 +51,7 @@ const ledByTheOther: MetadataRecord = {
   partitionEpoch: 0,
 }
 
-function driving(isBalancing = true) {
+function driving(isLeaderRebalanceEnabled = true) {
   const clock = new TestClock()
   const bugs: unknown[] = []
   const log: Entry[] = []
@@ -72,7 +72,7 @@ function driving(isBalancing = true) {
     controller: { ...defaultControllerOptions, clusterId: 'c', staticConfigs: new Map() },
     firstRecords: [],
     balanceIntervalMs: 1_000,
-    isBalancing,
+    isLeaderRebalanceEnabled,
     onActive: () => {},
     image: () => loader.image,
     raft: () => raft as unknown as RaftDriver,

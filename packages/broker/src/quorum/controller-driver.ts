@@ -28,7 +28,7 @@ export interface ControllerDriverOptions {
   /** Kafka's leader.imbalance.check.interval.seconds, in ms. */
   readonly balanceIntervalMs: number
   /** Kafka's auto.leader.rebalance.enable. */
-  readonly isBalancing: boolean
+  readonly isLeaderRebalanceEnabled: boolean
   /** Returns the metadata image built from the committed records. */
   readonly image: () => MetadataImage
   readonly raft: () => RaftDriver
@@ -57,7 +57,7 @@ interface Active {
 
 export class ControllerDriver implements ControllerService {
   readonly #options: ControllerDriverOptions
-  #leadsTerm: number | undefined
+  #leaderTerm: number | undefined
   #predecessor: Predecessor | undefined
   #active: Active | undefined
   #waiting: Waiting[] = []
@@ -101,12 +101,12 @@ export class ControllerDriver implements ControllerService {
    */
   roleChanged({ role, term }: RoleChange, predecessor?: Predecessor): void {
     if (role === 'leader') {
-      if (this.#leadsTerm !== term) this.#resign()
-      this.#leadsTerm = term
+      if (this.#leaderTerm !== term) this.#resign()
+      this.#leaderTerm = term
       this.#predecessor = predecessor
       return
     }
-    this.#leadsTerm = undefined
+    this.#leaderTerm = undefined
     this.#resign()
   }
 
@@ -114,7 +114,7 @@ export class ControllerDriver implements ControllerService {
   applied(entry: Entry): void {
     // Become active on the first entry of our own term: all earlier entries are then committed and
     // applied, so the image is complete.
-    if (entry.term === this.#leadsTerm && this.#active === undefined) this.#activate(entry)
+    if (entry.term === this.#leaderTerm && this.#active === undefined) this.#activate(entry)
     // Another leader may have overwritten our proposal at this index.
     if (entry.term !== this.#active?.term) return
     let released = 0
@@ -137,7 +137,7 @@ export class ControllerDriver implements ControllerService {
   }
 
   stop(): void {
-    this.#leadsTerm = undefined
+    this.#leaderTerm = undefined
     this.#resign()
   }
 
@@ -229,7 +229,7 @@ export class ControllerDriver implements ControllerService {
   }
 
   #onTimer(): void {
-    const { clock, balanceIntervalMs, isBalancing, log } = this.#options
+    const { clock, balanceIntervalMs, isLeaderRebalanceEnabled, log } = this.#options
     const nowMs = clock.monotonicMs()
     void this.#runInternal(controller => controller.expireSessions(nowMs)).then(fenced => {
       if (fenced !== undefined && fenced.length > 0) log.warn('brokers fenced', { fenced })
@@ -237,7 +237,7 @@ export class ControllerDriver implements ControllerService {
     void this.#runInternal(controller => controller.recoverLeaderless(maxBalancedPerRound))
     if (nowMs >= this.#nextBalanceMs) {
       this.#nextBalanceMs = nowMs + balanceIntervalMs
-      if (isBalancing) {
+      if (isLeaderRebalanceEnabled) {
         void this.#runInternal(controller => controller.balanceLeaders(maxBalancedPerRound))
       }
     }

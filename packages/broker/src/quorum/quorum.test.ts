@@ -72,7 +72,7 @@ class TestNode {
       controller: { ...defaultControllerOptions, clusterId: 'c' },
       firstRecords: [],
       balanceIntervalMs: 300_000,
-      isBalancing: true,
+      isLeaderRebalanceEnabled: true,
       snapshotAfterBytes: 1_000_000,
       publishers: [],
       onController: () => {},

@@ -41,7 +41,7 @@ export interface QuorumOptions {
   readonly controller: ControllerOptions
   readonly firstRecords: readonly MetadataRecord[]
   readonly balanceIntervalMs: number
-  readonly isBalancing: boolean
+  readonly isLeaderRebalanceEnabled: boolean
   /** A snapshot is taken after this many bytes of entries since the last one. */
   readonly snapshotAfterBytes: number
   readonly publishers: readonly MetadataPublisher[]
@@ -73,7 +73,7 @@ const heartbeatMs = 200
  * When there is no leader (after startup, or after the leader's process exited), voters start their
  * elections this many ms apart, in order of their ids. That usually avoids split votes.
  */
-const stepMs = 30
+const electionStaggerMs = 30
 
 /**
  * When checking whether a broker has exited: the maximum number of connection attempts, and the
@@ -108,7 +108,7 @@ export class Quorum implements MetadataService, AsyncDisposable {
       controller: options.controller,
       firstRecords: options.firstRecords,
       balanceIntervalMs: options.balanceIntervalMs,
-      isBalancing: options.isBalancing,
+      isLeaderRebalanceEnabled: options.isLeaderRebalanceEnabled,
       image: () => this.#loader.image,
       raft: () => this.#raft,
       onActive: () => this.#probeBrokers(),
@@ -301,13 +301,13 @@ export class Quorum implements MetadataService, AsyncDisposable {
   }
 
   /**
-   * How long this node waits before starting an election: `stepMs` for each voter with a lower id.
-   * `ended` is the id of a voter that has exited, which is not counted.
+   * How long this node waits before starting an election: `electionStaggerMs` for each voter with a
+   * lower id. `ended` is the id of a voter that has exited, which is not counted.
    */
   #campaignDelayMs(ended?: number): number {
     const { id } = this.#options
     const { voters } = this.#raft.node.status().configuration
     const before = voters.filter(({ nodeId }) => nodeId < id.nodeId && nodeId !== ended)
-    return before.length * stepMs
+    return before.length * electionStaggerMs
   }
 }

@@ -49,7 +49,7 @@ export interface RaftDriverOptions {
 }
 
 /** A leader whose disk writes are stalled for this many ms transfers its leadership. */
-const handOverAfterMs = 5_000
+const transferLeadershipAfterMs = 5_000
 
 /**
  * A broker exits if its disk writes are stalled for this many ms. Network disks can stall for
@@ -75,7 +75,7 @@ export class RaftDriver implements AsyncDisposable {
     this.#meter = new RaftMeter(options.clock)
     this.#watch = new WriteWatch({
       clock: options.clock,
-      slowAfterMs: handOverAfterMs,
+      slowAfterMs: transferLeadershipAfterMs,
       onSlow: () => this.resign(),
       hungAfterMs,
       onHung: () => this.#hung(),
@@ -143,12 +143,12 @@ export class RaftDriver implements AsyncDisposable {
     const { promise, resolve } = Promise.withResolvers<boolean>()
     const readId = ++this.#lastReadId
     this.#pendingReads.set(readId, resolve)
-    if (!this.node.readIndex(readId).ok) this.#answer(readId, false)
+    if (!this.node.readIndex(readId).ok) this.#completeRead(readId, false)
     this.#pump()
     return promise
   }
 
-  #answer(readId: number, leads: boolean): void {
+  #completeRead(readId: number, leads: boolean): void {
     this.#pendingReads.get(readId)?.(leads)
     this.#pendingReads.delete(readId)
   }
@@ -198,8 +198,8 @@ export class RaftDriver implements AsyncDisposable {
     if (ready.apply.length > 0) machine.apply(ready.apply)
     this.#meter.applied(ready.apply)
     if (ready.role !== undefined) onRole(ready.role)
-    for (const { requestId } of ready.reads) this.#answer(requestId, true)
-    for (const requestId of ready.failedReads) this.#answer(requestId, false)
+    for (const { requestId } of ready.reads) this.#completeRead(requestId, true)
+    for (const requestId of ready.failedReads) this.#completeRead(requestId, false)
   }
 
   #write(readyId: number, write: Write): void {
@@ -258,6 +258,6 @@ export class RaftDriver implements AsyncDisposable {
     this.#isStopped = true
     this.#timer?.cancel()
     this.#watch[Symbol.dispose]()
-    for (const readId of [...this.#pendingReads.keys()]) this.#answer(readId, false)
+    for (const readId of [...this.#pendingReads.keys()]) this.#completeRead(readId, false)
   }
 }

@@ -43,7 +43,7 @@ export interface RegistrationOptions {
 const requestTimeoutMs = 5_000
 
 /** Minimum interval between log messages about a blocked registration, in ms. */
-const waitingPauseMs = 30_000
+const blockedLogIntervalMs = 30_000
 
 /**
  * The first and the maximum heartbeat interval while the broker is fenced, in ms. The interval
@@ -147,7 +147,7 @@ export class Registration implements AsyncDisposable {
 
   async #register(signal: AbortSignal): Promise<void> {
     const { controller, request, log, clock } = this.#options
-    const waiting = new LogThrottle(clock, waitingPauseMs)
+    const waiting = new LogThrottle(clock, blockedLogIntervalMs)
     for (;;) {
       signal.throwIfAborted()
       try {

@@ -31,7 +31,7 @@ const intervalMs = 500
  * offline voters are replaced, so that two processes with the same broker id do not keep replacing
  * each other as the voter.
  */
-const silentAfterMs = 3_000
+const offlineAfterMs = 3_000
 
 /**
  * The maximum number of entries by which an observer may lag when it is promoted. A new voter
@@ -86,12 +86,12 @@ export function nextChange(
   const { voters } = configuration
   const ready = followers.filter(follower => {
     const isNear = lastIndex - follower.matchIndex <= maxLagEntries
-    return !follower.isVoter && !isSilent(follower, nowMs) && isNear && isReplicating(follower)
+    return !follower.isVoter && !isOffline(follower, nowMs) && isNear && isReplicating(follower)
   })
   for (const { id } of ready) {
     const old = voters.find(({ nodeId }) => nodeId === id.nodeId)
     if (old !== undefined && old.nodeId !== status.id.nodeId) {
-      const isGone = isSilent(followerOf(followers, old), nowMs)
+      const isGone = isOffline(followerOf(followers, old), nowMs)
       if (isGone) return { kind: 'removeVoter', voter: old }
     }
   }
@@ -126,7 +126,7 @@ function followerOf(followers: readonly FollowerStatus[], voter: VoterId) {
   )
 }
 
-function isSilent(follower: FollowerStatus | undefined, nowMs: number): boolean {
+function isOffline(follower: FollowerStatus | undefined, nowMs: number): boolean {
   const heardMs = follower?.lastContactMs
-  return heardMs === undefined || nowMs - heardMs >= silentAfterMs
+  return heardMs === undefined || nowMs - heardMs >= offlineAfterMs
 }

@@ -29,7 +29,7 @@ export class WriteWatch implements Disposable {
   #inFlight = 0
   /** Checks since a write last completed. */
   #idleChecks = 0
-  #isOver = false
+  #isStopped = false
 
   constructor(options: WriteWatchOptions) {
     this.#options = options
@@ -39,7 +39,7 @@ export class WriteWatch implements Disposable {
     if (this.#inFlight === 0) this.#idleChecks = 0
     this.#inFlight += 1
     // The timer is not cancelled when the write ends, so at most one timer is created per second.
-    if (!this.#isOver) this.#timer ??= this.#nextCheck()
+    if (!this.#isStopped) this.#timer ??= this.#nextCheck()
   }
 
   ended(): void {
@@ -48,7 +48,7 @@ export class WriteWatch implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#isOver = true
+    this.#isStopped = true
     this.#timer?.cancel()
     this.#timer = undefined
   }
@@ -64,7 +64,7 @@ export class WriteWatch implements Disposable {
     this.#idleChecks += 1
     const idleMs = this.#idleChecks * checkIntervalMs
     if (idleMs >= hungAfterMs) {
-      this.#isOver = true
+      this.#isStopped = true
       onHung()
       return
     }

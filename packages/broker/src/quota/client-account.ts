@@ -34,7 +34,7 @@ export class ClientAccount {
    */
   maxFetchBytes(nowMs: number): number {
     let least = Number.POSITIVE_INFINITY
-    for (const bucket of this.#options.fetched) least = Math.min(least, bucket.left(nowMs))
+    for (const bucket of this.#options.fetched) least = Math.min(least, bucket.available(nowMs))
     return Math.max(1, Math.floor(least))
   }
 

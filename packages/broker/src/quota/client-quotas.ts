@@ -64,13 +64,13 @@ export class ClientQuotas {
       produced: bucket(this.#totals.produced, produced),
       fetched: bucket(this.#totals.fetched, fetched),
     }
-    this.#forgetAccounts()
+    this.#clearAccounts()
   }
 
   /** Replaces the quotas; undefined means that none are set. */
   update(limitsOf: LimitsOf | undefined): void {
     this.#limitsOf = limitsOf
-    this.#forgetAccounts()
+    this.#clearAccounts()
     if (limitsOf === undefined) this.#buckets.clear()
   }
 
@@ -97,10 +97,12 @@ export class ClientQuotas {
   ): ClientAccount | undefined {
     if (!this.isNeeded) return undefined
     const known = this.#accounts.get(keyOf(name, alias))?.get(clientId)
-    return known ?? this.#open(this.#limitsOf ?? noLimits, { name, alias }, clientId, nowMs)
+    return (
+      known ?? this.#createAccount(this.#limitsOf ?? noLimits, { name, alias }, clientId, nowMs)
+    )
   }
 
-  #open(limitsOf: LimitsOf, user: User, clientId: string, nowMs: number): ClientAccount {
+  #createAccount(limitsOf: LimitsOf, user: User, clientId: string, nowMs: number): ClientAccount {
     if (this.#accountCount >= maxTracked) this.#evict(nowMs)
     const bucket = (key: string, unitsPerSecond = 1) =>
       this.#bucket(limitsOf, key, unitsPerSecond, user, clientId, nowMs)
@@ -154,13 +156,13 @@ export class ClientQuotas {
   }
 
   #evict(nowMs: number): void {
-    this.#forgetAccounts()
+    this.#clearAccounts()
     for (const [id, bucket] of this.#buckets) if (bucket.isUnused(nowMs)) this.#buckets.delete(id)
     // If the map is still full, a client is probably inventing client ids, so drop all buckets.
     if (this.#buckets.size >= maxTracked) this.#buckets.clear()
   }
 
-  #forgetAccounts(): void {
+  #clearAccounts(): void {
     this.#accounts.clear()
     this.#accountCount = 0
   }

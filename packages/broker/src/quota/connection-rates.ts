@@ -30,15 +30,15 @@ export class ConnectionRates {
 
   /** Whether to accept a new connection now. `maxRate` is the broker-wide limit. */
   admit(host: string, maxRate: number, nowMs: number): boolean {
-    const all = this.#ofAll(maxRate, nowMs)
-    const own = this.#ofHost(host, nowMs)
-    if (!hasOne(all, nowMs) || !hasOne(own, nowMs)) return false
+    const all = this.#brokerBucket(maxRate, nowMs)
+    const own = this.#hostBucket(host, nowMs)
+    if (!hasToken(all, nowMs) || !hasToken(own, nowMs)) return false
     all?.take(1, nowMs)
     own?.take(1, nowMs)
     return true
   }
 
-  #ofAll(maxRate: number, nowMs: number): TokenBucket | undefined {
+  #brokerBucket(maxRate: number, nowMs: number): TokenBucket | undefined {
     // Kafka's default value means no limit.
     if (maxRate >= 2 ** 31 - 1) this.#all = undefined
     else if (this.#all === undefined)
@@ -47,7 +47,7 @@ export class ConnectionRates {
     return this.#all
   }
 
-  #ofHost(host: string, nowMs: number): TokenBucket | undefined {
+  #hostBucket(host: string, nowMs: number): TokenBucket | undefined {
     const rate = this.#rateOf?.(host)
     if (rate === undefined) return undefined
     let bucket = this.#byHost.get(host)
@@ -67,6 +67,6 @@ export class ConnectionRates {
   }
 }
 
-function hasOne(bucket: TokenBucket | undefined, nowMs: number): boolean {
-  return bucket === undefined || bucket.left(nowMs) >= 1
+function hasToken(bucket: TokenBucket | undefined, nowMs: number): boolean {
+  return bucket === undefined || bucket.available(nowMs) >= 1
 }

@@ -17,7 +17,7 @@ test('who has used nothing for a while may use a window at once, and then waits 
 test('another rate leaves what is owed, and allows no more than its own window', () => {
   const bucket = new TokenBucket(100, 10, 0)
   bucket.change(10, 0)
-  expect(bucket.left(0)).toBe(100)
+  expect(bucket.available(0)).toBe(100)
   bucket.take(200, 0)
   expect(bucket.waitMs(0)).toBe(10_000)
   bucket.change(1_000, 0)

@@ -13,18 +13,18 @@ export class TokenBucket {
   readonly #windowMs: number
   #perMs: number
   /** Available tokens; negative while in debt. */
-  #left: number
+  #tokens: number
   #atMs: number
 
   constructor(perSecond: number, windowSeconds: number, nowMs: number) {
     this.#windowMs = windowSeconds * 1_000
     this.#perMs = perSecond / 1_000
-    this.#left = this.most
+    this.#tokens = this.capacity
     this.#atMs = nowMs
   }
 
   /** The bucket's capacity, which is the maximum burst. */
-  get most(): number {
+  get capacity(): number {
     return this.#perMs * this.#windowMs
   }
 
@@ -32,33 +32,33 @@ export class TokenBucket {
   change(perSecond: number, nowMs: number): void {
     this.#refill(nowMs)
     this.#perMs = perSecond / 1_000
-    this.#left = Math.min(this.#left, this.most)
+    this.#tokens = Math.min(this.#tokens, this.capacity)
   }
 
   take(amount: number, nowMs: number): void {
     this.#refill(nowMs)
-    this.#left -= amount
+    this.#tokens -= amount
   }
 
   /** Time until the debt is paid off, in ms. */
   waitMs(nowMs: number): number {
-    const left = this.left(nowMs)
+    const left = this.available(nowMs)
     return left >= 0 ? 0 : -left / this.#perMs
   }
 
   /** Tokens available now; negative while in debt. */
-  left(nowMs: number): number {
+  available(nowMs: number): number {
     this.#refill(nowMs)
-    return this.#left
+    return this.#tokens
   }
 
   /** Whether the bucket is full, and thus equivalent to a new one. */
   isUnused(nowMs: number): boolean {
-    return this.left(nowMs) >= this.most
+    return this.available(nowMs) >= this.capacity
   }
 
   #refill(nowMs: number): void {
-    this.#left = Math.min(this.most, this.#left + (nowMs - this.#atMs) * this.#perMs)
+    this.#tokens = Math.min(this.capacity, this.#tokens + (nowMs - this.#atMs) * this.#perMs)
     this.#atMs = nowMs
   }
 }

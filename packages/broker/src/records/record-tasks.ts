@@ -48,7 +48,7 @@ export interface SearchTask {
   readonly endOffset: number
 }
 
-export interface Searched {
+export interface SearchResult {
   /**
    * The first record at or after the requested timestamp. If there is none, the first record with
    * the greatest timestamp. Negative timestamps count as -1. Undefined if there are no records.
@@ -65,7 +65,7 @@ export interface TaskFailure {
 }
 
 export type TaskOutcome<T extends RecordTask> =
-  | ({ readonly error: 'NONE' } & (T extends ValidateTask ? Validated : Searched))
+  | ({ readonly error: 'NONE' } & (T extends ValidateTask ? Validated : SearchResult))
   | TaskFailure
 
 export interface TaskResult<T extends RecordTask> {

@@ -332,11 +332,11 @@ test('when it stops nothing is asked, nothing waits and nothing fails', async ()
 })
 
 test('a partition that is held up is left out of the next requests, until it may go on', async () => {
-  const copied = vi.fn()
+  const recordBytes = vi.fn()
   let heldUpMs = 0
   const throttle = {
     waitMs: ({ partitionIndex }: Partition) => (partitionIndex === 0 ? heldUpMs : 0),
-    copied,
+    recordBytes,
   }
   const { partitions, leader, add, wait } = await fetching(2, throttle)
   for (const partition of partitions) add(partition)
@@ -345,7 +345,7 @@ test('a partition that is held up is left out of the next requests, until it may
   const batch = ledBatch(0, 1)
   leader.answer([{ partitionIndex: 0, records: [batch] }, { partitionIndex: 1 }])
   await settled()
-  expect(copied).toHaveBeenCalledWith(partitions[0], 1, batch.byteLength)
+  expect(recordBytes).toHaveBeenCalledWith(partitions[0], 1, batch.byteLength)
   expect(leader.lastAsked).toEqual(['1@0/1'])
   heldUpMs = 0
   await wait(300)
@@ -357,7 +357,7 @@ test('a partition that is held up is left out of the next requests, until it may
 test('when the throttle rate is exceeded, partitions that got no records pause too', async () => {
   let heldUpMs = 0
   const waitMs = ({ partitionIndex }: Partition) => (partitionIndex < 2 ? heldUpMs : 0)
-  const { partitions, leader, add } = await fetching(3, { waitMs, copied: vi.fn() })
+  const { partitions, leader, add } = await fetching(3, { waitMs, recordBytes: vi.fn() })
   for (const partition of partitions) add(partition)
   await settled()
   leader.answer([{ partitionIndex: 0 }, { partitionIndex: 1 }, { partitionIndex: 2 }], 7)
@@ -370,7 +370,7 @@ test('when the throttle rate is exceeded, partitions that got no records pause t
 
 test('beside a partition that is held up, idle ones do not wait for longer', async () => {
   const waitMs = ({ partitionIndex }: Partition) => (partitionIndex === 0 ? 10_000 : 0)
-  const { partitions, leader, add, wait } = await fetching(60, { waitMs, copied: vi.fn() })
+  const { partitions, leader, add, wait } = await fetching(60, { waitMs, recordBytes: vi.fn() })
   for (const partition of partitions) add(partition)
   await settled()
   leader.answer(

@@ -45,16 +45,16 @@ export interface FetcherOptions {
 /**
  * A fetch times out and is retried if no response arrives within its `maxWaitMs` plus this margin.
  */
-const answerTimeoutMs = 2_000
+const responseMarginMs = 2_000
 /** The delay after a partition error or a failed request. */
 const backoffMs = 100
 /**
  * The pause between fetch requests while the disk is full. Those requests only serve to learn the
  * leaders' log start offsets, so that this follower can delete old records and free space.
  */
-const fullPauseMs = 1_000
+const diskFullPauseMs = 1_000
 /** How often to check whether the disk has caught up with the pending writes. */
-const behindPauseMs = 20
+const writeBacklogPollMs = 20
 /** See FetchPlannerOptions. */
 const busyWaitMs = 100
 /**
@@ -76,8 +76,8 @@ export class Fetcher implements AsyncDisposable {
   #mayBeParked = false
   /** The throttle has delayed a partition since the last request. */
   #isThrottled = false
-  readonly #recalls = new Set<Timer>()
-  #lastRecallMs = -1
+  readonly #releaseTimers = new Set<Timer>()
+  #lastReleaseTimerMs = -1
   /** When a request or response last included a partition. */
   #lastActivityMs = 0
 
@@ -113,7 +113,7 @@ export class Fetcher implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     const disposed = this.#scope[Symbol.asyncDispose]()
-    for (const timer of this.#recalls) timer.cancel()
+    for (const timer of this.#releaseTimers) timer.cancel()
     await disposed
   }
 
@@ -162,12 +162,12 @@ export class Fetcher implements AsyncDisposable {
     const { clock, channel } = this.#options
     const nothing = { sessionId: 0, sessionEpoch: -1, partitions: [], forgotten: [] }
     try {
-      using deadline = new Deadline(clock, answerTimeoutMs, 'ending a fetch wait early', signal)
+      using deadline = new Deadline(clock, responseMarginMs, 'ending a fetch wait early', signal)
       const body = this.#request(nothing, 0)
       await channel.request(Fetch, fetchVersion, body, deadline.signal)
     } catch (error) {
       // If this request failed, the fetch that the leader holds has failed too, or will time out.
-      if (!signal.aborted && !isPeersFault(error)) throw error
+      if (!signal.aborted && !isPeerFailure(error)) throw error
     }
   }
 
@@ -175,7 +175,7 @@ export class Fetcher implements AsyncDisposable {
     const { clock } = this.#options
     while (!signal.aborted) {
       if (this.#options.isBehind()) {
-        await clock.sleep(behindPauseMs, signal)
+        await clock.sleep(writeBacklogPollMs, signal)
         continue
       }
       if (this.#isThrottled) this.#delayAllThrottled()
@@ -188,7 +188,7 @@ export class Fetcher implements AsyncDisposable {
           signal,
         )
       } else await this.#fetch(plan.request, signal)
-      if (!this.#options.hasDiskSpace()) await clock.sleep(fullPauseMs, signal)
+      if (!this.#options.hasDiskSpace()) await clock.sleep(diskFullPauseMs, signal)
     }
   }
 
@@ -202,7 +202,7 @@ export class Fetcher implements AsyncDisposable {
     try {
       using deadline = new Deadline(
         clock,
-        maxWaitMs + answerTimeoutMs,
+        maxWaitMs + responseMarginMs,
         `a fetch from broker ${channel.brokerId}`,
         signal,
       )
@@ -212,7 +212,7 @@ export class Fetcher implements AsyncDisposable {
     } catch (error) {
       if (signal.aborted) return
       // An unreachable leader is normal. Any other error is rethrown and reaches `onFailure`.
-      if (!isPeersFault(error)) throw error
+      if (!isPeerFailure(error)) throw error
       log.debug('fetch from a leader failed', { leader: channel.brokerId, error })
       this.#planner.failed(clock.monotonicMs())
       return
@@ -222,7 +222,7 @@ export class Fetcher implements AsyncDisposable {
     if (response.responses.length > 0) this.#lastActivityMs = clock.monotonicMs()
     const error = errorNameOf(response.errorCode)
     this.#planner.completed(error, response.sessionId, clock.monotonicMs())
-    if (error === 'NONE') this.#answered(request, response)
+    if (error === 'NONE') this.#handleResponse(request, response)
     else log.debug('fetch from a leader failed', { leader: channel.brokerId, error })
   }
 
@@ -269,7 +269,7 @@ export class Fetcher implements AsyncDisposable {
     }
   }
 
-  #answered(request: SessionFetchRequest, response: FetchResponse): void {
+  #handleResponse(request: SessionFetchRequest, response: FetchResponse): void {
     const nowMs = this.#options.clock.monotonicMs()
     const received = new Set<PlannedFetch>()
     for (const { topicId, partitions } of response.responses) {
@@ -300,7 +300,7 @@ export class Fetcher implements AsyncDisposable {
     // Discard the records if the disk is full.
     const records = this.#options.hasDiskSpace() ? answer.records?.[0] : undefined
     const bytes = records ?? noBytes
-    const fetched = checkedAnswer(answer, bytes)
+    const fetched = parsePartitionResponse(answer, bytes)
     if (fetched === undefined) {
       this.#options.log.warn('received corrupt batches from the leader; retrying', {
         topic: partition.topicName,
@@ -310,7 +310,7 @@ export class Fetcher implements AsyncDisposable {
       this.#delay(partition)
       return
     }
-    this.#options.throttle.copied(partition, this.#options.brokerId, bytes.byteLength)
+    this.#options.throttle.recordBytes(partition, this.#options.brokerId, bytes.byteLength)
     const action = follower.fetched(fetch, fetched)
     if (action.kind === 'retry') this.#delay(partition)
     else if (action.kind === 'fail') this.#failed(partition, action.reason)
@@ -345,26 +345,26 @@ export class Fetcher implements AsyncDisposable {
     this.#planner.delayed(partition, nowMs)
     // After the backoff, ask the leader to respond to the in-flight fetch early, so that the next
     // request can include this partition. One timer serves all partitions of the same response.
-    if (nowMs === this.#lastRecallMs) return
-    this.#lastRecallMs = nowMs
+    if (nowMs === this.#lastReleaseTimerMs) return
+    this.#lastReleaseTimerMs = nowMs
     const timer = clock.setTimer(backoffMs, () => {
-      this.#recalls.delete(timer)
+      this.#releaseTimers.delete(timer)
       this.#releaseInFlight()
     })
-    this.#recalls.add(timer)
+    this.#releaseTimers.add(timer)
   }
 }
 
 const noBytes = new Uint8Array(0)
 
-function isPeersFault(error: unknown): boolean {
+function isPeerFailure(error: unknown): boolean {
   return (
     error instanceof NetworkError || error instanceof TimeoutError || error instanceof DecodeError
   )
 }
 
 /** Returns undefined if the batches are malformed or their checksums do not match. */
-function checkedAnswer(
+function parsePartitionResponse(
   answer: FetchResponse['responses'][number]['partitions'][number],
   bytes: Uint8Array,
 ): FetchedPartition | undefined {

@@ -105,7 +105,7 @@ export class IsrProposals implements AsyncDisposable {
         signal,
         errorOf: ({ errorCode }) => errorCode,
       })
-      this.#answered(batch, response)
+      this.#handleResponse(batch, response)
     } catch (error) {
       if (!(error instanceof TimeoutError)) throw error
       log.info('AlterPartition request to the controller timed out; retrying')
@@ -116,7 +116,7 @@ export class IsrProposals implements AsyncDisposable {
     }
   }
 
-  #answered(batch: readonly Pending[], response: AlterPartitionResponse): void {
+  #handleResponse(batch: readonly Pending[], response: AlterPartitionResponse): void {
     for (const { partition, leader, proposal } of batch) {
       const answer = response.topics
         .find(({ topicId }) => topicId === partition.topicId)

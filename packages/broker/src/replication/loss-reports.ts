@@ -47,7 +47,7 @@ export class LossReports implements AsyncDisposable {
   report(replicas: readonly ReplicaId[]): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#scope.spawn('loss report', async signal => {
-      while (!(await this.#isKnown(replicas, signal))) {
+      while (!(await this.#tryReport(replicas, signal))) {
         await this.#options.clock.sleep(retryMs, signal)
       }
       // This broker may have been elected leader of a lost replica's partition while the report was
@@ -66,7 +66,7 @@ export class LossReports implements AsyncDisposable {
     await this.#scope[Symbol.asyncDispose]()
   }
 
-  async #isKnown(replicas: readonly ReplicaId[], signal: AbortSignal): Promise<boolean> {
+  async #tryReport(replicas: readonly ReplicaId[], signal: AbortSignal): Promise<boolean> {
     const { brokerId, brokerEpoch, controller, log } = this.#options
     if (brokerEpoch() < 0) return false
     const request = {
@@ -83,7 +83,7 @@ export class LossReports implements AsyncDisposable {
       )
       const refused = directories
         .flatMap(({ topics }) => topics.flatMap(({ partitions }) => partitions))
-        .find(partition => !endsReport(partition.errorCode))
+        .find(partition => !isFinalErrorCode(partition.errorCode))
       if (errorCode === errorCodes.NONE && refused === undefined) return true
       const error = errorNameOf(errorCode || (refused?.errorCode ?? 0))
       log.warn('the controller rejected the report of lost replicas; retrying', { error })
@@ -99,7 +99,7 @@ export class LossReports implements AsyncDisposable {
  * Whether the error code means that no retry is needed: the controller recorded the lost replica,
  * or the partition no longer exists.
  */
-function endsReport(errorCode: number): boolean {
+function isFinalErrorCode(errorCode: number): boolean {
   return (
     errorCode === errorCodes.NONE ||
     errorCode === errorCodes.UNKNOWN_TOPIC_ID ||

@@ -3,12 +3,12 @@ import { expect, test } from 'vitest'
 import { clusterOf } from '../apis/testing/cluster.ts'
 import { changesBetween, MetadataImage } from '../metadata/index.ts'
 import type { TestCluster } from '../metadata/testing/test-cluster.ts'
-import { type CopyRole, ReplicaThrottle } from './replica-throttle.ts'
+import { ReplicaThrottle, type ThrottleRole } from './replica-throttle.ts'
 
 const mib = 1024 * 1024
 
 /** Broker 1 has the partitions of `orders` together with broker 2; 3 is none of their replicas. */
-function throttling(role: CopyRole) {
+function throttling(role: ThrottleRole) {
   const cluster: TestCluster = clusterOf()
   const assignments = [0, 1].map(partitionIndex => ({ partitionIndex, brokerIds: [1, 2] }))
   cluster.createTopic('orders', { assignments })
@@ -43,7 +43,7 @@ function throttling(role: CopyRole) {
 test.each(['leader', 'follower'] as const)('a %s holds up who is named and behind', role => {
   const { clock, throttle, set, partition } = throttling(role)
   const copy = (index: number, replicaId: number) => {
-    throttle.copied(partition(index), replicaId, 2 * mib)
+    throttle.recordBytes(partition(index), replicaId, 2 * mib)
     return throttle.waitMs(partition(index), replicaId)
   }
   set('broker', '', 'rate', `${mib}`)
@@ -68,7 +68,7 @@ test('a throttle can be changed and lifted, for one broker and for all', () => {
   set('broker', '1', 'rate')
   clock.advance(1)
   expect(throttle.waitMs(partition(1), 3)).toBe(0)
-  throttle.copied(partition(1), 3, 100 * mib)
+  throttle.recordBytes(partition(1), 3, 100 * mib)
   expect(throttle.waitMs(partition(1), 3)).toBe(500)
   set('topic', 'orders', 'replicas')
   expect(throttle.waitMs(partition(1), 3)).toBe(0)

@@ -14,10 +14,10 @@ import { TokenBucket } from '../quota/token-bucket.ts'
  * The side of replication that a throttle applies to. Each side has its own rate limit and its own
  * list of throttled replicas.
  */
-export type CopyRole = 'leader' | 'follower'
+export type ThrottleRole = 'leader' | 'follower'
 
 export interface ReplicaThrottleOptions {
-  readonly role: CopyRole
+  readonly role: ThrottleRole
   readonly brokerId: number
   readonly clock: Clock
   readonly staticConfigs: ReadonlyMap<string, string>
@@ -25,7 +25,7 @@ export interface ReplicaThrottleOptions {
   readonly windowSeconds: number
 }
 
-interface CopiedPartition {
+interface ReplicatedPartition {
   readonly topicId: string
   readonly topicName: string
   readonly partitionIndex: number
@@ -70,20 +70,20 @@ export class ReplicaThrottle implements MetadataPublisher {
   }
 
   /** How long replication to this replica must pause, in ms; 0 if it may proceed. */
-  waitMs(partition: CopiedPartition, replicaId: number): number {
+  waitMs(partition: ReplicatedPartition, replicaId: number): number {
     if (!this.#isThrottled(partition, replicaId)) return 0
     const nowMs = this.#options.clock.monotonicMs()
-    if (this.#rate.left(nowMs) > 0) return 0
+    if (this.#rate.available(nowMs) > 0) return 0
     return Math.max(shortestWaitMs, Math.min(longestWaitMs, this.#rate.waitMs(nowMs)))
   }
 
   /** Records the bytes replicated to this replica. */
-  copied(partition: CopiedPartition, replicaId: number, bytes: number): void {
+  recordBytes(partition: ReplicatedPartition, replicaId: number, bytes: number): void {
     if (bytes === 0 || !this.#isThrottled(partition, replicaId)) return
     this.#rate.take(bytes, this.#options.clock.monotonicMs())
   }
 
-  #isThrottled({ topicId, topicName, partitionIndex }: CopiedPartition, replicaId: number) {
+  #isThrottled({ topicId, topicName, partitionIndex }: ReplicatedPartition, replicaId: number) {
     if (this.#throttled.size === 0) return false
     const replicas = this.#throttled.get(topicName)
     if (replicas === undefined) return false

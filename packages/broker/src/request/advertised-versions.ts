@@ -4,7 +4,7 @@ import type { ApiVersionsResponse } from '@klamm/protocol'
 import type { Handler } from './handler.ts'
 
 /** Builds an ApiVersions response that lists no supported or finalized features. */
-export function apiVersionsAnswer(
+export function buildApiVersionsResponse(
   errorCode: number,
   apiKeys: ApiVersionsResponse['apiKeys'],
 ): ApiVersionsResponse {

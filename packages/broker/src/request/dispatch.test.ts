@@ -23,7 +23,7 @@ import { ClientAccount } from '../quota/client-account.ts'
 import { TokenBucket } from '../quota/token-bucket.ts'
 import { unrestricted } from '../security/authorization/access.ts'
 import { anonymous, brokerPrincipal } from '../security/principal.ts'
-import { advertised, apiVersionsAnswer } from './advertised-versions.ts'
+import { advertised, buildApiVersionsResponse } from './advertised-versions.ts'
 import { Dispatch, type DispatchOptions, raftMessageKey } from './dispatch.ts'
 import { CloseConnection, type Handler, handler, noResponse } from './handler.ts'
 import type { Interception } from './interception.ts'
@@ -66,8 +66,8 @@ const peersOnly = handler({
 const versions = handler({
   schema: ApiVersions,
   versions: [0, 5],
-  handle: () => apiVersionsAnswer(0, []),
-  refuse: () => apiVersionsAnswer(0, []),
+  handle: () => buildApiVersionsResponse(0, []),
+  refuse: () => buildApiVersionsResponse(0, []),
 })
 
 function dispatching(
@@ -281,7 +281,7 @@ test('what belongs to the controller is forwarded as it came, unless it is here'
   const { dispatch } = dispatching([createTopics], { forward, isController: () => isController })
   const forwarded = await answerOf(CreateTopics, 7, dispatch.answer(client, create))
   expect(forwarded).toMatchObject({ correlationId: 42, body: { throttleTimeMs: 9 } })
-  const handler = expect.objectContaining({ isRepeatable: true })
+  const handler = expect.objectContaining({ isIdempotent: true })
   expect(forward).toHaveBeenCalledExactlyOnceWith(create, expect.anything(), handler)
   isController = true
   const { body } = await answerOf(CreateTopics, 7, dispatch.answer(client, create))
@@ -363,15 +363,15 @@ test.each([
   [false, 'REQUEST_TIMED_OUT'],
 ] as const)(
   'a controller that resigned before the commit: repeatable %s, then it says %s',
-  async (isRepeatable, errorName) => {
+  async (isIdempotent, errorName) => {
     const handle = () => Promise.reject(new KafkaError('REQUEST_TIMED_OUT'))
-    const { dispatch } = dispatching([{ ...createTopics, isRepeatable, handle }])
+    const { dispatch } = dispatching([{ ...createTopics, isIdempotent, handle }])
     const { body } = await answerOf(CreateTopics, 7, dispatch.answer(client, create))
     expect(body.throttleTimeMs).toBe(errorCodes[errorName])
     const context = connectionOf('client') as never
     const forwarded = dispatch.answerForwarded(create, context)
     // What may be repeated is asked of the next controller; else the client has its answer.
-    if (isRepeatable) await expect(forwarded).rejects.toMatchObject({ errorName })
+    if (isIdempotent) await expect(forwarded).rejects.toMatchObject({ errorName })
     else {
       const told = decodeResponse(CreateTopics, 7, await forwarded).body
       expect(told.throttleTimeMs).toBe(errorCodes[errorName])

@@ -27,7 +27,7 @@ import { type AuditEvent, isAudited, itemsOf } from '../security/audit/audit-eve
 import { type Access, unrestricted } from '../security/authorization/access.ts'
 import type { Sender } from '../security/principal.ts'
 import { brokerPrincipal, type Principal } from '../security/principal.ts'
-import { advertised, apiVersionsAnswer } from './advertised-versions.ts'
+import { advertised, buildApiVersionsResponse } from './advertised-versions.ts'
 import { classify, clientErrorName, type Failure, RequestFailures } from './failures.ts'
 import { handleAllowed } from './guard.ts'
 import { CloseConnection, type Handler, noResponse, type RequestContext } from './handler.ts'
@@ -42,7 +42,7 @@ export interface DispatchOptions<Services> {
   readonly forward: (
     frame: Uint8Array,
     context: RequestContext,
-    handler: Pick<Handler<Services>, 'isRepeatable'>,
+    handler: Pick<Handler<Services>, 'isIdempotent'>,
   ) => Promise<Uint8Array>
   readonly clock: Clock
   readonly log: Logger
@@ -89,7 +89,7 @@ export class Dispatch<Services> {
       this.#options.onPeerMessage(frame)
       return Promise.resolve(undefined)
     }
-    if (connection.sasl?.expectsBareToken === true) return bareAnswer(connection, frame)
+    if (connection.sasl?.expectsRawToken === true) return handleRawSaslToken(connection, frame)
     if (connection.sasl?.allows(apiKeyOf(frame)) === false) {
       return Promise.reject(new CloseConnection('request received before SASL authentication'))
     }
@@ -132,7 +132,7 @@ export class Dispatch<Services> {
       signal,
     }
     this.#mustBeController(handler)
-    const response = await this.#ownAnswer(handler, context, request)
+    const response = await this.#runInterBrokerHandler(handler, context, request)
     // The cast is safe: the handler was looked up by this schema's API key.
     return response as ResponseOf<S>
   }
@@ -160,13 +160,13 @@ export class Dispatch<Services> {
       access: this.#options.accessOf(context),
       account: this.#options.accountOf(context.principal, header.clientId),
     }
-    const response = await this.#ownAnswer(handler, inner, request)
+    const response = await this.#runInterBrokerHandler(handler, inner, request)
     const chunks = this.#encode(schema, { ...inner, correlationId: header.correlationId }, response)
     return concatBytes(chunks).subarray(4)
   }
 
   /** Turns a KafkaError into a response, but throws NOT_CONTROLLER so that the caller retries. */
-  async #ownAnswer(
+  async #runInterBrokerHandler(
     handler: Handler<Services>,
     context: RequestContext,
     request: RequestOf<ApiSchema>,
@@ -201,17 +201,17 @@ export class Dispatch<Services> {
     const answer = isDone ? await this.#answer(connection, frame) : undefined
     if (delayMs > 0) await this.#options.clock.sleep(delayMs, connection.signal)
     if (loses !== undefined) throw new CloseConnection('connection closed by fault injection')
-    return error === undefined ? answer : this.#refused(connection, frame, error)
+    return error === undefined ? answer : this.#errorResponse(connection, frame, error)
   }
 
-  #refused(connection: Connection, frame: Uint8Array, error: ErrorName): ResponseChunks {
+  #errorResponse(connection: Connection, frame: Uint8Array, error: ErrorName): ResponseChunks {
     const header = peekRequestHeader(frame)
     const handler = this.#byKey.get(header.apiKey)
     if (handler === undefined) return this.#unsupported(header)
     const { schema } = handler
     const request = decodeRequest(schema, header.apiVersion, frame, header.bodyOffset)
     const context = this.#contextOf(connection, header, frame)
-    const response = refusalOf(handler, request, error, context)
+    const response = buildErrorResponse(handler, request, error, context)
     return this.#encode(schema, context, response)
   }
 
@@ -246,7 +246,7 @@ export class Dispatch<Services> {
     if (handler.runsOn === 'controller' && !this.#options.isController()) {
       // Inter-broker requests are not forwarded: brokers find the controller themselves.
       if (connection.listener === 'peer') {
-        return Promise.resolve(this.#refused(connection, frame, 'NOT_CONTROLLER'))
+        return Promise.resolve(this.#errorResponse(connection, frame, 'NOT_CONTROLLER'))
       }
       return this.#forward(connection, handler, header, frame, context)
     }
@@ -264,15 +264,15 @@ export class Dispatch<Services> {
     const request = decodeRequest(schema, header.apiVersion, frame, header.bodyOffset)
     let response: Awaited<ReturnType<typeof handler.handle>>
     try {
-      response = await this.#begin(handler, context, request)
+      response = await this.#startHandler(handler, context, request)
     } catch (error) {
       const failure = this.#classify(handler, context, error)
       if (failure.kind !== 'answer') throw error
       const errorName = clientErrorName(handler, failure.errorName)
-      response = refusalOf(handler, request, errorName, context)
+      response = buildErrorResponse(handler, request, errorName, context)
     }
     const chunks = response === noResponse ? undefined : this.#encode(schema, context, response)
-    const ownMs = response === noResponse ? 0 : throttleIn(response)
+    const ownMs = response === noResponse ? 0 : throttleTimeOf(response)
     const throttleTimeMs = Math.max(ownMs, this.#charge(handler, context, chunks))
     if (throttleTimeMs === 0) return chunks
     // Respond before muting the connection, so that the client learns its throttle time (KIP-219).
@@ -302,7 +302,11 @@ export class Dispatch<Services> {
   }
 
   /** Runs the synchronous part of the handler and charges its time to the client's quota. */
-  #begin(handler: Handler<Services>, context: RequestContext, request: RequestOf<ApiSchema>) {
+  #startHandler(
+    handler: Handler<Services>,
+    context: RequestContext,
+    request: RequestOf<ApiSchema>,
+  ) {
     const { clock } = this.#options
     const { account } = context
     if (account === undefined) return this.#answerOf(handler, context, request)
@@ -315,12 +319,12 @@ export class Dispatch<Services> {
 
   #answerOf(handler: Handler<Services>, context: RequestContext, request: RequestOf<ApiSchema>) {
     const mustAudit = context.access.isEnforced && isAudited(handler.schema, request)
-    if (mustAudit) return this.#audited(handler, context, request)
+    if (mustAudit) return this.#runWithAudit(handler, context, request)
     return handleAllowed(handler, this.#options.services, context, request)
   }
 
   /** Runs the handler and records an audit event, whether the request succeeds or fails. */
-  async #audited(
+  async #runWithAudit(
     handler: Handler<Services>,
     context: RequestContext,
     request: RequestOf<ApiSchema>,
@@ -367,7 +371,7 @@ export class Dispatch<Services> {
       const response = await this.#options.forward(frame, context, handler)
       if (context.account !== undefined) {
         const { body } = decodeResponse(handler.schema, header.apiVersion, response)
-        if (throttleIn(body) > 0) connection.mute(throttleIn(body))
+        if (throttleTimeOf(body) > 0) connection.mute(throttleTimeOf(body))
       }
       return framed(response)
     } catch (error) {
@@ -390,13 +394,13 @@ export class Dispatch<Services> {
       )
     }
     const apiKeys = advertised(this.#options.handlers)
-    const response = apiVersionsAnswer(errorCodes.UNSUPPORTED_VERSION, apiKeys)
+    const response = buildApiVersionsResponse(errorCodes.UNSUPPORTED_VERSION, apiKeys)
     return encodeResponse(ApiVersions, 0, header.correlationId, response)
   }
 }
 
 /** The error response for a request that was rejected as a whole. */
-function refusalOf(
+function buildErrorResponse(
   handler: Handler<never>,
   request: RequestOf<ApiSchema>,
   error: ErrorName,
@@ -409,14 +413,14 @@ function refusalOf(
 }
 
 /** The throttle time that the handler set, in ms; handlers enforce some quotas themselves. */
-function throttleIn(response: ResponseOf<ApiSchema>): number {
+function throttleTimeOf(response: ResponseOf<ApiSchema>): number {
   return 'throttleTimeMs' in response ? Number(response.throttleTimeMs) : 0
 }
 
 /**
  * Handles a raw SASL token (SaslHandshake v0). A failure closes the connection without a response.
  */
-async function bareAnswer(
+async function handleRawSaslToken(
   { sasl, signal }: Connection,
   token: Uint8Array,
 ): Promise<ResponseChunks> {

@@ -30,18 +30,18 @@ export function classify(error: unknown, signal: AbortSignal): Failure {
  * NOT_CONTROLLER, so that the client retries.
  */
 export function clientErrorName(
-  { runsOn, isRepeatable }: Handler<never>,
+  { runsOn, isIdempotent }: Handler<never>,
   errorName: ErrorName,
 ): ErrorName {
   const isUnknown = runsOn === 'controller' && errorName === 'REQUEST_TIMED_OUT'
-  return isUnknown && isRepeatable ? 'NOT_CONTROLLER' : errorName
+  return isUnknown && isIdempotent ? 'NOT_CONTROLLER' : errorName
 }
 
 /**
  * The minimum interval between log lines about one API, in ms. Clients retry failed requests, which
  * would otherwise flood the log file.
  */
-const pauseMs = 10_000
+const minLogIntervalMs = 10_000
 
 export class RequestFailures {
   readonly #clock: Clock
@@ -54,7 +54,7 @@ export class RequestFailures {
   }
 
   report({ name: api }: ApiSchema, context: RequestContext, error: unknown): void {
-    const throttle = this.#throttles.get(api) ?? new LogThrottle(this.#clock, pauseMs)
+    const throttle = this.#throttles.get(api) ?? new LogThrottle(this.#clock, minLogIntervalMs)
     this.#throttles.set(api, throttle)
     const { apiVersion, clientId, remoteAddress: remote } = context
     throttle.log(suppressed => {

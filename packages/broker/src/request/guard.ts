@@ -19,7 +19,7 @@ type Response = ResponseOf<ApiSchema>
 type Answer = Response | typeof noResponse
 
 /** A denied request item and its index in the request's list. */
-interface Refused {
+interface DeniedItem {
   readonly items: Items
   readonly index: number
   readonly item: unknown
@@ -39,9 +39,10 @@ export function handleAllowed<Services>(
   const row: AccessRow = accessTable[handler.schema.name]
   mustBeAllowed(row, context, request)
   const refused = refusedItems(row, context, request)
-  const allowed = refused.length === 0 ? request : without(request, refused)
+  const allowed = refused.length === 0 ? request : withoutDeniedItems(request, refused)
   const answer = handler.handle(services, context, allowed)
-  if (refused.length === 0 && row.waits !== true && row.filterResponse === undefined) return answer
+  if (refused.length === 0 && row.isLongRunning !== true && row.filterResponse === undefined)
+    return answer
   return completed(row, handler, context, request, allowed, refused, answer)
 }
 
@@ -51,9 +52,9 @@ function mustBeAllowed({ whole }: AccessRow, context: RequestContext, request: R
 }
 
 function refusedItems({ items = [] }: AccessRow, context: RequestContext, request: Request) {
-  const refused: Refused[] = []
+  const refused: DeniedItem[] = []
   for (const each of items) {
-    listOf(request, each.asked).forEach((item, index) => {
+    listOf(request, each.requestField).forEach((item, index) => {
       const error = each.need.refusal(item, context, request)
       if (error !== undefined) refused.push({ items: each, index, item, error })
     })
@@ -62,11 +63,13 @@ function refusedItems({ items = [] }: AccessRow, context: RequestContext, reques
 }
 
 /** The request without the denied items. */
-function without(request: Request, refused: readonly Refused[]): Request {
+function withoutDeniedItems(request: Request, refused: readonly DeniedItem[]): Request {
   const allowed: { [name: string]: unknown } = { ...request }
-  for (const { asked } of new Set(refused.map(({ items }) => items))) {
-    const gone = new Set(refused.flatMap(each => (each.items.asked === asked ? [each.index] : [])))
-    allowed[asked] = listOf(request, asked).filter((_item, index) => !gone.has(index))
+  for (const { requestField } of new Set(refused.map(({ items }) => items))) {
+    const gone = new Set(
+      refused.flatMap(each => (each.items.requestField === requestField ? [each.index] : [])),
+    )
+    allowed[requestField] = listOf(request, requestField).filter((_item, index) => !gone.has(index))
   }
   return allowed
 }
@@ -77,7 +80,7 @@ async function completed<Services>(
   context: RequestContext,
   request: Request,
   allowed: Request,
-  refused: readonly Refused[],
+  refused: readonly DeniedItem[],
   answer: Answer | Promise<Answer>,
 ): Promise<Answer> {
   const response = await answer
@@ -86,30 +89,34 @@ async function completed<Services>(
     if (refused.length > 0) throw new CloseConnection('produce with acks=0: authorization failed')
     return response
   }
-  if (row.waits === true) mustBeAllowed(row, context, request)
+  if (row.isLongRunning === true) mustBeAllowed(row, context, request)
   const shown = row.filterResponse?.(response, context, allowed) ?? response
-  return refused.length === 0 ? shown : withRefusals(handler, context, request, shown, refused)
+  return refused.length === 0 ? shown : withDenialErrors(handler, context, request, shown, refused)
 }
 
 /** Inserts errors for the denied items into the response, at their positions in the request. */
-function withRefusals<Services>(
+function withDenialErrors<Services>(
   handler: Handler<Services>,
   context: RequestContext,
   request: Request,
   response: Response,
-  refused: readonly Refused[],
+  refused: readonly DeniedItem[],
 ): Response {
   const complete: { [name: string]: unknown } = { ...response }
   for (const items of new Set(refused.map(each => each.items))) {
-    const { asked, answered } = items
-    const answers = [...listOf(response, answered)].reverse()
+    const { requestField, responseField } = items
+    const answers = [...listOf(response, responseField)].reverse()
     const merged: unknown[] = []
     for (const { index, item, error } of refused.filter(each => each.items === items)) {
       while (merged.length < index && answers.length > 0) merged.push(answers.pop())
-      const refusal = handler.refuse({ ...request, [asked]: [item] }, errorCodes[error], context)
-      merged.push(...listOf(refusal, answered))
+      const refusal = handler.refuse(
+        { ...request, [requestField]: [item] },
+        errorCodes[error],
+        context,
+      )
+      merged.push(...listOf(refusal, responseField))
     }
-    complete[answered] = merged.concat(answers.reverse())
+    complete[responseField] = merged.concat(answers.reverse())
   }
   return complete
 }

@@ -63,7 +63,7 @@ export interface Handler<Needs, S extends ServedSchema = ServedSchema> {
    * client gets REQUEST_TIMED_OUT. A retry could fail because of the first attempt, for example
    * with TOPIC_ALREADY_EXISTS.
    */
-  readonly isRepeatable: boolean
+  readonly isIdempotent: boolean
   /** `peer`: inter-broker only; neither advertised nor accepted on client listeners. */
   readonly allowedCallers: 'anyone' | 'peer'
   handle(
@@ -90,14 +90,14 @@ interface Definition<Needs, S extends ServedSchema> {
   readonly versions: readonly [number, number]
   readonly runsOn?: 'broker' | 'controller'
   readonly allowedCallers?: 'anyone' | 'peer'
-  readonly isRepeatable?: boolean
+  readonly isIdempotent?: boolean
   readonly handle: Handler<Needs, S>['handle']
   readonly refuse: Handler<Needs, S>['refuse']
 }
 
 /**
  * Defines a handler. By default, `runsOn` is 'broker', `allowedCallers` is 'anyone' and
- * `isRepeatable` is true.
+ * `isIdempotent` is true.
  */
 export function handler<Needs, S extends ServedSchema>(
   definition: Definition<Needs, S>,
@@ -108,5 +108,5 @@ export function handler<Needs, S extends ServedSchema>(
     known <= first && first <= last && last <= newest,
     'a handler must support only versions that its schema defines',
   )
-  return { runsOn: 'broker', allowedCallers: 'anyone', isRepeatable: true, ...definition }
+  return { runsOn: 'broker', allowedCallers: 'anyone', isIdempotent: true, ...definition }
 }

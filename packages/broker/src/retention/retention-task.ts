@@ -7,7 +7,7 @@ import { pause } from '../background/pause.ts'
 import type { PartitionLeader } from '../partition/core/partition-leader.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { BatchInfo } from '../storage/segments/segment-store.ts'
-import { retainedFrom } from './core/retention-policy.ts'
+import { firstRetainedOffset } from './core/retention-policy.ts'
 
 export interface RetentionOptions {
   readonly clock: Clock
@@ -52,14 +52,14 @@ export class Retention implements AsyncDisposable {
       for (const [i, partition] of [...partitions].entries()) {
         if ((i + 1) % stepPartitions === 0) await clock.sleep(1, signal)
         partition.log.expireProducers(producerExpirationMs())
-        while (retain(partition, wallMs)) await clock.sleep(1, signal)
+        while (applyRetention(partition, wallMs)) await clock.sleep(1, signal)
       }
     }
   }
 }
 
 /** Applies retention to one partition. Returns true if more records may be due for deletion. */
-function retain(partition: Partition, wallMs: number): boolean {
+function applyRetention(partition: Partition, wallMs: number): boolean {
   const { leader, log, config, lastStableOffset } = partition
   if (leader === undefined || !config.isDeleted) return false
   const { logStartOffset, sizeBytes, openedMs } = log
@@ -78,7 +78,7 @@ function retain(partition: Partition, wallMs: number): boolean {
     openedMs,
     batches: oldest(),
   }
-  const offset = retainedFrom(aging, config, wallMs)
+  const offset = firstRetainedOffset(aging, config, wallMs)
   partition.startAt(leader, offset)
   return seen === stepBatches && offset > logStartOffset
 }

@@ -29,7 +29,7 @@ import {
   moveRecord,
   tombstone,
 } from './schedule-records.ts'
-import { rulesOf, type Targets } from './targets.ts'
+import { fingerprintOf, type Targets } from './targets.ts'
 
 /** Shared by all schedule partitions of a broker. */
 export interface MoveServices {
@@ -82,7 +82,7 @@ const retryBackoff = { initialMs: 10, maxMs: 1_000 }
 interface OpenMove extends Destination {
   readonly startedMs: number
   /** Whether the target topic rejected these jobs. If so, later jobs do not wait for them. */
-  isRefused: boolean
+  isRejected: boolean
   /**
    * Each write to a target partition has its own scope, and thus its own AbortSignal, because Node
    * 20 warns about a signal with more than ten listeners.
@@ -99,15 +99,17 @@ export class DueJobs implements AsyncDisposable {
    * The unfinished writes to target partitions, keyed by the offset of the move record that holds
    * the jobs being written.
    */
-  readonly #open = new Map<number, OpenMove>()
+  readonly #openMoves = new Map<number, OpenMove>()
   /**
    * The producer id for new writes to the target topic. It is used in this leader epoch only, so
    * its sequence numbers need not be stored.
    */
   #producer: { readonly id: number; readonly sequences: Map<string, number> } | undefined
   #isRequestingId = false
-  /** The fingerprint of the target topics (`rulesOf`) when jobs were last marked as blocked. */
-  #rules = ''
+  /**
+   * The fingerprint of the target topics (`fingerprintOf`) when jobs were last marked as blocked.
+   */
+  #targetsFingerprint = ''
   #rounds = 0
   #pause: Timer | undefined
   #skippedUntilMs = Number.NEGATIVE_INFINITY
@@ -123,7 +125,7 @@ export class DueJobs implements AsyncDisposable {
     for (const entry of indexer.index.list('move', maxOpenMoves)) this.#startMove(entry)
     const nowMs = clock.monotonicMs()
     let waitMs = this.#skippedUntilMs - nowMs
-    for (const { startedMs } of this.#open.values()) {
+    for (const { startedMs } of this.#openMoves.values()) {
       waitMs = Math.max(waitMs, startedMs + slowMoveMs - nowMs)
     }
     if (waitMs > 0) return this.#paused(waitMs)
@@ -134,7 +136,7 @@ export class DueJobs implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#pause?.cancel()
-    const scopes = [this.#scope, ...[...this.#open.values()].map(({ scope }) => scope)]
+    const scopes = [this.#scope, ...[...this.#openMoves.values()].map(({ scope }) => scope)]
     await Promise.all(scopes.map(scope => scope[Symbol.asyncDispose]()))
   }
 
@@ -142,7 +144,8 @@ export class DueJobs implements AsyncDisposable {
   #unblock(limit: number): Step | undefined {
     const { indexer, targets, wake } = this.#options
     const { index } = indexer
-    if (index.counts.blocked === 0 || this.#rules === rulesOf(targets())) return undefined
+    if (index.counts.blocked === 0 || this.#targetsFingerprint === fingerprintOf(targets()))
+      return undefined
     const entries = index.list('blocked', limit)
     for (const entry of entries) index.setBlocked(entry, false)
     if (entries.length === 0) return undefined
@@ -186,14 +189,14 @@ export class DueJobs implements AsyncDisposable {
   }
 
   #newPlan(wallMs: number): MovePlan {
-    const open = [...this.#open.values()].filter(move => !move.isRefused)
+    const open = [...this.#openMoves.values()].filter(move => !move.isRejected)
     const busy = new Set(open.map(keyOf))
     this.#rounds += 1
     return new MovePlan({
       targets: this.#options.targets(),
       wallMs,
       isBusy: destination => busy.has(keyOf(destination)),
-      maxMoves: maxOpenMoves - this.#open.size,
+      maxMoves: maxOpenMoves - this.#openMoves.size,
       firstPartition: this.#options.partition.partitionIndex + this.#rounds,
     })
   }
@@ -201,7 +204,7 @@ export class DueJobs implements AsyncDisposable {
   #block({ blocked }: MovePlan): void {
     const { indexer, targets } = this.#options
     if (blocked[0] === undefined) return
-    this.#rules = rulesOf(targets())
+    this.#targetsFingerprint = fingerprintOf(targets())
     for (const { entry } of blocked) indexer.index.setBlocked(entry, true)
     const { reason } = blocked[0]
     this.#warn('due jobs are blocked until their target topic can accept them', { reason })
@@ -228,17 +231,17 @@ export class DueJobs implements AsyncDisposable {
   }
 
   #startMove(entry: ListedEntry): void {
-    if (this.#open.has(entry.offset)) return
+    if (this.#openMoves.has(entry.offset)) return
     const { clock, random, wake, onError } = this.#options
     const scope = new TaskScope((_task, error) => onError(error))
     const startedMs = clock.monotonicMs()
-    const open = { ...destinationOf(entry.id), startedMs, isRefused: false, scope }
-    this.#open.set(entry.offset, open)
+    const open = { ...destinationOf(entry.id), startedMs, isRejected: false, scope }
+    this.#openMoves.set(entry.offset, open)
     scope.spawn('move due jobs', async signal => {
       const backoff = new Backoff(retryBackoff, random)
       while (!(await this.#attempt(entry, open, signal)))
         await clock.sleep(backoff.failed(), signal)
-      this.#open.delete(entry.offset)
+      this.#openMoves.delete(entry.offset)
       wake()
     })
   }
@@ -278,7 +281,7 @@ export class DueJobs implements AsyncDisposable {
       const again = moveRecord({ ...move, partition: index, producerId, baseSequence: 0 })
       return this.#append([end, again], -1)
     }
-    open.isRefused = true
+    open.isRejected = true
     this.#warn('the target topic rejected due jobs; retrying', { target: name, error })
     return false
   }

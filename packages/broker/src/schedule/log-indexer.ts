@@ -104,7 +104,7 @@ export class LogIndexer {
 
   /** Indexes about `maxRecords` records. Returns the work done, in records. */
   advance(maxRecords: number): number {
-    this.#followTruncation()
+    this.#handleTruncation()
     const partition = this.#partition
     const limit = this.allowance(maxRecords)
     if (limit === 0 || this.isCurrent) return 0
@@ -124,7 +124,7 @@ export class LogIndexer {
    * are written to the store. Repeated calls eventually return all changes.
    */
   takeChanges(): readonly [IndexTable, Changes] | undefined {
-    this.#followTruncation()
+    this.#handleTruncation()
     if (!this.hasUnstoredChanges) return undefined
     this.#sealed ??= this.#seal()
     const { highWatermark, log } = this.#partition
@@ -164,7 +164,7 @@ export class LogIndexer {
       visitRecords(batch, header, isNew, record => {
         const id = idOf(record.key)
         const indexed = indexedRecordOf(id, record)
-        if (isTransactional) this.#index.applyUndecided(id, indexed, producerId)
+        if (isTransactional) this.#index.applyTransactional(id, indexed, producerId)
         else this.#index.apply(id, indexed)
         this.#nextOffset = record.offset + 1
         count += 1
@@ -185,7 +185,7 @@ export class LogIndexer {
     return { nextOffset, seenEndOffset, changes: this.#table.seal(), isBeingStored: false }
   }
 
-  #followTruncation(): void {
+  #handleTruncation(): void {
     const { truncationCount, logStartOffset } = this.#partition.log
     if (this.#truncationCount === truncationCount && this.#nextOffset >= logStartOffset) return
     if (this.#sealed?.isBeingStored !== true) this.#sealed = undefined

@@ -41,7 +41,7 @@ export interface ReadEntry {
   readonly entry: ListedEntry
   readonly record: KeyedRecord
   /** Whether an earlier entry was skipped because the read budget was used up. */
-  readonly isAhead: boolean
+  readonly followsSkippedEntry: boolean
 }
 
 /**
@@ -123,7 +123,7 @@ export function readEntries(
     if (record === undefined || idOf(record.key) !== entry.id) throw mismatchAt(entry.offset)
     const { kind, dueMs } = indexedRecordOf(entry.id, record)
     if (kind !== entry.kind || dueMs !== entry.dueMs) throw mismatchAt(entry.offset)
-    return { entry, record, isAhead: entry !== entries[i] }
+    return { entry, record, followsSkippedEntry: entry !== entries[i] }
   })
 }
 

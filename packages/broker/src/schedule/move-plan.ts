@@ -18,7 +18,7 @@ import {
   movedJobOf,
   tombstone,
 } from './schedule-records.ts'
-import { refusalOf, type Target, type Targets } from './targets.ts'
+import { rejectionReasonOf, type Target, type Targets } from './targets.ts'
 
 /**
  * Limits for one pass that writes due jobs to their target partitions. A pass may exceed `bytes` by
@@ -76,7 +76,7 @@ export class MovePlan {
     const { schedule, job, target, tickAfter } = due
     // Earlier jobs were skipped because the read budget was used up. A job with a key must not
     // overtake them, because jobs with the same key must stay in order.
-    if (read.isAhead && job.key !== null) return true
+    if (read.followsSkippedEntry && job.key !== null) return true
     const move = this.#moveFor(target, schedule.priority, job)
     if (move === undefined) {
       this.hasSkipped = true
@@ -142,5 +142,5 @@ export function dueJobOf({ record }: ReadEntry, targets: Targets) {
   // time zone data may be older than that of the leader that accepted the schedule.
   const tickAfter = schedule.cron && ticksOf(schedule.cron)
   if (typeof tickAfter === 'string') return tickAfter
-  return refusalOf(target, job) ?? { schedule, job, target, tickAfter }
+  return rejectionReasonOf(target, job) ?? { schedule, job, target, tickAfter }
 }

@@ -33,7 +33,7 @@ import {
   maxBatchHeaders,
   movedJobOf,
 } from './schedule-records.ts'
-import { sizeRefusalOf, type Targets } from './targets.ts'
+import { sizeRejectionReasonOf, type Targets } from './targets.ts'
 
 /**
  * Batches produced to a schedule topic are decompressed and checked on the event loop, so they have
@@ -144,7 +144,7 @@ class BatchCheck {
       this.#replaced.set(batchIndex, cronRecord(record, { tickMs, missedCount: 0 }))
     }
     const target = this.#context.targets[schedule.priority]
-    const message = sizeRefusalOf(target, movedJobOf(record, schedule))
+    const message = sizeRejectionReasonOf(target, movedJobOf(record, schedule))
     return message === undefined ? undefined : { error: 'MESSAGE_TOO_LARGE', message }
   }
 

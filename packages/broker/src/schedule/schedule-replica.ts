@@ -32,7 +32,8 @@ export const recordsPerStep = 2_500
  */
 const maxIndexWaitMs = 10_000
 
-export const indexIsBehind = 'the schedule index has not reached the end of the log yet; retry'
+export const indexIsBehindMessage =
+  'the schedule index has not reached the end of the log yet; retry'
 
 export class ScheduleReplica implements ScheduleHooks {
   readonly partition: Partition
@@ -101,7 +102,7 @@ export class ScheduleReplica implements ScheduleHooks {
   prepare(batch: Uint8Array, header: BatchHeader, wallMs: number): Uint8Array | BatchRejection {
     const checked = this.read(context => checkProducedBatch(batch, header, { ...context, wallMs }))
     if (checked === undefined) {
-      return { error: 'REQUEST_TIMED_OUT', message: indexIsBehind, recordErrors: [] }
+      return { error: 'REQUEST_TIMED_OUT', message: indexIsBehindMessage, recordErrors: [] }
     }
     if (checked.error !== 'NONE') return checked
     // Append these tombstones first, so that they are committed no later than the producer's batch.

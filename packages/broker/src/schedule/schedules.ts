@@ -34,9 +34,12 @@ export interface SchedulesOptions extends Omit<MoveServices, 'warnings' | 'inFli
   readonly onFailure: (error: unknown) => void
 }
 
-/** Index changes are stored after this time, or as soon as their number reaches `manyChanges`. */
+/**
+ * Index changes are stored after this time, or as soon as their number reaches
+ * `storeThresholdChanges`.
+ */
 const storeIntervalMs = 2_000
-const manyChanges = 7_000
+const storeThresholdChanges = 7_000
 /**
  * The retry delay, in ms, when many index changes are waiting but cannot be stored because their
  * records are not committed yet.
@@ -44,7 +47,7 @@ const manyChanges = 7_000
 const storeRetryMs = 10
 /** The wall clock may jump, so it is checked this often (in ms) while waiting for a due time. */
 const wallCheckMs = 1_000
-const warningPauseMs = 60_000
+const warningIntervalMs = 60_000
 
 export class Schedules implements MetadataPublisher, AsyncDisposable {
   readonly name = 'schedules'
@@ -74,7 +77,7 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
   constructor(options: SchedulesOptions) {
     const { clock, storage, onFailure } = options
     this.#options = options
-    const warnings = new LogThrottle(clock, warningPauseMs)
+    const warnings = new LogThrottle(clock, warningIntervalMs)
     this.#services = { ...options, warnings, inFlight: { bytes: 0 } }
     this.#store = new IndexStore(storage)
     this.#scope = new TaskScope((_task, error) => onFailure(error))
@@ -139,7 +142,7 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
       targets: () => this.#targetsOf(partition),
       wake: () => this.#wake(replica),
       onError: error => {
-        if (this.#isOpen(replica)) this.#failed(error)
+        if (this.#isOpen(replica)) this.#handleError(error)
       },
       release: owned => this.#scope.spawn('stop moving', async () => owned[Symbol.asyncDispose]()),
     })
@@ -187,16 +190,16 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
       try {
         const step = replica.step()
         work += 1 + step.work
-        this.#stepped(replica, step.nextMs)
+        this.#afterStep(replica, step.nextMs)
       } catch (error) {
         // If the log is corrupt, the replica was already closed before the read threw.
-        if (this.#isOpen(replica)) this.#failed(error)
+        if (this.#isOpen(replica)) this.#handleError(error)
       }
     }
     if (this.#runnable.size > 0) this.#nextTurn.schedule()
   }
 
-  #stepped(replica: ScheduleReplica, nextMs: number | undefined): void {
+  #afterStep(replica: ScheduleReplica, nextMs: number | undefined): void {
     if (replica.indexer.hasUnstoredChanges) this.#unstored.add(replica)
     this.#storeLater()
     if (nextMs === undefined) this.#dueMs.delete(replica)
@@ -227,13 +230,13 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
   }
 
   #storeLater(): void {
-    if (this.#changeCount.total >= manyChanges) this.#storeNow.notify()
+    if (this.#changeCount.total >= storeThresholdChanges) this.#storeNow.notify()
     if (this.#isStoring || (this.#unstored.size === 0 && !this.#store.needsCommit)) return
     this.#isStoring = true
     this.#scope.spawn('store the schedule index', async signal => {
       const { clock, hasDiskSpace } = this.#options
       while (this.#unstored.size > 0 || this.#store.needsCommit) {
-        const isUrgent = this.#changeCount.total >= manyChanges || this.#store.needsCommit
+        const isUrgent = this.#changeCount.total >= storeThresholdChanges || this.#store.needsCommit
         if (isUrgent) await clock.sleep(storeRetryMs, signal)
         else await this.#storeNow.wait(storeIntervalMs, signal)
         // Check the disk first: a commit that fails for lack of space would stop the broker.
@@ -255,8 +258,8 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
       }
       if (changed.size > 0 || this.#store.needsCommit) await this.#store.commit(changed)
     } catch (error) {
-      if (!isDamage(error)) throw error
-      this.#failed(error)
+      if (!isCorruption(error)) throw error
+      this.#handleError(error)
       return
     }
     for (const { indexer } of replicas) indexer.stored()
@@ -270,13 +273,13 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
     try {
       work()
     } catch (error) {
-      this.#failed(error, opening)
+      this.#handleError(error, opening)
     }
   }
 
   /** Corruption may affect the whole store, so all indexes are rebuilt. Other errors are fatal. */
-  #failed(error: unknown, opening?: Partition): void {
-    if (!isDamage(error)) {
+  #handleError(error: unknown, opening?: Partition): void {
+    if (!isCorruption(error)) {
       this.#options.onFailure(error)
       return
     }
@@ -290,7 +293,7 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
   }
 }
 
-function isDamage(error: unknown): boolean {
+function isCorruption(error: unknown): boolean {
   if (error instanceof IndexMismatchError) return true
   return error instanceof StorageError && error.code === 'corrupt'
 }

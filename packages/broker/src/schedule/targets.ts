@@ -35,23 +35,25 @@ export function targetsOf(queue: string, image: MetadataImage, layers: BrokerLay
   return { high: targetOf('high'), normal: targetOf('normal'), low: targetOf('low') }
 }
 
-/** A fingerprint of the targets, which changes whenever `refusalOf` may give another result. */
-export function rulesOf(targets: Targets): string {
+/**
+ * A fingerprint of the targets, which changes whenever `rejectionReasonOf` may give another result.
+ */
+export function fingerprintOf(targets: Targets): string {
   return JSON.stringify(targets, (key, value) => (key === 'partitions' ? value.length > 0 : value))
 }
 
 /** Why the job cannot be written to the target topic; undefined if it can. */
-export function refusalOf(target: Target, job: NewRecord): string | undefined {
+export function rejectionReasonOf(target: Target, job: NewRecord): string | undefined {
   const { name } = target
   if (target.partitions.length === 0) return `the target topic ${name} does not exist`
   if (target.isScheduleTopic) return `the target topic ${name} is a schedule topic itself`
   if (target.needsKeys && job.key === null) {
     return `the target topic ${name} is compacted, so the job must have a klamm.key header`
   }
-  return sizeRefusalOf(target, job)
+  return sizeRejectionReasonOf(target, job)
 }
 
-export function sizeRefusalOf({ name, maxMessageBytes }: Target, job: NewRecord) {
+export function sizeRejectionReasonOf({ name, maxMessageBytes }: Target, job: NewRecord) {
   const bytes = batchBytesOf(job)
   if (bytes <= maxMessageBytes) return undefined
   const limit = `max.message.bytes=${maxMessageBytes} of the target topic ${name}`

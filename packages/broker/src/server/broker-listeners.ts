@@ -2,7 +2,7 @@
 
 import type { Address, ByteStream, Env, Network } from '@klamm/base/env'
 import type { BrokerLayers } from '../config/effective.ts'
-import { maxClientAnswerBytes, maxPeerFrameBytes } from '../limits.ts'
+import { maxClientResponseBytes, maxPeerFrameBytes } from '../limits.ts'
 import type { BrokerReport } from '../metrics/report.ts'
 import { bucketBoundsMs, RequestMeter } from '../metrics/request-meter.ts'
 import type { ConnectionOptions, Identity } from '../network/connection.ts'
@@ -63,7 +63,7 @@ export class BrokerListeners implements AsyncDisposable {
   constructor(options: BrokerListenersOptions) {
     const { clock, log } = options.env
     this.#options = options
-    this.responseMemory = new ResponseMemory(maxClientAnswerBytes, clock)
+    this.responseMemory = new ResponseMemory(maxClientResponseBytes, clock)
     this.quotas = new QuotaPublisher(
       clock,
       options.quotaWindowSeconds,
@@ -143,7 +143,7 @@ export class BrokerListeners implements AsyncDisposable {
       const { name, protocol, listen, network = env.network } = options
       const identify: ListenerSpec['identify'] = protocol.startsWith('SASL_')
         ? ({ remoteAddress }) => authenticator.begin(name, remoteAddress)
-        : stream => certified(stream, options)
+        : stream => identityFromCertificate(stream, options)
       return { name, network, address: listen, identify }
     })
     if (inProcessNetwork === undefined) return specs
@@ -175,7 +175,7 @@ export class BrokerListeners implements AsyncDisposable {
 }
 
 /** The mTLS principal from the client certificate; anonymous if there is none. */
-function certified(
+function identityFromCertificate(
   { certificateName, certificateAlias }: ByteStream,
   { userOf = own => own }: ListenerOptions,
 ): Identity | undefined {

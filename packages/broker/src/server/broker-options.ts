@@ -82,7 +82,7 @@ export interface BrokerTimes {
   readonly heartbeatIntervalMs: number
   readonly sessionTimeoutMs: number
   readonly balanceIntervalMs: number
-  readonly isBalancing: boolean
+  readonly isLeaderRebalanceEnabled: boolean
   /** Bytes of metadata changes after which a snapshot is taken and the metadata log is trimmed. */
   readonly snapshotAfterBytes: number
   /**
@@ -103,7 +103,7 @@ export function brokerTimes(config: ReadonlyMap<string, string>): BrokerTimes {
     heartbeatIntervalMs: number('broker.heartbeat.interval.ms'),
     sessionTimeoutMs: number('broker.session.timeout.ms'),
     balanceIntervalMs: number('leader.imbalance.check.interval.seconds') * 1_000,
-    isBalancing: isTrue(brokerValue('auto.leader.rebalance.enable', layers)),
+    isLeaderRebalanceEnabled: isTrue(brokerValue('auto.leader.rebalance.enable', layers)),
     snapshotAfterBytes: number('metadata.log.max.record.bytes.between.snapshots'),
     quotaWindowSeconds: windowSeconds('quota.window.num', 'quota.window.size.seconds'),
     mutationWindowSeconds: windowSeconds(

@@ -52,7 +52,7 @@ export class Broker implements AsyncDisposable {
   /** The running components. */
   readonly #running = new AsyncDisposableStack()
   /** Shuts the broker down once, so that all callers that stop it wait for the same shutdown. */
-  readonly #end = once(() => this.#running.disposeAsync())
+  readonly #shutDownOnce = once(() => this.#running.disposeAsync())
   #registration: Registration | undefined
   #hasFailed = false
 
@@ -162,40 +162,40 @@ export class Broker implements AsyncDisposable {
     // An unregistered broker leads no partitions. A failed broker skips the leadership transfer,
     // because exiting is the fastest way for the other brokers to detect the failure.
     const mayHandOver = this.#brokerEpoch() >= 0 && !this.#hasFailed
-    if (handOverMs > 0 && mayHandOver) await this.#handOver(handOverMs)
+    if (handOverMs > 0 && mayHandOver) await this.#transferLeadership(handOverMs)
     if (!this.#hasFailed) this.#parts.stores.closeCleanly(this.#brokerEpoch())
-    await this.#end()
+    await this.#shutDownOnce()
   }
 
   /** Stops immediately, like a crash, but releases its resources. */
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#end()
+    await this.#shutDownOnce()
   }
 
   /** Handles a disk failure or a bug, after which the broker's state cannot be trusted. */
   failed(error: unknown): void {
     if (this.#hasFailed) return
     this.#hasFailed = true
-    this.#parts.stores.notClean()
+    this.#parts.stores.markUnclean()
     this.#env.log.error('fatal error: the broker must stop', { error })
     this.#options.onFailure(error)
   }
 
-  async #handOver(timeoutMs: number): Promise<void> {
+  async #transferLeadership(timeoutMs: number): Promise<void> {
     const { clock } = this.#env
     const { quorum } = this.#parts
     const endMs = clock.monotonicMs() + timeoutMs
-    let ledMs = clock.monotonicMs()
-    const { promise: inVain, resolve } = Promise.withResolvers<void>()
+    let controllerSeenMs = clock.monotonicMs()
+    const { promise: timedOut, resolve } = Promise.withResolvers<void>()
     const look = (): void => {
       const nowMs = clock.monotonicMs()
-      if (quorum.controllerId !== -1) ledMs = nowMs
-      if (this.#hasFailed || nowMs >= endMs || nowMs - ledMs >= leaderlessMs) resolve()
+      if (quorum.controllerId !== -1) controllerSeenMs = nowMs
+      if (this.#hasFailed || nowMs >= endMs || nowMs - controllerSeenMs >= leaderlessMs) resolve()
       else timer = clock.setTimer(Math.min(controllerCheckMs, endMs - nowMs), look)
     }
     let timer = clock.setTimer(Math.min(controllerCheckMs, timeoutMs), look)
     quorum.resign()
-    await Promise.race([this.#registration?.requestShutDown(), inVain])
+    await Promise.race([this.#registration?.requestShutDown(), timedOut])
     timer.cancel()
   }
 

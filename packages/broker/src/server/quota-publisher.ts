@@ -37,7 +37,7 @@ export class QuotaPublisher implements MetadataPublisher {
   }
 
   publish({ before, after }: Pick<MetadataChanges, 'before' | 'after'>): void {
-    this.#limitAll()
+    this.#updateBrokerLimits()
     const { quotas } = after
     if (quotas === before.quotas) return
     if (quotas.isEmpty) {
@@ -52,7 +52,7 @@ export class QuotaPublisher implements MetadataPublisher {
   }
 
   /** Updates the broker-wide ingress and egress limits. */
-  #limitAll(): void {
+  #updateBrokerLimits(): void {
     const layers = this.#layers()
     const rate = (name: string): number | undefined => {
       const perSecond = numberOf(brokerValue(name, layers) ?? '')

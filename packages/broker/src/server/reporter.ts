@@ -19,7 +19,7 @@ import type {
 import type { PartitionManager } from '../partition/partition-manager.ts'
 import type { Quorum } from '../quorum/quorum.ts'
 
-export interface Observed {
+export interface ReportSources {
   readonly brokerId: number
   readonly staticConfigs: ReadonlyMap<string, string>
   readonly partitions: Pick<PartitionManager, 'get' | 'traffic'>
@@ -47,15 +47,15 @@ export type StateReport = Pick<
   'isActiveController' | 'topics' | 'replicas' | 'groups' | 'quorum' | 'cluster'
 >
 
-export function stateReport(broker: Observed): StateReport {
+export function stateReport(broker: ReportSources): StateReport {
   const { quorum, partitions, groups } = broker
   const { image } = quorum
   const replicas: ReplicaReport[] = []
   const layers = brokerLayers(image, broker.brokerId, broker.staticConfigs)
   const lateMs = numberOf(brokerValue('transaction.max.timeout.ms', layers) ?? '') + latePaddingMs
-  const offline = new Named()
-  const underMinIsr = new Named()
-  const underReplicated = new Named()
+  const offline = new PartitionTally()
+  const underMinIsr = new PartitionTally()
+  const underReplicated = new PartitionTally()
   for (const { id, name, partitions: images } of image.topics.values()) {
     const wanted = minInSyncOf(image, name, broker)
     images.forEach((partition, index) => {
@@ -89,7 +89,7 @@ export function stateReport(broker: Observed): StateReport {
   }
 }
 
-class Named {
+class PartitionTally {
   #count = 0
   readonly #examples: string[] = []
 
@@ -106,7 +106,7 @@ class Named {
 function minInSyncOf(
   image: MetadataImage,
   topic: string,
-  { brokerId, staticConfigs }: Observed,
+  { brokerId, staticConfigs }: ReportSources,
 ): number {
   const layers = brokerLayers(image, brokerId, staticConfigs)
   return topicConfig(image.configs.of('topic', topic), layers).minInsyncReplicas
@@ -136,7 +136,7 @@ function leadershipOf(
   }
 }
 
-function quorumReport({ status, rates }: Observed['quorum']): QuorumReport {
+function quorumReport({ status, rates }: ReportSources['quorum']): QuorumReport {
   return {
     ...rates,
     role: status.role,

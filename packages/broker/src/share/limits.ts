@@ -12,11 +12,11 @@ export const sharePartitionIdleMs = 60_000
 /**
  * The limit on unfinished (in-flight) records in all share partitions. Each uses up to 200 bytes of
  * memory, and an error text counts as additional records in proportion to its length. Above the
- * limit, each share partition may have only `smallWindow` unfinished records, and error texts are
- * truncated to `shortErrorLength`.
+ * limit, each share partition may have only `reducedMaxRecordLocks` unfinished records, and error
+ * texts are truncated to `shortErrorLength`.
  */
 export const maxUnfinishedRecords = 250_000
-export const smallWindow = 100
+export const reducedMaxRecordLocks = 100
 export const shortErrorLength = 100
 
 /**
@@ -48,7 +48,7 @@ export const slicedBatchBytes = { min: 2 * 1024, max: 8 * 1024 * 1024 } as const
 export const maxOpenedBytesPerStep = 4 * 1024 * 1024
 
 /** Size limit of one write to a dead letter or back-off topic; one record is always allowed. */
-export const copyBatch = { records: 500, bytes: 512 * 1024 } as const
+export const copyBatchLimits = { records: 500, bytes: 512 * 1024 } as const
 
 /**
  * The maximum number of partitions in one DescribeSharePartitions request. Counting the records of

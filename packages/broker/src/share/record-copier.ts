@@ -8,7 +8,7 @@ import { shareBrokerConfig } from '../config/share-group-config.ts'
 import { topicConfig } from '../config/topic-config.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { SharePartitionState } from './core/share-partition-state.ts'
-import { copyBatch, maxDecodedHeaders } from './limits.ts'
+import { copyBatchLimits, maxDecodedHeaders } from './limits.ts'
 import {
   backoffJob,
   type DeadLetterContent,
@@ -105,7 +105,11 @@ export class RecordCopier {
     const records: FailedRecord[] = []
     let bytes = 0
     const isFull = () => {
-      return records.length >= copyBatch.records || bytes >= copyBatch.bytes || !reader.mayRead
+      return (
+        records.length >= copyBatchLimits.records ||
+        bytes >= copyBatchLimits.bytes ||
+        !reader.mayRead
+      )
     }
     for (const range of state.ranges) {
       if (range.state !== rangeState || range.storage !== 'stored') continue
@@ -126,7 +130,7 @@ export class RecordCopier {
   async #deadLetter({ state, records, signal }: Work): Promise<string | undefined> {
     const { deadLetterTopic: topic, copiesDeadLetters } = this.#options.group.config
     if (topic === undefined) {
-      for (const record of records) state.notCopied(spanOf(record))
+      for (const record of records) state.cancelCopy(spanOf(record))
       return undefined
     }
     const problem = this.#deadLetterTopicProblem(topic)
@@ -141,7 +145,7 @@ export class RecordCopier {
         signal,
       )
       for (const record of error === 'NONE' ? some : []) {
-        state.copied(spanOf(record))
+        state.markCopied(spanOf(record))
         this.#reportOmission(record, form)
       }
       return error
@@ -172,7 +176,7 @@ export class RecordCopier {
       const delayMs = Math.max(0, record.range.dueMs - clock.monotonicMs())
       const job = priority && backoffJob(record, priority, delayMs, clock.wallMs())
       if (job === undefined) {
-        state.notCopied(spanOf(record))
+        state.cancelCopy(spanOf(record))
         continue
       }
       // Partition by the hash of the job id, because clients look for the job in that partition.
@@ -190,9 +194,9 @@ export class RecordCopier {
       const isRejected = error === 'MESSAGE_TOO_LARGE' || error === 'INVALID_RECORD'
       if (error !== 'NONE' && !isRejected) return `producing to ${topic} failed with ${error}`
       for (const each of batch) {
-        if (!isRejected) state.copied(spanOf(each.record))
+        if (!isRejected) state.markCopied(spanOf(each.record))
         else if (batch.length > 1) batches.push([partition, [each]])
-        else state.notCopied(spanOf(each.record))
+        else state.cancelCopy(spanOf(each.record))
       }
     }
     return undefined

@@ -31,7 +31,7 @@ const contextPrefix = '__dlq.errors.'
 /**
  * How long the back-off topic keeps deduplicating a copied record after the record's retry is due.
  */
-const repeatWindowMs = 24 * 3_600_000
+const dedupWindowMs = 24 * 3_600_000
 
 /** The headers that a copy in a back-off topic must not inherit. */
 const scheduleHeaders: ReadonlySet<string> = new Set([
@@ -112,7 +112,7 @@ export function backoffJob(
     ...content.headers.filter(({ key }) => !scheduleHeaders.has(key)),
     textHeader(jobHeaders.at, Math.ceil(wallMs + delayMs)),
     textHeader(jobHeaders.attempts, attemptsOf(failed)),
-    textHeader(jobHeaders.dedup, Math.ceil(delayMs) + repeatWindowMs),
+    textHeader(jobHeaders.dedup, Math.ceil(delayMs) + dedupWindowMs),
   ]
   if (content.key !== null) headers.push({ key: jobHeaders.key, value: content.key })
   if (priority !== 'normal') headers.push(textHeader(jobHeaders.priority, priority))

@@ -62,7 +62,7 @@ export interface ShareFetchOptions extends PartitionAccess {
 }
 
 /** Returns the partition, if the client may read it and this broker leads it. */
-export function ledPartition(
+export function findLeaderPartition(
   { topicId, partitionIndex }: TopicPartition,
   { lookup, mayRead }: PartitionAccess,
 ): Partition | PartitionError {
@@ -178,7 +178,7 @@ export class ShareFetch {
     const ready: ReadyPartition[] = []
     let isLoading = false
     for (const partition of member.session.partitions.values()) {
-      const led = ledPartition(partition, this.#options)
+      const led = findLeaderPartition(partition, this.#options)
       if ('error' in led) fetched.push({ partition, result: led })
       const share = 'error' in led ? undefined : partitions.open(groupId, led)
       if (share === undefined) continue
@@ -241,7 +241,7 @@ export class ShareFetch {
         maxBytes: maxBytes - bytes,
         atLeastOneBatch: records === 0,
       })
-      share.group.priorities?.considered(topicName, result?.recordCount ?? 0)
+      share.group.priorities?.recordFetch(topicName, result?.recordCount ?? 0)
       if (result === undefined) continue
       limit?.limiter.delivered(result.recordCount, limit.rate, nowMs)
       records += result.recordCount

@@ -17,7 +17,7 @@ import {
   noEvents,
   SharePartitionState,
 } from './core/share-partition-state.ts'
-import { maxUnfinishedRecords, smallWindow } from './limits.ts'
+import { maxUnfinishedRecords, reducedMaxRecordLocks } from './limits.ts'
 import { RecordCopier } from './record-copier.ts'
 import { guarded, type ShareContext } from './share-context.ts'
 import type { ShareGroup } from './share-group.ts'
@@ -86,11 +86,11 @@ export class SharePartition {
       logEndOffset: () => partition.log.logEndOffset,
       needsLease: () => leader.replicaCount > 1,
       events: this.events,
-      onChange: () => this.changed(),
+      onChange: () => this.scheduleUpdate(),
     })
     this.#unsubscribe = partition.subscribe('consumer', () => {
       if (partition.leader !== leader) this.close()
-      else if (this.parked.size > 0 || this.#deletableEnd() > 0) this.changed()
+      else if (this.parked.size > 0 || this.#deletableEnd() > 0) this.scheduleUpdate()
     })
   }
 
@@ -149,9 +149,9 @@ export class SharePartition {
     const { plan, acquired } = state.acquire(member, limits, inputs)
     if (plan.isIncomplete) this.#updateAt(inputs.nowMs)
     if (acquired.length > 0) this.#updateAt(inputs.nowMs + inputs.rules.lockDurationMs)
-    // If a write is in flight, `changed` is called when that write ends. Calling `changed` now
-    // would retry this fetch in an endless loop.
-    if (state.hasChanges && this.store.isIdle) this.changed()
+    // If a write is in flight, `scheduleUpdate` is called when that write ends. Calling
+    // `scheduleUpdate` now would retry this fetch in an endless loop.
+    if (state.hasChanges && this.store.isIdle) this.scheduleUpdate()
     this.#isExhausted = acquired.length === 0 && limits.atLeastOneBatch
     if (acquired.length === 0) return undefined
     this.#countMemory()
@@ -174,18 +174,18 @@ export class SharePartition {
     acknowledgements: readonly Acknowledgement[],
   ): ShareError | Promise<ErrorName> | undefined {
     const { state } = this.store
-    if (state === undefined) return notLoaded
+    if (state === undefined) return notLoadedError
     const inputs = this.#inputs()
     this.#usedMs = inputs.nowMs
     const error = state.acknowledge(member, acknowledgements, inputs)
-    this.changed()
+    this.scheduleUpdate()
     const mustWait = state.hasChanges && acknowledgements.some(({ type }) => type !== 'renew')
     return error ?? (mustWait ? this.store.nextResult() : undefined)
   }
 
   /** Call when the member's session ends. */
   release(member: string): void {
-    if (this.store.state?.release(member, this.#inputs()) === true) this.changed()
+    if (this.store.state?.release(member, this.#inputs()) === true) this.scheduleUpdate()
   }
 
   /**
@@ -207,7 +207,7 @@ export class SharePartition {
   }
 
   /** Call after anything that may give this share partition work. Calls are coalesced. */
-  changed(): void {
+  scheduleUpdate(): void {
     if (this.#isUpdateScheduled) return
     this.#isUpdateScheduled = true
     void Promise.resolve().then(this.#update)
@@ -223,7 +223,7 @@ export class SharePartition {
     this.#unsubscribe()
     this.#timer?.timer.cancel()
     this.store.close()
-    this.changed()
+    this.scheduleUpdate()
   }
 
   readonly #update = (): void => guarded(this.#context, () => this.#runUpdate())()
@@ -253,7 +253,7 @@ export class SharePartition {
     this.#timer?.timer.cancel()
     const timer = clock.setTimer(Math.max(0, Math.ceil(atMs - clock.monotonicMs())), () => {
       this.#timer = undefined
-      this.changed()
+      this.scheduleUpdate()
     })
     this.#timer = { atMs, timer }
   }
@@ -275,7 +275,7 @@ export class SharePartition {
         group: this.group,
         partition: this.partition,
         state: () => this.store.state,
-        onChange: () => this.changed(),
+        onChange: () => this.scheduleUpdate(),
       })
       if (storage === 'stored') this.#copiers[rangeState].start()
     }
@@ -318,7 +318,7 @@ export class SharePartition {
     const { clock, random, memory, openedBatches } = this.#context
     const { config } = this.group
     const isShort = memory.unfinishedRecords > maxUnfinishedRecords
-    const maxRecordLocks = Math.min(config.maxRecordLocks, smallWindow)
+    const maxRecordLocks = Math.min(config.maxRecordLocks, reducedMaxRecordLocks)
     return {
       log: new ShareLogReader(this.partition, openedBatches, config.isReadCommitted),
       rules: isShort ? { ...config, maxRecordLocks } : config,
@@ -328,7 +328,7 @@ export class SharePartition {
   }
 }
 
-export const notLoaded: ShareError = {
+export const notLoadedError: ShareError = {
   error: 'INVALID_RECORD_STATE',
   message: 'this member has acquired no records from the current leader of the partition',
 }

@@ -112,7 +112,7 @@ export class SharePartitions implements MetadataPublisher, AsyncDisposable {
     void Promise.resolve().then(
       guarded(this.context, () => {
         this.#loadQueues()
-        if (configs.length > 0) for (const each of this.#all()) each.changed()
+        if (configs.length > 0) for (const each of this.#all()) each.scheduleUpdate()
       }),
     )
   }

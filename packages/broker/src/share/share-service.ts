@@ -23,7 +23,7 @@ import {
 import { guarded } from './share-context.ts'
 import {
   type FetchedPartition,
-  ledPartition,
+  findLeaderPartition,
   type Member,
   type PartitionAccess,
   type PartitionError,
@@ -31,7 +31,7 @@ import {
   type ShareFetchLimits,
 } from './share-fetch.ts'
 import { configOfGroup } from './share-group.ts'
-import { notLoaded } from './share-partition.ts'
+import { notLoadedError } from './share-partition.ts'
 import type { SharePartitions } from './share-partitions.ts'
 
 export interface AcknowledgedPartition extends TopicPartition {
@@ -122,7 +122,7 @@ export class ShareService {
     partition: TopicPartition,
     access: PartitionAccess,
   ): Promise<(ShareCounts & { readonly finished: readonly Span[] }) | PartitionError> {
-    const led = ledPartition(partition, access)
+    const led = findLeaderPartition(partition, access)
     if ('error' in led) return led
     const share = this.#partitions.open(groupId, led)
     if (share === undefined) return { error: 'COORDINATOR_NOT_AVAILABLE' }
@@ -197,7 +197,7 @@ export class ShareService {
   ): PartitionError | Promise<ErrorName> {
     const { acknowledgementBatches: batches } = partition
     if (batches.length === 0) return success
-    const led = ledPartition(partition, request)
+    const led = findLeaderPartition(partition, request)
     if ('error' in led) return led
     const isShort = this.#partitions.context.memory.unfinishedRecords > maxUnfinishedRecords
     const maxErrorLength = isShort ? shortErrorLength : maxAcknowledgementErrorBytes
@@ -207,7 +207,7 @@ export class ShareService {
     })
     if ('error' in parsed) return parsed
     const share = this.#partitions.find(request.groupId, led)
-    if (share === undefined) return notLoaded
+    if (share === undefined) return notLoadedError
     if (share.store.isClosed) return { error: 'NOT_LEADER_OR_FOLLOWER' }
     return share.acknowledge(request.memberId, parsed) ?? success
   }

@@ -8,13 +8,13 @@ import { openRaftState, type RaftState } from './raft/raft-state.ts'
 import { openSegmentStore, type SegmentStore, type StoreSizes } from './segments/segment-store.ts'
 
 /** The meta store key of the broker epoch at the last clean shutdown. */
-const lastBrokerEpoch = 'lastBrokerEpoch'
+const lastBrokerEpochKey = 'lastBrokerEpoch'
 /** The key of the segment store's `endSequence` (its end position) at the last clean shutdown. */
-const cleanEndSequence = 'cleanEndSequence'
+const cleanEndSequenceKey = 'cleanEndSequence'
 
 /** Reads the segment store's `endSequence` at the last clean shutdown; 0 if none is recorded. */
 export function knownEndSequence(facts: { get(name: string): unknown }): number {
-  const sequence = facts.get(cleanEndSequence)
+  const sequence = facts.get(cleanEndSequenceKey)
   return typeof sequence === 'number' ? sequence : 0
 }
 
@@ -61,7 +61,7 @@ export class BrokerStores implements AsyncDisposable {
     this.#meta = meta
     this.raft = raft
     this.segments = segments
-    const epoch = meta.get(lastBrokerEpoch)
+    const epoch = meta.get(lastBrokerEpochKey)
     this.cleanBrokerEpoch = meta.wasCleanlyClosed && typeof epoch === 'number' ? epoch : -1
   }
 
@@ -127,7 +127,7 @@ export class BrokerStores implements AsyncDisposable {
    * Prevents the clean shutdown marker from being written. Call after a failure, because
    * acknowledged records may then be missing.
    */
-  notClean(): void {
+  markUnclean(): void {
     this.#mayBeClean = false
     this.#cleanEpoch = undefined
   }
@@ -140,7 +140,7 @@ export class BrokerStores implements AsyncDisposable {
     try {
       await this.segments.close()
     } catch (error) {
-      this.notClean()
+      this.markUnclean()
       throw error
     }
   }
@@ -148,8 +148,8 @@ export class BrokerStores implements AsyncDisposable {
   async #closeMeta(): Promise<void> {
     const epoch = this.#cleanEpoch
     if (epoch !== undefined) {
-      await this.#meta.set(lastBrokerEpoch, epoch)
-      await this.#meta.set(cleanEndSequence, this.segments.endSequence)
+      await this.#meta.set(lastBrokerEpochKey, epoch)
+      await this.#meta.set(cleanEndSequenceKey, this.segments.endSequence)
     }
     // Check `#mayBeClean` again: the failure of a final commit may have been reported meanwhile.
     await this.#meta.close(epoch !== undefined && this.#mayBeClean)

@@ -4,7 +4,7 @@
 
 import { assert, isUuid, type Random, type Uuid, uuidFrom } from '@klamm/base'
 import { type Environment, type StorageEngine, StorageError } from '@klamm/base/env'
-import { damaged, seal, unseal } from './sealed-value.ts'
+import { corruptionError, seal, unseal } from './sealed-value.ts'
 
 /**
  * Incremented when the layout of a data directory changes so that older versions cannot read it.
@@ -173,7 +173,7 @@ function toPlain(meta: Meta): unknown {
 
 function readMeta(stored: Uint8Array): Meta {
   const plain = unseal(metaKey, stored, metadataName)
-  if (!Array.isArray(plain)) throw damaged(metadataName)
+  if (!Array.isArray(plain)) throw corruptionError(metadataName)
   const [version, clusterId, brokerId, directoryId, isCleanlyClosed, facts]: unknown[] = plain
   if (version !== formatVersion) {
     throw new StorageError(
@@ -189,7 +189,7 @@ function readMeta(stored: Uint8Array): Meta {
     typeof isCleanlyClosed !== 'boolean' ||
     !Array.isArray(facts)
   ) {
-    throw damaged(metadataName)
+    throw corruptionError(metadataName)
   }
   const entries: readonly [string, unknown][] = facts
   return {

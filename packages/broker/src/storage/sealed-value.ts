@@ -25,13 +25,13 @@ export function seal(key: Uint8Array, value: unknown): Uint8Array {
  * `what` describes the value in the error message.
  */
 export function unseal(key: Uint8Array, sealed: Uint8Array, what: string): unknown {
-  if (sealed.length < checksumBytes) throw damaged(what)
+  if (sealed.length < checksumBytes) throw corruptionError(what)
   const view = new DataView(sealed.buffer, sealed.byteOffset)
   const packed = sealed.subarray(checksumBytes)
-  if (view.getUint32(0) !== crc32c(packed, crc32c(key))) throw damaged(what)
+  if (view.getUint32(0) !== crc32c(packed, crc32c(key))) throw corruptionError(what)
   return packr.unpack(packed)
 }
 
-export function damaged(what: string): StorageError {
+export function corruptionError(what: string): StorageError {
   return new StorageError('corrupt', `${what} is corrupt`)
 }

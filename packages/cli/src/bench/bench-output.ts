@@ -33,14 +33,16 @@ export function summaryOf(run: RunSettings, result: BenchResult): Record<string,
   const { workload, ...settings } = run
   const { latencyMs, errors } = result
   const given = Object.entries(settings).filter(([, value]) => value !== undefined)
-  const latencies = Object.entries(latencyMs ?? {}).map(([name, ms]) => `${name} ${figure(ms)}`)
+  const latencies = Object.entries(latencyMs ?? {}).map(
+    ([name, ms]) => `${name} ${formatNumber(ms)}`,
+  )
   return {
     [workload]: given.map(([name, value]) => `${name}=${value}`).join(' '),
-    measured: `${figure(result.records)} ${unitOf(run)} in ${figure(result.seconds)} s`,
+    measured: `${formatNumber(result.records)} ${unitOf(run)} in ${formatNumber(result.seconds)} s`,
     throughput: throughput(run, result),
     ...(latencyMs === undefined ? {} : { 'latency, ms': latencies.join(', ') }),
-    ...(result.unsent === 0 ? {} : { unsent: figure(result.unsent) }),
-    errors: figure(errors.reduce((sum, { count }) => sum + count, 0)),
+    ...(result.unsent === 0 ? {} : { unsent: formatNumber(result.unsent) }),
+    errors: formatNumber(errors.reduce((sum, { count }) => sum + count, 0)),
   }
 }
 
@@ -76,7 +78,7 @@ export function progressLine(options: BenchOptions) {
     // Keep the progress line within the terminal's width: a wrapped line could not be cleared.
     stderr.write(text.slice(0, (stderr.columns || 80) - 1))
   }
-  const totalSeconds = figure((options.warmUp + options.duration) / 1_000)
+  const totalSeconds = formatNumber((options.warmUp + options.duration) / 1_000)
   let errors = 0
   write('preparing')
   return {
@@ -84,9 +86,9 @@ export function progressLine(options: BenchOptions) {
     show(point: TimelinePoint): void {
       errors += point.errors
       const parts = [
-        `${figure(point.seconds)}/${totalSeconds} s${point.isWarmUp ? ' (warm-up)' : ''}`,
+        `${formatNumber(point.seconds)}/${totalSeconds} s${point.isWarmUp ? ' (warm-up)' : ''}`,
         throughput(options, point),
-        point.latencyMs && `p99 ${figure(point.latencyMs.p99)} ms`,
+        point.latencyMs && `p99 ${formatNumber(point.latencyMs.p99)} ms`,
         errors > 0 && counted(errors, 'error'),
       ]
       write(parts.filter(Boolean).join(', '))
@@ -98,14 +100,14 @@ function throughput(
   run: Pick<RunSettings, 'workload'>,
   { recordsPerSecond, mbPerSecond }: Pick<BenchResult, 'recordsPerSecond' | 'mbPerSecond'>,
 ): string {
-  return `${figure(recordsPerSecond)} ${unitOf(run)}/s, ${figure(mbPerSecond)} MB/s`
+  return `${formatNumber(recordsPerSecond)} ${unitOf(run)}/s, ${formatNumber(mbPerSecond)} MB/s`
 }
 
 export function unitOf({ workload }: Pick<RunSettings, 'workload'>): string {
   return workload === 'queue' ? 'jobs' : 'records'
 }
 
-function figure(value: number): string {
+function formatNumber(value: number): string {
   return value >= 100
     ? Math.round(value).toLocaleString('en-US')
     : `${Number(value.toPrecision(3))}`

@@ -9,7 +9,9 @@ import type { Meter } from './meter.ts'
 import type { LoadSettings } from './settings.ts'
 
 export interface Sink {
-  /** Whether a record is complete when `arrived` reports it, instead of when `send` resolves. */
+  /**
+   * Whether a record is complete when `markComplete` reports it, instead of when `send` resolves.
+   */
   readonly isEndToEnd: boolean
   /** Sends `count` records with consecutive sequence numbers, starting at `first`. */
   send(first: number, count: number): Promise<unknown>
@@ -91,7 +93,7 @@ export class Pacer {
   }
 
   /** Marks the record or send with this sequence number as complete. Ignores a redelivery. */
-  arrived(sequence: number): void {
+  markComplete(sequence: number): void {
     const pending = this.#remove(sequence)
     if (pending === undefined) return
     this.#meter.completed(pending.count, pending.count * this.#settings.recordBytes)
@@ -123,7 +125,7 @@ export class Pacer {
     this.#inFlight += count
     this.#sink.send(first, count).then(
       () => {
-        if (!isEndToEnd) this.arrived(first)
+        if (!isEndToEnd) this.markComplete(first)
       },
       (error: unknown) => {
         for (let i = 0; i < count; i += pending.count) {

@@ -44,7 +44,7 @@ async function produce(context: LoadContext): Promise<Load> {
     const messages = range(first, count).map(sequence => ({ value: value(sequence) }))
     return producer.send({ topic: settings.name, messages }, { signal })
   }
-  await inTime(context, 'sending the first record', signal => send(0, 1, signal))
+  await runWithTimeout(context, 'sending the first record', signal => send(0, 1, signal))
   return new Pacer(clock, settings, meter, { isEndToEnd: false, send })
 }
 
@@ -55,7 +55,7 @@ async function consume(context: LoadContext): Promise<Load> {
   // Keep `maxWaitMs` short: a fetch at the end of a partition waits that long for new records,
   // which delays the next pass over the partitions.
   const consumer = openConsumer(context, { fromBeginning: true, maxWaitMs: 5 })
-  await inTime(context, 'connecting', limit => consumer.connect({ signal: limit }))
+  await runWithTimeout(context, 'connecting', limit => consumer.connect({ signal: limit }))
   let isRunning = true
   const repeat = async (): Promise<void> => {
     while (isRunning) {
@@ -91,7 +91,7 @@ async function fill(context: LoadContext, fillRecords: number): Promise<void> {
       partition: partitions[Math.floor(sequence / perBatch) % partitions.length],
       value: value(sequence),
     }))
-    await inTime(context, 'filling the topic', signal =>
+    await runWithTimeout(context, 'filling the topic', signal =>
       producer.send({ topic, messages }, { signal }),
     )
   }
@@ -120,11 +120,11 @@ async function latency(context: LoadContext): Promise<Load> {
   const eachBatch = ({ messages }: { messages: readonly { key: Buffer | null }[] }): void => {
     for (const message of messages) {
       const key = message.key?.toString('latin1')
-      if (key?.startsWith(prefix)) pacer.arrived(Number(key.slice(prefix.length)))
+      if (key?.startsWith(prefix)) pacer.markComplete(Number(key.slice(prefix.length)))
     }
   }
   consumer.run({ eachBatch }).catch(fail)
-  await inTime(context, 'sending the first record', async signal => {
+  await runWithTimeout(context, 'sending the first record', async signal => {
     await consumer.joined({ signal })
     const messages = [{ key: settings.id, value: value(0), partition: partitions[0] }]
     await producer.send({ topic, messages }, { signal })
@@ -146,7 +146,7 @@ async function queue(context: LoadContext): Promise<Load> {
   const pacer = new Pacer(clock, settings, meter, { isEndToEnd: true, send })
   const firstJob = Promise.withResolvers<void>()
   const worker = jobs.worker(
-    async ({ name }) => (name === 'first' ? firstJob.resolve() : pacer.arrived(Number(name))),
+    async ({ name }) => (name === 'first' ? firstJob.resolve() : pacer.markComplete(Number(name))),
     { concurrency: settings.concurrency },
   )
   // A worker that has not left its group would prevent the deletion of the queue.
@@ -155,7 +155,7 @@ async function queue(context: LoadContext): Promise<Load> {
     if (KafkaError.is(error) && error.fatal) fail(error)
     else meter.failed(error, 1)
   })
-  await inTime(context, 'running the first job', async limit => {
+  await runWithTimeout(context, 'running the first job', async limit => {
     limit.addEventListener('abort', () => firstJob.reject(limit.reason))
     await Promise.all([firstJob.promise, jobs.add('first', value(0), { signal: limit })])
   })
@@ -179,7 +179,7 @@ function openConsumer(
   return consumer
 }
 
-async function inTime(
+async function runWithTimeout(
   { clock, settings, signal }: LoadContext,
   what: string,
   work: (signal: AbortSignal) => Promise<unknown>,

@@ -33,7 +33,7 @@ export function aclCommand(): Command {
     .addCommand(remove())
 }
 
-function onResources(command: Command): Command {
+function addResourceOptions(command: Command): Command {
   return command
     .option('--topic <name>', "a topic name, a prefix such as 'orders-*', or '*' for all topics")
     .option('--group <id>', 'a consumer group id; accepts the same wildcards as --topic')
@@ -60,7 +60,7 @@ function principalOf(user: string): string {
 }
 
 /** Collects the operations of a repeatable, comma-separated option. */
-function operationsIn(text: string, before: Acl['operation'][] = []): Acl['operation'][] {
+function parseOperations(text: string, before: Acl['operation'][] = []): Acl['operation'][] {
   const said = text.split(',').map(word => {
     const found = aclOperations.find(operation => operation.toLowerCase() === word.toLowerCase())
     if (found === undefined) {
@@ -110,11 +110,15 @@ export function aclsOf(options: CreateOptions): Acl[] {
 }
 
 function create(): Command {
-  return onResources(new Command('create'))
+  return addResourceOptions(new Command('create'))
     .description('create ACLs that allow or deny operations for a user')
     .requiredOption('--user <name>', "the user or principal; '*' for all users")
-    .option('--allow <operations>', 'operations to allow, such as read,write', operationsIn)
-    .option('--deny <operations>', 'operations to deny; takes precedence over allow', operationsIn)
+    .option('--allow <operations>', 'operations to allow, such as read,write', parseOperations)
+    .option(
+      '--deny <operations>',
+      'operations to deny; takes precedence over allow',
+      parseOperations,
+    )
     .option('--host <address>', 'limit the ACLs to a client IP or CIDR block, such as 10.0.0.0/8')
     .action((options: CreateOptions, command: Command) => {
       const acls = aclsOf(options)
@@ -134,7 +138,7 @@ function filtersOf(options: FilterOptions): AclFilter[] {
 }
 
 function list(): Command {
-  return onResources(new Command('ls'))
+  return addResourceOptions(new Command('ls'))
     .description('list ACLs, optionally filtered by user or resource')
     .option('--user <name>', 'list only the ACLs of this user or principal')
     .action((options: FilterOptions, command: Command) =>
@@ -162,7 +166,7 @@ function nameOf({ resourceName, patternType }: AclDescription): string {
 }
 
 function remove(): Command {
-  return onResources(new Command('delete'))
+  return addResourceOptions(new Command('delete'))
     .description('delete the ACLs that match a user, a resource, or both')
     .option('--user <name>', 'delete only the ACLs of this user or principal')
     .action((options: FilterOptions, command: Command) => {

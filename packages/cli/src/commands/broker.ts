@@ -13,11 +13,11 @@ import { parseConfigFile } from '../config-file.ts'
 import { Exit } from '../exit-codes.ts'
 import { type ThrottleOption, throttleOption, withAdmin } from '../options.ts'
 import { printRows, printStatus, write } from '../output.ts'
-import { movesGoOn, progressOf } from '../progress.ts'
+import { progressOf, reassignmentsContinueNotice } from '../progress.ts'
 import { stopSignal } from '../stop-signal.ts'
 
 /** How long a stopping broker tries to transfer its partition leaderships, in ms. */
-const handOverMs = 30_000
+const leadershipTransferTimeoutMs = 30_000
 
 export function brokerCommand(): Command {
   return new Command('broker')
@@ -85,7 +85,7 @@ function drain(): Command {
           printStatus(`broker ${brokerId} does not exist`)
           throw new Exit('notFound')
         }
-        await emptied(admin, brokerId, options)
+        await drainBroker(admin, brokerId, options)
         printStatus(`broker ${brokerId} is drained`)
       }),
     )
@@ -102,7 +102,7 @@ function remove(): Command {
         // A running broker cannot be unregistered, because it would register again immediately.
         if (brokers.some(broker => broker.brokerId === brokerId))
           throw new ConfigError(`broker ${brokerId} is running: stop it first`)
-        await emptied(admin, brokerId, options)
+        await drainBroker(admin, brokerId, options)
         const { forgetBroker } = await import('@klamm/cluster/moves')
         await forgetBroker(admin, brokerId)
         printStatus(`broker ${brokerId} is unregistered`)
@@ -110,9 +110,9 @@ function remove(): Command {
     )
 }
 
-async function emptied(admin: Admin, brokerId: number, options: ThrottleOption): Promise<void> {
+async function drainBroker(admin: Admin, brokerId: number, options: ThrottleOption): Promise<void> {
   const { emptyBroker } = await import('@klamm/cluster/moves')
-  using progress = progressOf(`draining broker ${brokerId}`, movesGoOn)
+  using progress = progressOf(`draining broker ${brokerId}`, reassignmentsContinueNotice)
   await emptyBroker(admin, brokerId, { ...options, onMoved: progress.moved })
 }
 
@@ -147,10 +147,10 @@ async function runBroker(path: string | undefined): Promise<void> {
     try {
       await Promise.race([broker.ready(), isStopping, failure.promise])
       if (!stopped.signal.aborted)
-        write(`ready: broker ${settings.brokerId} on ${placesOf(settings)}`)
+        write(`ready: broker ${settings.brokerId} on ${advertisedAddressesOf(settings)}`)
       await Promise.race([isStopping, failure.promise])
     } finally {
-      await broker.stop(handOverMs)
+      await broker.stop(leadershipTransferTimeoutMs)
     }
   } catch (error) {
     // A stop signal while waiting for the other brokers is not a failure.
@@ -159,7 +159,7 @@ async function runBroker(path: string | undefined): Promise<void> {
 }
 
 /** The advertised addresses of the listeners. */
-function placesOf({ listeners, peers }: BrokerSettings): string {
+function advertisedAddressesOf({ listeners, peers }: BrokerSettings): string {
   if (listeners.length === 0) return addressText(peers.advertised)
   return listeners
     .map(({ host, port, advertised = { host, port } }) =>

@@ -10,16 +10,16 @@ import { type GlobalOptions, withAdmin } from '../options.ts'
 import { isHumanReadable, printFields, printRows, printStatus, write } from '../output.ts'
 
 /** Interval between health checks with --wait, in ms. */
-const watchMs = 500
+const healthPollIntervalMs = 500
 
 /**
  * The minimum timeout, in ms, of each request of a health check. It applies even if less time than
  * this remains before --timeout expires.
  */
-const minCallMs = 2_000
+const minRequestTimeoutMs = 2_000
 
 /** Timeout of the request to the local health endpoint, in ms. */
-const pageMs = 3_000
+const healthEndpointTimeoutMs = 3_000
 
 export function clusterCommand(): Command {
   return new Command('cluster')
@@ -38,7 +38,7 @@ function info(): Command {
       withAdmin(command, async (admin, globals) => {
         const [{ clusterId, controllerId, brokers }, sizes] = await Promise.all([
           admin.describeCluster(),
-          sizesOf(admin),
+          countTopicsAndPartitions(admin),
         ])
         const ids = brokers.map(({ brokerId }) => brokerId)
         printFields(globals, { clusterId, controller: controllerId, brokers: ids, ...sizes })
@@ -46,7 +46,9 @@ function info(): Command {
     )
 }
 
-async function sizesOf(admin: Admin): Promise<{ topics: number; partitions: number }> {
+async function countTopicsAndPartitions(
+  admin: Admin,
+): Promise<{ topics: number; partitions: number }> {
   let topics = 0
   let partitions = 0
   for await (const topic of admin.topics()) {
@@ -77,10 +79,10 @@ function health(): Command {
       const check = async (admin: Admin, globals: GlobalOptions): Promise<void> => {
         const leftMs = (): number => startMs + globals.timeout * 1_000 - nodeClock.monotonicMs()
         const look = () =>
-          problems(admin, page, () => ({ timeoutMs: Math.max(minCallMs, leftMs()) }))
+          problems(admin, page, () => ({ timeoutMs: Math.max(minRequestTimeoutMs, leftMs()) }))
         let reasons = await look()
         while (wait && reasons.length > 0 && leftMs() > 0) {
-          await nodeClock.sleep(watchMs)
+          await nodeClock.sleep(healthPollIntervalMs)
           reasons = await look()
         }
         const status = reasons.length === 0 ? 'healthy' : 'unhealthy'
@@ -163,7 +165,7 @@ async function brokerProblems(admin: Admin, limit: AdminCallOptions): Promise<st
  */
 async function crashReasons(clusterId: string, page: string): Promise<Map<number, string>> {
   const late = new AbortController()
-  const timer = nodeClock.setTimer(pageMs, () => late.abort())
+  const timer = nodeClock.setTimer(healthEndpointTimeoutMs, () => late.abort())
   try {
     const response = await fetch(page, { signal: late.signal })
     const told = (await response.json()) as HealthPage

@@ -1,7 +1,7 @@
 // klamm consume: the records of a topic, one per line.
 
 import { Command, InvalidArgumentError, Option } from 'commander'
-import { nonNegativeInteger, place, places, properties } from '../arguments.ts'
+import { nonNegativeInteger, offsetSpecHelp, parseOffsetSpec, properties } from '../arguments.ts'
 import { clusterCheck } from '../consume/cluster-check.ts'
 import { Consuming } from '../consume/consuming.ts'
 import { openConsumer, type Source } from '../consume/open-consumer.ts'
@@ -58,7 +58,7 @@ export function consumeCommand(nowMs: () => number, stopped: () => AbortSignal):
 
 function withOptions(command: Command): Command {
   return command
-    .option('--from <place>', `where to start reading (end by default): ${places}`)
+    .option('--from <place>', `where to start reading (end by default): ${offsetSpecHelp}`)
     .addOption(
       new Option(
         '-o, --offset <offset>',
@@ -97,7 +97,7 @@ function withOptions(command: Command): Command {
 
 function sourceOf(topic: string, options: ConsumeOptions, nowMs: number): Source {
   const { from, offset, partition, group: groupId, isolationLevel } = options
-  const fromPlace = from === undefined ? undefined : place(from, nowMs)
+  const fromPlace = from === undefined ? undefined : parseOffsetSpec(from, nowMs)
   const start = offset === undefined ? fromPlace : offsetStart(offset, nowMs)
   if (typeof start === 'object' && groupId !== undefined) {
     throw new InvalidArgumentError('a numeric --offset cannot be combined with --group')

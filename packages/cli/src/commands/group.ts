@@ -9,7 +9,7 @@ import {
   lagAt,
 } from '@klamm/console/inspect'
 import { Command, Option } from 'commander'
-import { integerList, place, places } from '../arguments.ts'
+import { integerList, offsetSpecHelp, parseOffsetSpec } from '../arguments.ts'
 import { Exit } from '../exit-codes.ts'
 import { type GlobalOptions, withAdmin } from '../options.ts'
 import {
@@ -163,14 +163,14 @@ function seek(nowMs: () => number): Command {
     .argument('<group>')
     .requiredOption('-t, --topic <topic>')
     .option('-p, --partitions <list>', 'comma-separated partitions; all by default', integerList)
-    .requiredOption('--to <place>', places)
+    .requiredOption('--to <place>', offsetSpecHelp)
     .option('--share', 'if the group does not exist, create it as a share group')
     .option('--dry-run', 'print the new offsets without committing them')
     .addOption(new Option('--execute', 'commit the offsets (the default)').conflicts('dryRun'))
     .action((groupId: string, options: SeekOptions, command: Command) =>
       withAdmin(command, async (admin, globals) => {
         const { topic, partitions, dryRun = false } = options
-        const to = place(options.to, nowMs())
+        const to = parseOffsetSpec(options.to, nowMs())
         const request = { groupId, topic, partitions, to, dryRun }
         const isShare = options.share ?? (await findGroup(admin, groupId))?.groupType === 'share'
         const offsets = await (isShare

@@ -39,7 +39,7 @@ export function provisionCommand(): Command {
     .addCommand(destroy())
 }
 
-function verb(name: string): Command {
+function subcommand(name: string): Command {
   return new Command(name)
     .option('-f, --file <file>', 'the cluster spec', 'cluster.yaml')
     .addOption(
@@ -50,7 +50,7 @@ function verb(name: string): Command {
 }
 
 function plan(): Command {
-  return verb('plan')
+  return subcommand('plan')
     .description('show the steps that apply would run')
     .action(async (_options: object, command: Command) => {
       const { options, spec, cluster } = await commandInputs(command)
@@ -60,12 +60,12 @@ function plan(): Command {
 }
 
 function apply(): Command {
-  return verb('apply')
+  return subcommand('apply')
     .description('create or update the cluster to match the file, and leave it running')
     .action(async (_options: object, command: Command) => {
       const { options, spec, cluster } = await commandInputs(command)
       const showsProgress = isHumanReadable(options)
-      const operation = await watched(cluster, () => cluster.apply(spec), showsProgress)
+      const operation = await runWithProgress(cluster, () => cluster.apply(spec), showsProgress)
       await warnOfConfigs(spec)
       if (operation === undefined && showsProgress)
         printStatus('no changes: the cluster is up to date')
@@ -76,7 +76,7 @@ function apply(): Command {
 }
 
 function status(): Command {
-  return verb('status')
+  return subcommand('status')
     .description('show the state of the cluster, its brokers and its last operations')
     .option('--operation <id>', 'show the steps of this operation instead', nonNegativeInteger)
     .action(async ({ operation }: { readonly operation?: number }, command: Command) => {
@@ -109,7 +109,7 @@ function status(): Command {
 }
 
 function cut(): Command {
-  return verb('cut')
+  return subcommand('cut')
     .description('isolate a zone temporarily, to test how clients handle a zone outage')
     .argument('<zone>')
     .addOption(
@@ -119,12 +119,12 @@ function cut(): Command {
     )
     .action(async (zone: string, { for: timeMs }: { readonly for: number }, command: Command) => {
       const { options, cluster } = await commandInputs(command)
-      await watched(cluster, () => cluster.cutZone(zone, timeMs), isHumanReadable(options))
+      await runWithProgress(cluster, () => cluster.cutZone(zone, timeMs), isHumanReadable(options))
     })
 }
 
 function stop(): Command {
-  return verb('stop')
+  return subcommand('stop')
     .description('stop the brokers and keep their data; apply starts them again')
     .action(async (_options: object, command: Command) => {
       const { spec, cluster } = await commandInputs(command)
@@ -135,7 +135,7 @@ function stop(): Command {
 }
 
 function exported(): Command {
-  return verb('export')
+  return subcommand('export')
     .description('print the last applied spec as YAML, without passwords')
     .action(async (_options: object, command: Command) => {
       const { cluster } = await commandInputs(command)
@@ -146,7 +146,7 @@ function exported(): Command {
 }
 
 function destroy(): Command {
-  return verb('destroy')
+  return subcommand('destroy')
     .description('delete the cluster and all its data')
     .requiredOption('--yes', 'confirm the deletion, which cannot be undone')
     .action(async (_options: object, command: Command) => {
@@ -210,7 +210,7 @@ async function existing(cluster: ProvisionedCluster) {
  * Calls `begin`, which runs a provisioning operation, and prints each step of that operation when
  * the step starts.
  */
-async function watched<T>(
+async function runWithProgress<T>(
   cluster: ProvisionedCluster,
   begin: () => Promise<T>,
   showsProgress: boolean,

@@ -21,7 +21,7 @@ export function quotaCommand(): Command {
 }
 
 /** Adds the options that select the quota entity. */
-function ofEntity(command: Command): Command {
+function withEntityOptions(command: Command): Command {
   return command
     .option('--user <name>', "a user; '' for the default user quota")
     .option(
@@ -58,7 +58,7 @@ function list(): Command {
 }
 
 function set(): Command {
-  return ofEntity(new Command('set'))
+  return withEntityOptions(new Command('set'))
     .description('set quota limits; an empty value (name=) removes a limit')
     .argument(
       '<limits...>',
@@ -79,7 +79,7 @@ function set(): Command {
 }
 
 function remove(): Command {
-  return ofEntity(new Command('delete'))
+  return withEntityOptions(new Command('delete'))
     .description('remove all quota limits of a user, client id or IP address')
     .action((options: EntityOptions, command: Command) =>
       withAdmin(command, async admin => {

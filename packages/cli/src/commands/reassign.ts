@@ -6,7 +6,7 @@ import { Command } from 'commander'
 import { integerList, nonNegativeInteger } from '../arguments.ts'
 import { type ThrottleOption, throttleOption, withAdmin } from '../options.ts'
 import { type Column, counted, printRows, printStatus } from '../output.ts'
-import { movesGoOn, progressOf } from '../progress.ts'
+import { progressOf, reassignmentsContinueNotice } from '../progress.ts'
 
 export function reassignCommand(): Command {
   return new Command('reassign')
@@ -50,7 +50,7 @@ function move(): Command {
           const isAwaited = throttle !== undefined
           const name = `${topic}-${partition}`
           if (isAwaited) {
-            using progress = progressOf(`moving ${name}`, movesGoOn)
+            using progress = progressOf(`moving ${name}`, reassignmentsContinueNotice)
             await movePartitions(admin, moves, { throttle, onMoved: progress.moved })
           } else await admin.alterPartitionReassignments(moves)
           printStatus(`${name} ${isAwaited ? 'has moved' : 'is moving'} to ${replicas.join(',')}`)
@@ -64,7 +64,7 @@ function balance(): Command {
     .addOption(throttleOption())
     .action((options: ThrottleOption, command: Command) =>
       withAdmin(command, async admin => {
-        using progress = progressOf('moving partitions', movesGoOn)
+        using progress = progressOf('moving partitions', reassignmentsContinueNotice)
         const moved = await spreadPartitions(admin, { ...options, onMoved: progress.moved })
         printStatus(
           moved === 0 ? 'the cluster is already balanced' : `${counted(moved, 'partition')} moved`,

@@ -2,7 +2,7 @@
 
 import type { Admin, TopicDescription, TopicPartition } from '@klamm/client'
 import { Command, InvalidArgumentError, Option } from 'commander'
-import { integerList, nonNegativeInteger, pair, place } from '../arguments.ts'
+import { integerList, nonNegativeInteger, pair, parseOffsetSpec } from '../arguments.ts'
 import { noticeIgnoredConfigs } from '../ignored-configs.ts'
 import { withAdmin } from '../options.ts'
 import { type Column, counted, printOutcomes, printRows, printStatus } from '../output.ts'
@@ -197,7 +197,7 @@ function trim(nowMs: () => number): Command {
     .requiredOption('--yes', 'confirm the deletion, which cannot be undone')
     .action((topic: string, { before, partitions: some }: TrimOptions, command: Command) =>
       withAdmin(command, async (admin, globals) => {
-        const limit = place(before, nowMs())
+        const limit = parseOffsetSpec(before, nowMs())
         if (limit === 'earliest') {
           throw new InvalidArgumentError(`--before must be 'end' or a time, got '${before}'`)
         }

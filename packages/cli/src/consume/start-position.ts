@@ -3,17 +3,17 @@
 
 import type { Admin, SeekTarget, TopicPartition } from '@klamm/client'
 import { InvalidArgumentError } from 'commander'
-import { namedPlace, type Place, time } from '../arguments.ts'
+import { namedOffsetSpec, type OffsetSpec, time } from '../arguments.ts'
 import { printStatus } from '../output.ts'
 
 /** A negative offset counts back from the end. */
-export type Start = Place | { readonly offset: number }
+export type Start = OffsetSpec | { readonly offset: number }
 
 /** Parses --offset, in the formats that Kafka's console consumer and kcat accept. */
 export function offsetStart(text: string, nowMs: number): Start {
   if (/^-0+$/.test(text)) return 'latest'
   if (/^-?\d{1,15}$/.test(text)) return { offset: Number(text) }
-  const start = /^s@\d+$/.test(text) ? time(text.slice(2), nowMs) : namedPlace(text)
+  const start = /^s@\d+$/.test(text) ? time(text.slice(2), nowMs) : namedOffsetSpec(text)
   if (start !== undefined) return start
   throw new InvalidArgumentError(
     '--offset must be a number, -N (the last N records), earliest, latest, or s@ followed by a ' +

@@ -3,14 +3,14 @@
 import { CreateAcls, DeleteAcls, DescribeAcls } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
+import { errorOf } from './results.ts'
 import {
   type AdminCallOptions,
   type ManyOptions,
   type Results,
   settleMany,
   settleOne,
-} from './call.ts'
-import { errorOf } from './results.ts'
+} from './retry-loop.ts'
 
 const resourceTypes = {
   topic: 2,
@@ -176,18 +176,18 @@ interface AclInNumbers {
 
 function aclOf(acl: AclInNumbers): AclDescription {
   return {
-    resourceType: named(resourceTypes, acl.resourceType, 'resource type'),
+    resourceType: nameOfCode(resourceTypes, acl.resourceType, 'resource type'),
     resourceName: acl.resourceName,
-    patternType: named(patternTypes, acl.patternType, 'pattern type'),
+    patternType: nameOfCode(patternTypes, acl.patternType, 'pattern type'),
     principal: acl.principal,
     host: acl.host,
-    operation: named(operations, acl.operation, 'operation'),
-    permission: named(permissions, acl.permissionType, 'permission'),
+    operation: nameOfCode(operations, acl.operation, 'operation'),
+    permission: nameOfCode(permissions, acl.permissionType, 'permission'),
   }
 }
 
 /** Looks up the name of a protocol code in one of the tables above. */
-function named<T extends object>(table: T, code: number, what: string): keyof T {
+function nameOfCode<T extends object>(table: T, code: number, what: string): keyof T {
   const names = Object.keys(table) as (keyof T)[]
   const name = names.find(each => table[each] === code)
   if (name !== undefined) return name

@@ -4,7 +4,6 @@
 import { once } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
 import * as acls from './acls.ts'
-import type { AdminCallOptions, ManyOptions, Results } from './call.ts'
 import * as cluster from './cluster.ts'
 import * as configs from './configs.ts'
 import {
@@ -45,6 +44,7 @@ import {
   type PartitionProducers,
   type RecordsToDelete,
 } from './records.ts'
+import type { AdminCallOptions, ManyOptions, Results } from './retry-loop.ts'
 import * as scramUsers from './scram-users.ts'
 import { describeShareGroups, type ShareGroupDescription } from './share-groups.ts'
 import * as shareOffsets from './share-offsets.ts'

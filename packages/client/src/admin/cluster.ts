@@ -11,6 +11,8 @@ import {
 } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
+import type { TopicPartition } from './leaders.ts'
+import { errorOf, groupedBy } from './results.ts'
 import {
   type AdminCallOptions,
   type ManyOptions,
@@ -18,9 +20,7 @@ import {
   settleMany,
   settleOne,
   shouldRetry,
-} from './call.ts'
-import type { TopicPartition } from './leaders.ts'
-import { errorOf, groupedBy } from './results.ts'
+} from './retry-loop.ts'
 
 export interface BrokerDescription {
   readonly brokerId: number

@@ -10,15 +10,15 @@ import {
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
 import type { Target } from '../network/brokers.ts'
+import { type ConfigValue, textOf } from './config-value.ts'
+import { errorOf, groupedBy, requestEach } from './results.ts'
 import {
   type AdminCallOptions,
   type ManyOptions,
   type Results,
   settleMany,
   settleOne,
-} from './call.ts'
-import { type ConfigValue, textOf } from './config-value.ts'
-import { errorOf, groupedBy, requestEach } from './results.ts'
+} from './retry-loop.ts'
 
 const resourceTypes = {
   topic: 2,

@@ -10,9 +10,9 @@ import {
 } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
-import type { Deadline } from './call.ts'
 import type { GroupDescription, MemberDescription } from './groups.ts'
 import { errorOf } from './results.ts'
+import type { Deadline } from './retry-loop.ts'
 
 type Group = ItemOf<ConsumerGroupDescribeResponse['groups']>
 type Member = ItemOf<Group['members']>

@@ -11,6 +11,7 @@ import {
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import type { PartitionInfo, TopicInfo } from '../metadata/topic-info.ts'
+import { unique } from './results.ts'
 import {
   type AdminCallOptions,
   type Deadline,
@@ -18,8 +19,7 @@ import {
   type Results,
   settleMany,
   settleOne,
-} from './call.ts'
-import { unique } from './results.ts'
+} from './retry-loop.ts'
 
 export interface PartitionDescription extends PartitionInfo {
   /** Replicas outside the ISR that may become leader (KIP-966); undefined if not reported. */
@@ -74,7 +74,7 @@ export async function* eachTopic(
   options: PagesOptions = {},
 ): AsyncGenerator<TopicDescription, void, undefined> {
   const { includeInternal = false, pageSize = defaultPageSize } = options
-  for await (const topic of described(core, [], pageSize, options)) {
+  for await (const topic of describePaged(core, [], pageSize, options)) {
     if (KafkaError.is(topic)) throw topic
     if (includeInternal || !topic.isInternal) yield topic
   }
@@ -90,7 +90,10 @@ export function describeTopics<O extends ManyOptions>(
     const results = new Map<string, TopicDescription | KafkaError>()
     const timeoutMs = deadline.remainingMs()
     const { signal } = deadline
-    for await (const topic of described(core, pending, defaultPageSize, { signal, timeoutMs })) {
+    for await (const topic of describePaged(core, pending, defaultPageSize, {
+      signal,
+      timeoutMs,
+    })) {
       const name = KafkaError.is(topic) ? topic.topic : topic.topic
       if (name !== undefined) results.set(name, topic)
     }
@@ -102,7 +105,7 @@ export function describeTopics<O extends ManyOptions>(
  * Yields each topic once all of its partitions have been fetched, which may take several pages. An
  * empty list of names means all topics.
  */
-async function* described(
+async function* describePaged(
   core: ClientCore,
   names: readonly string[],
   pageSize: number,

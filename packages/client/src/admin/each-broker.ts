@@ -2,8 +2,14 @@
 
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
-import { type Deadline, type ManyOptions, type Results, settleMany, settleOne } from './call.ts'
 import { requestEach } from './results.ts'
+import {
+  type Deadline,
+  type ManyOptions,
+  type Results,
+  settleMany,
+  settleOne,
+} from './retry-loop.ts'
 
 interface EachBroker<T> {
   /** Describes the request in error messages. */

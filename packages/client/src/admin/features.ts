@@ -3,14 +3,14 @@
 import { ApiVersions, UpdateFeatures } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
+import { errorOf } from './results.ts'
 import {
   type AdminCallOptions,
   type ManyOptions,
   type Results,
   settleMany,
   settleOne,
-} from './call.ts'
-import { errorOf } from './results.ts'
+} from './retry-loop.ts'
 
 export interface FeatureDescription {
   /** `metadata.version`, `group.version` and so on. */

@@ -10,16 +10,16 @@ import {
 } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
+import { requestCoordinator } from './coordinator-requests.ts'
+import type { TopicPartition } from './leaders.ts'
+import { errorOf, groupedBy } from './results.ts'
 import {
   type AdminCallOptions,
   type ManyOptions,
   type Results,
   settleMany,
   settleOne,
-} from './call.ts'
-import { requestCoordinator } from './coordinated.ts'
-import type { TopicPartition } from './leaders.ts'
-import { errorOf, groupedBy } from './results.ts'
+} from './retry-loop.ts'
 import { listOffsets, type OffsetSpec } from './topic-offsets.ts'
 
 /**

@@ -13,11 +13,11 @@ import {
 } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
-import { type ManyOptions, type Results, settleMany } from './call.ts'
 import { describeConsumerGroups } from './consumer-groups.ts'
-import { requestCoordinators } from './coordinated.ts'
+import { requestCoordinators } from './coordinator-requests.ts'
 import { requestBrokers } from './each-broker.ts'
 import { errorOf, unique } from './results.ts'
+import { type ManyOptions, type Results, settleMany } from './retry-loop.ts'
 
 export interface GroupOverview {
   readonly groupId: string

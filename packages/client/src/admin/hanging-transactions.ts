@@ -4,11 +4,11 @@
 import { WriteTxnMarkers } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
-import { type AdminCallOptions, settleMany } from './call.ts'
 import { describeTopics, eachTopic } from './describe-topics.ts'
 import { requestLeaders, type TopicPartition } from './leaders.ts'
 import { describeProducers } from './records.ts'
 import { errorOf, unique } from './results.ts'
+import { type AdminCallOptions, settleMany } from './retry-loop.ts'
 import { describeTransactions, listTransactions } from './transactions.ts'
 
 /** Identifies an open transaction in one partition. */

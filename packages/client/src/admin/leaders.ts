@@ -4,8 +4,8 @@ import { errorNameOf, isInvalidMetadata } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import type { TopicInfo } from '../metadata/topic-info.ts'
-import type { Deadline } from './call.ts'
-import { groupedBy, isOfItem, requestEach, unique } from './results.ts'
+import { groupedBy, isItemError, requestEach, unique } from './results.ts'
+import type { Deadline } from './retry-loop.ts'
 
 export interface TopicPartition {
   readonly topic: string
@@ -49,7 +49,7 @@ async function leadersOf<K extends TopicPartition>(
     try {
       known.set(name, await core.metadata.topic(name, { signal, timeoutMs: remainingMs() }))
     } catch (error) {
-      if (!isOfItem(error)) throw error
+      if (!isItemError(error)) throw error
       known.set(name, error)
     }
   }

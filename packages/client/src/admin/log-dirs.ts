@@ -3,10 +3,10 @@
 import { AlterReplicaLogDirs, DescribeLogDirs } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
-import { type ManyOptions, type Results, settleMany } from './call.ts'
 import { requestBrokers } from './each-broker.ts'
 import type { TopicPartition } from './leaders.ts'
 import { errorOf, groupedBy, requestEach } from './results.ts'
+import { type ManyOptions, type Results, settleMany } from './retry-loop.ts'
 
 export interface ReplicaInLogDir extends TopicPartition {
   readonly sizeBytes: number

@@ -4,9 +4,9 @@
 import { LeaveGroup } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
-import { type ManyOptions, type Results, settleMany } from './call.ts'
-import { requestCoordinator } from './coordinated.ts'
+import { requestCoordinator } from './coordinator-requests.ts'
 import { errorOf } from './results.ts'
+import { type ManyOptions, type Results, settleMany } from './retry-loop.ts'
 
 /** Identifies a member by its `memberId` or, if static, by its `groupInstanceId`. */
 export type MemberToRemove = { readonly memberId: string } | { readonly groupInstanceId: string }

@@ -3,14 +3,14 @@
 import { AlterClientQuotas, DescribeClientQuotas } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
+import { errorOf } from './results.ts'
 import {
   type AdminCallOptions,
   type ManyOptions,
   type Results,
   settleMany,
   settleOne,
-} from './call.ts'
-import { errorOf } from './results.ts'
+} from './retry-loop.ts'
 
 const entityTypes = { user: 'user', clientId: 'client-id', ip: 'ip' } as const
 

@@ -3,15 +3,15 @@
 import { AlterPartitionReassignments, ListPartitionReassignments } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
+import type { TopicPartition } from './leaders.ts'
+import { errorOf, groupedBy } from './results.ts'
 import {
   type AdminCallOptions,
   type ManyOptions,
   type Results,
   settleMany,
   settleOne,
-} from './call.ts'
-import type { TopicPartition } from './leaders.ts'
-import { errorOf, groupedBy } from './results.ts'
+} from './retry-loop.ts'
 
 export interface ReassignmentToMake extends TopicPartition {
   /**

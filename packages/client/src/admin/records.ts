@@ -3,9 +3,9 @@
 import { DeleteRecords, DescribeProducers } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
-import { type ManyOptions, type Results, settleMany } from './call.ts'
 import { requestLeaders, type TopicPartition } from './leaders.ts'
 import { errorOf } from './results.ts'
+import { type ManyOptions, type Results, settleMany } from './retry-loop.ts'
 
 export interface RecordsToDelete {
   readonly partition: number

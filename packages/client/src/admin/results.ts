@@ -20,7 +20,7 @@ export function errorOf(
  * Whether the error can be reported as the failure of a single item, such as one topic. Programming
  * errors, an abort and the closing of the client instead make the whole admin method reject.
  */
-export function isOfItem(error: unknown): error is KafkaError {
+export function isItemError(error: unknown): error is KafkaError {
   return KafkaError.is(error) && error.code !== 'ERR_ABORTED' && error.code !== 'ERR_CLOSED'
 }
 
@@ -38,7 +38,7 @@ export async function requestEach<K, T>(
     try {
       for (const [key, value] of await ask(brokerId, share)) results.set(key, value)
     } catch (error) {
-      if (!isOfItem(error)) throw error
+      if (!isItemError(error)) throw error
       onFailure(share)
       for (const key of share) results.set(key, error)
     }

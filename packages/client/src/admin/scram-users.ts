@@ -4,8 +4,8 @@ import { Buffer } from 'node:buffer'
 import { AlterUserScramCredentials, DescribeUserScramCredentials } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
-import { type ManyOptions, type Results, settleMany, settleOne } from './call.ts'
 import { errorOf } from './results.ts'
+import { type ManyOptions, type Results, settleMany, settleOne } from './retry-loop.ts'
 
 const mechanisms = {
   'scram-sha-256': { code: 1, hash: 'SHA-256', bits: 256 },

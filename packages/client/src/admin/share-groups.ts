@@ -2,9 +2,9 @@
 
 import { type ItemOf, ShareGroupDescribe, type ShareGroupDescribeResponse } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
-import { type ManyOptions, type Results, settleMany } from './call.ts'
-import { requestCoordinators } from './coordinated.ts'
+import { requestCoordinators } from './coordinator-requests.ts'
 import { errorOf, unique } from './results.ts'
+import { type ManyOptions, type Results, settleMany } from './retry-loop.ts'
 
 export interface ShareMemberDescription {
   readonly memberId: string

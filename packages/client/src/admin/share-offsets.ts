@@ -8,14 +8,7 @@ import {
 } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
-import {
-  type AdminCallOptions,
-  type ManyOptions,
-  type Results,
-  settleMany,
-  settleOne,
-} from './call.ts'
-import { requestCoordinator } from './coordinated.ts'
+import { requestCoordinator } from './coordinator-requests.ts'
 import {
   checkOffsets,
   type GroupTopic,
@@ -24,6 +17,13 @@ import {
   withPartitions,
 } from './group-offsets.ts'
 import { errorOf, unique } from './results.ts'
+import {
+  type AdminCallOptions,
+  type ManyOptions,
+  type Results,
+  settleMany,
+  settleOne,
+} from './retry-loop.ts'
 
 export interface FetchShareOffsetsQuery {
   readonly groupId: string

@@ -4,15 +4,15 @@ import { ListOffsets, type ListOffsetsRequest } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import { isReadCommitted } from '../isolation-level.ts'
+import { requestLeaders, type TopicPartition } from './leaders.ts'
+import { errorOf, groupedBy } from './results.ts'
 import {
   type AdminCallOptions,
   type Deadline,
   type ManyOptions,
   type Results,
   settleMany,
-} from './call.ts'
-import { requestLeaders, type TopicPartition } from './leaders.ts'
-import { errorOf, groupedBy } from './results.ts'
+} from './retry-loop.ts'
 
 /**
  * `earliest`: the log start offset. `latest`: the high watermark, or the last stable offset with

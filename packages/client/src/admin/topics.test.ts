@@ -17,7 +17,7 @@ import { expect, expectTypeOf, test } from 'vitest'
 import { openCore } from '../core.ts'
 import { FakeCluster } from '../testing/fake-cluster.ts'
 import { Admin } from './admin.ts'
-import type { Outcome } from './call.ts'
+import type { Outcome } from './retry-loop.ts'
 import type { CreatedTopic } from './topics.ts'
 
 function adminOf(fake: FakeCluster): Admin {

@@ -5,9 +5,9 @@ import { CreatePartitions, CreateTopics, DeleteTopics } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import { unknownTopicMs } from '../limits.ts'
-import { type Deadline, type ManyOptions, type Results, settleMany } from './call.ts'
 import { type ConfigValue, textOf } from './config-value.ts'
 import { errorOf } from './results.ts'
+import { type Deadline, type ManyOptions, type Results, settleMany } from './retry-loop.ts'
 
 export interface NewTopic {
   readonly topic: string
@@ -93,7 +93,7 @@ export async function createTopics<O extends ManyOptions>(
       const topic = created.get(name)
       if (topic !== undefined) results.set(name, topic)
     }
-    for (const [name, error] of await leaderless(core, pending, created, deadline)) {
+    for (const [name, error] of await missingLeaderErrors(core, pending, created, deadline)) {
       results.set(name, error)
     }
     return results
@@ -144,7 +144,7 @@ function topicRequest(topic: NewTopic) {
 }
 
 /** Returns an error for each created topic whose metadata does not yet show all leaders. */
-async function leaderless(
+async function missingLeaderErrors(
   core: ClientCore,
   names: readonly string[],
   created: ReadonlyMap<string, CreatedTopic>,

@@ -3,11 +3,11 @@
 import { DescribeTransactions, InitProducerId, ListTransactions } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
-import { type AdminCallOptions, type ManyOptions, type Results, settleMany } from './call.ts'
-import { requestCoordinators } from './coordinated.ts'
+import { requestCoordinators } from './coordinator-requests.ts'
 import { requestBrokers } from './each-broker.ts'
 import type { TopicPartition } from './leaders.ts'
 import { errorOf, unique } from './results.ts'
+import { type AdminCallOptions, type ManyOptions, type Results, settleMany } from './retry-loop.ts'
 
 export interface TransactionOverview {
   readonly transactionalId: string

@@ -3,8 +3,8 @@
 import type { Uuid } from '@klamm/base'
 import { AddRaftVoter, RemoveRaftVoter } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
-import { type AdminCallOptions, settleOne } from './call.ts'
 import { errorOf } from './results.ts'
+import { type AdminCallOptions, settleOne } from './retry-loop.ts'
 
 /** A replica of the metadata log, as reported by `describeQuorum`. */
 export interface QuorumVoter {

@@ -57,12 +57,13 @@ export class RebalanceListener<K, V> implements GroupListener {
     }
     const handlersMs = Math.floor(options.rebalanceTimeoutMs * handlerShare)
     const idle = Promise.all(revoking.map(each => each.whenIdle()))
-    const isIdle = await this.#isWithin(idle, handlersMs)
+    const isIdle = await this.#finishesWithin(idle, handlersMs)
     if (!isIdle) {
       core.env.log.warn('message handlers did not finish in time: the rebalance continues anyway')
     }
     const commitMs = Math.max(1_000, options.rebalanceTimeoutMs - handlersMs)
-    if (committer !== undefined) await this.#isWithin(committer.beforeRevoke(revoking), commitMs)
+    if (committer !== undefined)
+      await this.#finishesWithin(committer.beforeRevoke(revoking), commitMs)
     if (core.scope.signal.aborted) return
     // Some partitions may have been lost during the wait.
     const revoked = revoking.filter(({ state }) => state === 'revoking')
@@ -130,7 +131,7 @@ export class RebalanceListener<K, V> implements GroupListener {
     this.#deps.committer?.afterRemove(partitions)
   }
 
-  async #isWithin(work: Promise<unknown>, ms: number): Promise<boolean> {
+  async #finishesWithin(work: Promise<unknown>, ms: number): Promise<boolean> {
     const { env, scope } = this.#deps.core
     try {
       await within(work, env.clock, ms, 'revoking partitions', { signal: scope.signal })
@@ -169,7 +170,11 @@ export class RebalanceListener<K, V> implements GroupListener {
     lost: readonly TopicPartition[],
   ): void {
     const { core, events, options } = this.#deps
-    const event = { assigned: plain(assigned), revoked: plain(revoked), lost: plain(lost) }
+    const event = {
+      assigned: toTopicPartitions(assigned),
+      revoked: toTopicPartitions(revoked),
+      lost: toTopicPartitions(lost),
+    }
     core.env.log.info('the assignment changed', { groupId: options.groupId, ...event })
     events.emit('rebalance', event)
     const { consumerRebalance } = core.diagnostics
@@ -181,6 +186,6 @@ export class RebalanceListener<K, V> implements GroupListener {
   }
 }
 
-function plain(list: readonly TopicPartition[]): TopicPartition[] {
+function toTopicPartitions(list: readonly TopicPartition[]): TopicPartition[] {
   return list.map(({ topic, partition }) => ({ topic, partition }))
 }

@@ -4,7 +4,7 @@ import { nodeClock } from '@klamm/base/node'
 import theirs from 'kafkajs'
 import { afterEach, expect, test, vi } from 'vitest'
 import * as ours from './index.ts'
-import { createLogger, ourLogger } from './logger.ts'
+import { createLogger, toKlammLogger } from './logger.ts'
 
 afterEach(() => {
   vi.unstubAllEnvs()
@@ -63,7 +63,7 @@ test('errors in our own entries are readable in JSON', () => {
   const written: ours.LogEntry[] = []
   const logCreator = () => (entry: ours.LogEntry) => void written.push(entry)
   const logger = createLogger({ clock: nodeClock, level: ours.logLevel.INFO, logCreator })
-  ourLogger(logger)
+  toKlammLogger(logger)
     .child({ groupId: 'g' })
     .warn('lost', { error: new Error('why') })
   expect(written[0]?.log).toMatchObject({ message: 'lost', groupId: 'g', error: 'why' })

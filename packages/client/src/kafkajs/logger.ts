@@ -85,16 +85,16 @@ export const consoleLogCreator: logCreator =
   }
 
 /** Adapts a KafkaJS logger to Klamm's own `Logger` interface. */
-export function ourLogger(logger: Logger, always: LogFields = {}): OurLogger {
+export function toKlammLogger(logger: Logger, always: LogFields = {}): OurLogger {
   const on = (log: Log) => (message: string, fields?: LogFields) => {
-    log(message, plain({ ...always, ...fields }))
+    log(message, withErrorAsText({ ...always, ...fields }))
   }
   return {
     debug: on(logger.debug),
     info: on(logger.info),
     warn: on(logger.warn),
     error: on(logger.error),
-    child: fields => ourLogger(logger, { ...always, ...fields }),
+    child: fields => toKlammLogger(logger, { ...always, ...fields }),
   }
 }
 
@@ -102,7 +102,7 @@ export function ourLogger(logger: Logger, always: LogFields = {}): OurLogger {
  * Replaces an Error in the log fields with its message and stack, because an Error would serialize
  * to an empty JSON object.
  */
-function plain({ error, ...others }: LogFields): object {
+function withErrorAsText({ error, ...others }: LogFields): object {
   if (!(error instanceof Error)) return error === undefined ? others : { ...others, error }
   return { ...others, error: error.message, stack: error.stack }
 }

@@ -4,13 +4,13 @@ import type { Clock } from '@klamm/base/env'
 import type { OpenSocket, TlsConnectOptions } from '@klamm/base/node'
 import { type ClientOwner, type Closing, ownedClient, requireOpenOwner } from '../client-owner.ts'
 import { type ClientCore, openCore } from '../core.ts'
-import { socketsBy } from '../default-env.ts'
+import { networkFromSocketFactory } from '../default-env.ts'
 import type { ClientEnv } from '../env.ts'
 import type { RequestObserver } from '../network/call.ts'
 import type { KafkaOptions } from '../options.ts'
 import type { logLevel } from './constants.ts'
 import { KafkaJSNonRetriableError } from './errors.ts'
-import { type Logger, type logCreator, ourLogger } from './logger.ts'
+import { type Logger, type logCreator, toKlammLogger } from './logger.ts'
 import { foreverMs, type RetryOptions } from './retries.ts'
 import { type Mechanism, ourSasl, type SASLOptions } from './sasl.ts'
 import { asKafkaJsError } from './translation.ts'
@@ -92,7 +92,7 @@ export function openClient(
     connectionTimeoutMs: connectionTimeoutOf(config),
     requestTimeoutMs: enforceRequestTimeout ? (config.requestTimeout ?? 30_000) : foreverMs,
     retry: { initialMs, maxMs: Math.max(initialMs, maxRetryTime) },
-    logger: ourLogger(logger),
+    logger: toKlammLogger(logger),
     ...(metadataMaxAge === undefined ? {} : { metadataMaxAgeMs: metadataMaxAge }),
     ...networkOf(config),
     ...(config.sasl && { sasl: ourSasl(config.sasl, brokers[0] ?? '', logger) }),
@@ -115,7 +115,7 @@ function connectionTimeoutOf({ connectionTimeout = 1_000 }: KafkaConfig): number
 function networkOf(config: KafkaConfig): Pick<KafkaOptions, 'env' | 'ssl'> {
   const { socketFactory, ssl, env = {} } = config
   if (socketFactory === undefined) return { env, ...(ssl === undefined ? {} : { ssl }) }
-  const network = socketsBy((address, onConnect) => {
+  const network = networkFromSocketFactory((address, onConnect) => {
     if (address.kind !== 'tcp')
       throw new KafkaJSNonRetriableError('socketFactory does not support unix: addresses')
     const { host, port } = address

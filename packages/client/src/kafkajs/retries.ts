@@ -29,7 +29,7 @@ export function waitBefore(retry: RetryOptions, attempt: number): number {
 }
 
 /** The sum of all backoffs, in ms. */
-export function waitsOf(retry: RetryOptions): number {
+export function totalBackoffMs(retry: RetryOptions): number {
   const { retries = 5 } = retry
   let totalMs = 0
   for (let attempt = 0; attempt < retries && totalMs < foreverMs; attempt++) {

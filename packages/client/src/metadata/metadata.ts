@@ -200,7 +200,7 @@ export class Metadata implements Disposable {
     const { brokers } = this.#deps
     if (endpoints.length > 0) brokers.learn(endpoints)
     if (leaderId < 0 || !brokers.known.has(leaderId)) return false
-    const info = this.#cache.lead(topic, partition, leaderId, leaderEpoch)
+    const info = this.#cache.setLeader(topic, partition, leaderId, leaderEpoch)
     if (info === undefined) return false
     this.#notify({ changed: [info], gone: [] })
     return true
@@ -215,7 +215,7 @@ export class Metadata implements Disposable {
       },
       onDispose: () => {
         this.#watches.delete(watch)
-        if (this.#watches.size === 0) this.#refresher.rest()
+        if (this.#watches.size === 0) this.#refresher.cancelScheduled()
       },
     }
     const watch = new WatchedTopics(events, options)

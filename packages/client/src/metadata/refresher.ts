@@ -22,7 +22,7 @@ export interface RefresherOptions {
 const backoffResetMs = 5_000
 
 /** Polling interval for a watched topic that does not exist yet, in ms. */
-const missingMs = 2_000
+const missingTopicPollMs = 2_000
 
 export class Refresher implements Disposable {
   readonly #options: RefresherOptions
@@ -73,7 +73,7 @@ export class Refresher implements Disposable {
   }
 
   /** Cancels the scheduled refresh, for example when nothing is watched. */
-  rest(): void {
+  cancelScheduled(): void {
     this.#timer?.cancel()
     this.#timer = undefined
     this.#dueMs = Number.POSITIVE_INFINITY
@@ -81,7 +81,7 @@ export class Refresher implements Disposable {
 
   [Symbol.dispose](): void {
     this.#isDisposed = true
-    this.rest()
+    this.cancelScheduled()
   }
 
   /** Schedules a refresh in `delayMs`, unless a refresh is already due earlier. */
@@ -93,7 +93,7 @@ export class Refresher implements Disposable {
     this.#timer?.cancel()
     this.#dueMs = dueMs
     this.#timer = clock.setTimer(delayMs, () => {
-      this.rest()
+      this.cancelScheduled()
       scope.spawn('metadata refresh', signal => this.#run(signal))
     })
   }
@@ -106,7 +106,7 @@ export class Refresher implements Disposable {
     let waitMs = maxAgeMs
     try {
       await refresh(signal)
-      if (isAnyMissing()) waitMs = Math.min(maxAgeMs, missingMs)
+      if (isAnyMissing()) waitMs = Math.min(maxAgeMs, missingTopicPollMs)
     } catch (error) {
       if (signal.aborted) return
       log.debug('metadata could not be refreshed', { error })

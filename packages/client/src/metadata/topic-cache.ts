@@ -68,7 +68,12 @@ export class TopicCache {
    * Sets a partition's leader and returns the updated topic. Returns undefined if the partition is
    * not cached or `epoch` is not newer than the cached leader epoch.
    */
-  lead(name: string, partition: number, leaderId: number, epoch: number): TopicInfo | undefined {
+  setLeader(
+    name: string,
+    partition: number,
+    leaderId: number,
+    epoch: number,
+  ): TopicInfo | undefined {
     const entry = this.#entries.get(name)
     const known = entry?.info.partitions[partition]
     if (entry === undefined || known === undefined || epoch <= known.leaderEpoch) return undefined

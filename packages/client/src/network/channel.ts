@@ -42,7 +42,7 @@ const earliestRenewal = 0.85
  * The body of the ApiVersions request. `clientSoftwareName` may contain only letters, digits, dots
  * and dashes (KIP-511).
  */
-export const introduction = {
+export const apiVersionsBody = {
   clientSoftwareName: 'klamm',
   clientSoftwareVersion: '0.1.0',
   clusterId: null,
@@ -232,7 +232,7 @@ export class Channel {
     try {
       // The deadline's signal limits these steps to the rest of the connection timeout.
       const { signal } = deadline
-      await connection.handshake(() => this.#call(ApiVersions, introduction, signal))
+      await connection.handshake(() => this.#call(ApiVersions, apiVersionsBody, signal))
       await this.#authenticate(connection, signal)
       connection.requireOpen()
       return connection

@@ -77,7 +77,7 @@ export class Connection {
    */
   #silenceTimer: Timer | undefined
   #isSilent = false
-  #isSuspect = false
+  #hasSentAcksZero = false
   #isCongested = false
   /** Number of requests that have timed out since the last response. */
   #overdue = 0
@@ -208,7 +208,7 @@ export class Connection {
     const hasCapacity = this.#stream.write(chunks)
     call.written(correlationId, this.#options.address)
     if (call.hasAnswer) return
-    this.#isSuspect = true
+    this.#hasSentAcksZero = true
     this.#isCongested = !hasCapacity
     call.succeed(undefined)
   }
@@ -299,7 +299,7 @@ export class Connection {
     }
     // With TLS 1.3 the client learns only after the handshake that its certificate was rejected.
     const isRefused = !this.#hasReceived && error instanceof NetworkError && error.code === 'tls'
-    if (!isRefused) return call.error('ERR_CONNECTION', this.#lossText, error)
+    if (!isRefused) return call.error('ERR_CONNECTION', this.#connectionLostMessage, error)
     const options = { cause: error, retriable: false }
     return call.wrap(new KafkaError('ERR_CONNECTION', error.message, options))
   }
@@ -308,7 +308,7 @@ export class Connection {
    * The error message for a lost connection. It includes the likely cause, because a broker that
    * expects TLS or SASL closes the connection without sending an error.
    */
-  get #lossText(): string {
+  get #connectionLostMessage(): string {
     if (this.#hasServed) return 'the connection was lost before the response arrived'
     const [feature, option] = this.#hasReceived ? ['SASL', 'sasl'] : ['TLS', 'ssl']
     return `the connection was closed before the first response; the broker may require ${feature} (option \`${option}\`)`
@@ -328,7 +328,7 @@ export class Connection {
       call.onAbandoned = undefined
       call.fail(this.#failureOf(call, error))
     }
-    this.#options.onClosed(error, this.#isSuspect)
+    this.#options.onClosed(error, this.#hasSentAcksZero)
   }
 }
 

@@ -239,7 +239,9 @@ test('a record that is too large by itself is told with its size, the others are
   const errorMessage = '2000 bytes exceed max.message.bytes=1000'
   fake.on(Produce, request => refusal(request, 'MESSAGE_TOO_LARGE', { errorMessage }))
   const refused = producer.send({ topic: 'a', messages: numbered(1) })
-  expect((await fake.rejection(refused)).message).toBe(`failed to send a record to a-0: ${errorMessage}`)
+  expect((await fake.rejection(refused)).message).toBe(
+    `failed to send a record to a-0: ${errorMessage}`,
+  )
   await fake.settle(producer.close())
 })
 

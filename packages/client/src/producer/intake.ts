@@ -117,27 +117,27 @@ export class Intake implements Disposable {
     for (const { waiting, lookupFailure } of this.#topics.values())
       expire(waiting, nowMs, lookupFailure)
     expire(this.#queue, nowMs, bufferFull)
-    this.dropOver()
+    this.removeFinished()
     this.#overdueAtMs = Number.POSITIVE_INFINITY
-    for (const call of this.#calls()) this.#expect(call)
+    for (const call of this.#calls()) this.#trackDeadline(call)
   }
 
   failAll(failure: Failure): void {
     for (const call of this.#calls()) call.failRest(failure)
-    this.dropOver()
+    this.removeFinished()
   }
 
   /** Removes the `send()` calls that have no records left to append from the waiting lists. */
-  dropOver(): void {
-    for (const { waiting } of this.#topics.values()) this.#removeOver(waiting)
-    this.#removeOver(this.#queue)
+  removeFinished(): void {
+    for (const { waiting } of this.#topics.values()) this.#removeFinishedFrom(waiting)
+    this.#removeFinishedFrom(this.#queue)
   }
 
   [Symbol.dispose](): void {
     this.#watch[Symbol.dispose]()
   }
 
-  #expect({ deadlineMs }: SendCall): void {
+  #trackDeadline({ deadlineMs }: SendCall): void {
     this.#overdueAtMs = Math.min(this.#overdueAtMs, deadlineMs)
   }
 
@@ -146,7 +146,7 @@ export class Intake implements Disposable {
     yield* this.#queue
   }
 
-  #removeOver(calls: SendCall[]): void {
+  #removeFinishedFrom(calls: SendCall[]): void {
     if (!calls.some(call => isDone(call))) return
     let keptCount = 0
     for (const call of calls) {
@@ -180,7 +180,7 @@ export class Intake implements Disposable {
       if (call.next === call.count) return
     }
     this.#queue.push(call)
-    this.#expect(call)
+    this.#trackDeadline(call)
     this.#waitingBytes += call.bytes
     // Wake the sender, which frees buffer space by sending lingering batches immediately.
     this.#onReady()
@@ -194,7 +194,7 @@ export class Intake implements Disposable {
     const record = this.#record
     while (call.next < call.count) {
       const index = call.next
-      const bytes = call.boundOf(index)
+      const bytes = call.maxBytesOf(index)
       const queue = topic.queue(call.partitions[index] as number)
       const batch = accumulator.batchFor(queue, bytes, call, nowMs)
       if (batch === undefined) return
@@ -210,7 +210,7 @@ export class Intake implements Disposable {
 
   #wait(call: SendCall, topic: TopicState): void {
     topic.waiting.push(call)
-    this.#expect(call)
+    this.#trackDeadline(call)
     this.#waitingBytes += call.bytes
     this.#onReady()
     if (topic.isRequesting) return

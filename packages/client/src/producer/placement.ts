@@ -50,7 +50,7 @@ export class Placement {
     record.key = call.keys[index] ?? null
     record.value = call.values[index] ?? null
     record.headers = call.headers?.[index]
-    record.sizeInBytes = call.boundOf(index)
+    record.sizeInBytes = call.maxBytesOf(index)
     let partition: unknown
     try {
       partition = this.#partitioner.partition(record, topic)

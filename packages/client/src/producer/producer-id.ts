@@ -18,20 +18,20 @@ const newProducer = {
   producerEpoch: -1,
 } as const
 
-export interface IdentificationOptions {
+export interface ProducerIdRequesterOptions {
   readonly core: ClientCore
   readonly accumulator: Accumulator<BatchBytes, SendCall>
   /** Called when the background task that obtains a producer id finishes, successfully or not. */
   readonly onOver: () => void
 }
 
-export class Identification {
+export class ProducerIdRequester {
   readonly #core: ClientCore
   readonly #accumulator: Accumulator<BatchBytes, SendCall>
   readonly #onOver: () => void
   #isRequesting = false
 
-  constructor({ core, accumulator, onOver }: IdentificationOptions) {
+  constructor({ core, accumulator, onOver }: ProducerIdRequesterOptions) {
     this.#core = core
     this.#accumulator = accumulator
     this.#onOver = onOver

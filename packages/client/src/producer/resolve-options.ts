@@ -124,7 +124,5 @@ function integer(name: string, value: number, least: number): number {
 
 function milliseconds(name: string, value: number, least: number): number {
   if (typeof value === 'number' && value >= least) return value
-  throw invalid(
-    `${name} must be a number, at least ${least} ms, got ${String(value)}`,
-  )
+  throw invalid(`${name} must be a number, at least ${least} ms, got ${String(value)}`)
 }

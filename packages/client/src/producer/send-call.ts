@@ -111,7 +111,7 @@ export class SendCall implements CallFrame {
       this.timestamps ??= []
       this.timestamps[index] = timestamp
     }
-    this.bytes += this.boundOf(index)
+    this.bytes += this.maxBytesOf(index)
     this.#open += 1
   }
 
@@ -123,9 +123,9 @@ export class SendCall implements CallFrame {
     this.headers ??= []
     for (let index = 0; index < this.count; index++) {
       const own = this.headers[index] ?? []
-      this.bytes -= this.boundOf(index)
+      this.bytes -= this.maxBytesOf(index)
       this.headers[index] = [...own, ...added.filter(({ key }) => !own.some(h => h.key === key))]
-      this.bytes += this.boundOf(index)
+      this.bytes += this.maxBytesOf(index)
     }
   }
 
@@ -133,7 +133,7 @@ export class SendCall implements CallFrame {
     return this.timestamps?.[index] ?? this.wallMs
   }
 
-  boundOf(index: number): number {
+  maxBytesOf(index: number): number {
     const key = this.keys[index] ?? null
     return recordBytesBound(key, this.values[index] ?? null, this.headers?.[index])
   }

@@ -7,7 +7,7 @@ import type { Timer } from '@klamm/base/env'
 import { ApiVersions, Produce, type ProduceRequest, type ProduceResponse } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
-import { introduction } from '../network/channel.ts'
+import { apiVersionsBody } from '../network/channel.ts'
 import type { TransactionDriver } from '../transaction/transaction-driver.ts'
 import type { Accumulator } from './accumulator/accumulator.ts'
 import type { Failure } from './accumulator/reactions.ts'
@@ -17,13 +17,13 @@ import type { BatchBytes } from './batch-bytes.ts'
 import type { Flushes } from './flushes.ts'
 import type { Intake } from './intake.ts'
 import { answersOf, produceRequest } from './produce-request.ts'
-import { Identification } from './producer-id.ts'
+import { ProducerIdRequester } from './producer-id.ts'
 import type { SendCall } from './send-call.ts'
 
 type Sent = Shipment<BatchBytes, SendCall>
 
 /** The Produce request's replication timeout, as a fraction of the client's request timeout. */
-const shareForReplicas = 0.8
+const replicationTimeoutFraction = 0.8
 
 export interface SenderOptions {
   readonly core: ClientCore
@@ -40,7 +40,7 @@ export class Sender implements Disposable {
   readonly #intake: Intake
   readonly #transactions: TransactionDriver | undefined
   readonly #leaders: LeaderView
-  readonly #identification: Identification
+  readonly #identification: ProducerIdRequester
   /** Brokers whose latest Produce request had acks 0. */
   readonly #unconfirmed = new Set<number>()
   #isWaking = false
@@ -56,7 +56,7 @@ export class Sender implements Disposable {
     this.#flushes = flushes
     this.#intake = intake
     const { metadata } = core
-    this.#identification = new Identification({ core, accumulator, onOver: this.wake })
+    this.#identification = new ProducerIdRequester({ core, accumulator, onOver: this.wake })
     this.#leaders = {
       leaderOf: (topic, partition) => metadata.cached(topic)?.partitions[partition],
     }
@@ -72,7 +72,7 @@ export class Sender implements Disposable {
         this.#isWaking = false
         this.#pump()
       })
-      .catch((error: unknown) => this.#broken(error))
+      .catch((error: unknown) => this.#onInternalError(error))
   }
 
   /** Asks for a producer id now. Rejects with KafkaError. */
@@ -89,7 +89,7 @@ export class Sender implements Disposable {
     const options = { lane: 'produce', maxVersion: 3, signal } as const
     await Promise.allSettled(
       [...this.#unconfirmed].map(brokerId =>
-        this.#core.brokers.request(brokerId, ApiVersions, introduction, options),
+        this.#core.brokers.request(brokerId, ApiVersions, apiVersionsBody, options),
       ),
     )
   }
@@ -121,7 +121,7 @@ export class Sender implements Disposable {
     this.#intake.giveUpOverdue(nowMs)
     if (this.#hasAborted) {
       this.#hasAborted = false
-      this.#intake.dropOver()
+      this.#intake.removeFinished()
       this.#accumulator.dropUnwanted(call => call.isOver)
     }
     this.#drain(nowMs)
@@ -145,7 +145,7 @@ export class Sender implements Disposable {
   #send(shipment: Sent): void {
     const { brokers, metadata, options } = this.#core
     const { body, maxVersion, find } = produceRequest(shipment, {
-      timeoutMs: Math.round(options.requestTimeoutMs * shareForReplicas),
+      timeoutMs: Math.round(options.requestTimeoutMs * replicationTimeoutFraction),
       session: this.#transactions?.session,
       topicIdOf: topic => metadata.cached(topic)?.topicId,
     })
@@ -170,7 +170,7 @@ export class Sender implements Disposable {
         },
         (error: unknown) => this.#lost(shipment, error, wasSent),
       )
-      .catch((error: unknown) => this.#broken(error))
+      .catch((error: unknown) => this.#onInternalError(error))
   }
 
   #answered(
@@ -293,7 +293,7 @@ export class Sender implements Disposable {
   }
 
   /** Handles an internal error: fails all pending sends and closes the producer. */
-  #broken(error: unknown): void {
+  #onInternalError(error: unknown): void {
     const { log } = this.#core.env
     log.error('internal error in the producer', { error })
     this.abandon({ code: 'ERR_CLOSED', message: 'internal error in the producer', cause: error })

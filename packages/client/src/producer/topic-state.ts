@@ -52,7 +52,7 @@ export class TopicState implements PartitionsView {
   update(info: TopicInfo): void {
     if (info === this.#info) return
     if (this.#info !== undefined && this.#info.topicId !== info.topicId) {
-      for (const queue of this.#queues) queue?.renewed()
+      for (const queue of this.#queues) queue?.onTopicRecreated()
     }
     this.#info = info
     this.#available = info.partitions

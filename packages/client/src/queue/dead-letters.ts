@@ -10,7 +10,7 @@ import type { TopicPartition } from '../admin/leaders.ts'
 import { invalid, KafkaError } from '../errors.ts'
 import type { Producer } from '../producer/producer.ts'
 import { deadLetterFields, redriveMessage } from './dead-letter-record.ts'
-import { hasCode, needsKlamm, shown } from './errors.ts'
+import { formatValue, hasCode, needsKlamm } from './errors.ts'
 import { eventMessage } from './events/job-event.ts'
 import { offsetRange, readRanges } from './log-reader.ts'
 import { merged, type OffsetRange, sizeOf, without } from './offset-ranges.ts'
@@ -210,5 +210,7 @@ function selectedIds(which: DeadLetterSelection): ReadonlySet<string> | undefine
   const { ids, all } = (which ?? {}) as { ids?: unknown; all?: unknown }
   if (all === true && ids === undefined) return undefined
   if (!all && Array.isArray(ids) && ids.every(id => typeof id === 'string')) return new Set(ids)
-  throw invalid(`select dead letters with { ids: [...] } or { all: true }, got ${shown(which)}`)
+  throw invalid(
+    `select dead letters with { ids: [...] } or { all: true }, got ${formatValue(which)}`,
+  )
 }

@@ -42,7 +42,7 @@ export function isDenied(error: unknown): error is KafkaError {
  */
 export function asError(thrown: unknown): Error {
   if (thrown instanceof Error) return thrown
-  return new Error(typeof thrown === 'string' ? thrown : shown(thrown), { cause: thrown })
+  return new Error(typeof thrown === 'string' ? thrown : formatValue(thrown), { cause: thrown })
 }
 
 /** Formats an error as the text that is stored in a dead letter. */
@@ -51,7 +51,7 @@ export function errorText({ name, message }: Error): string {
 }
 
 /** Formats a value for use in an error message. */
-export function shown(value: unknown): string {
+export function formatValue(value: unknown): string {
   if (typeof value === 'string') return `'${value.length > 60 ? `${value.slice(0, 60)}…` : value}'`
   if (typeof value === 'function') return 'a function'
   if (typeof value !== 'object' || value === null || value instanceof Date) return String(value)

@@ -6,7 +6,7 @@ import { jobHeaders } from '@klamm/protocol'
 import { invalid } from '../errors.ts'
 import { isSerialized, type ProducerMessage, type RecordMetadata } from '../producer/messages.ts'
 import type { Producer } from '../producer/producer.ts'
-import { needsKlamm, shown } from './errors.ts'
+import { formatValue, needsKlamm } from './errors.ts'
 import { defaultDedupMs } from './limits.ts'
 import { checkJobOptions, checkLabel } from './options.ts'
 import { addedHeader, identityKey, JobIds, type Payloads, routeHeaders } from './records.ts'
@@ -131,10 +131,10 @@ export class JobProducer<Data> {
     }
     if (add?.transaction !== undefined && typeof add.transaction?.send !== 'function') {
       const rule = 'the tx object from producer.transaction(async tx => …)'
-      throw invalid(`transaction must be ${rule}, got ${shown(add.transaction)}`)
+      throw invalid(`transaction must be ${rule}, got ${formatValue(add.transaction)}`)
     }
     if (jobId?.startsWith(schedulerPrefix)) {
-      throw invalid(`jobId must not start with '${schedulerPrefix}', got ${shown(jobId)}`)
+      throw invalid(`jobId must not start with '${schedulerPrefix}', got ${formatValue(jobId)}`)
     }
     if (jobId !== undefined && dedupFor !== 0 && add?.transaction !== undefined) {
       const problem =

@@ -10,9 +10,9 @@ import {
   type StoredRecord,
   zeroUuid,
 } from '@klamm/protocol'
-import { type AdminCallOptions, type Deadline, settleOne } from '../admin/call.ts'
 import { requestLeaders, type TopicPartition } from '../admin/leaders.ts'
 import { errorOf } from '../admin/results.ts'
+import { type AdminCallOptions, type Deadline, settleOne } from '../admin/retry-loop.ts'
 import { listOffsets, type OffsetSpec } from '../admin/topic-offsets.ts'
 import { fetchedRecords } from '../consumer/fetch/core/fetched-batches.ts'
 import type { ClientCore } from '../core.ts'

@@ -4,7 +4,7 @@
 import { Buffer } from 'node:buffer'
 import { maxJobIdBytes, maxScheduleTimeMs } from '@klamm/protocol'
 import { invalid } from '../errors.ts'
-import { shown } from './errors.ts'
+import { formatValue } from './errors.ts'
 import { maxLabelLength, maxListed, maxTimerMs } from './limits.ts'
 import type { JobOptions, ListOptions, QueueOptions, SettingOptions } from './types.ts'
 
@@ -21,10 +21,12 @@ export const settingNames = [
 
 export const jobOptionNames = ['delay', 'runAt', 'priority', 'key', 'jobId', 'dedupFor'] as const
 
-const ofQueue = (name: string): string => `set it for the queue: kafka.queue(name, { ${name} })`
-const ofWorker = (name: string): string =>
+const queueOptionHint = (name: string): string =>
+  `set it for the queue: kafka.queue(name, { ${name} })`
+const workerOptionHint = (name: string): string =>
   `set it for the worker: queue.worker(handler, { ${name} })`
-const ofJob = (name: string): string => `set it for the job: queue.add(name, data, { ${name} })`
+const jobOptionHint = (name: string): string =>
+  `set it for the job: queue.add(name, data, { ${name} })`
 const removed = 'remove it: finished jobs are deleted automatically, and dead letters expire'
 const locks = 'remove it: locks are renewed automatically, and jobs of a crashed worker run again'
 
@@ -33,11 +35,11 @@ const locks = 'remove it: locks are renewed automatically, and jobs of a crashed
  * exists only in BullMQ or pg-boss.
  */
 const advice: ReadonlyMap<string, string> = new Map([
-  ...settingNames.map(name => [name, ofQueue(name)] as const),
-  ...jobOptionNames.map(name => [name, ofJob(name)] as const),
+  ...settingNames.map(name => [name, queueOptionHint(name)] as const),
+  ...jobOptionNames.map(name => [name, jobOptionHint(name)] as const),
   ...Object.entries({
-    concurrency: ofWorker('concurrency'),
-    timeout: ofWorker('timeout'),
+    concurrency: workerOptionHint('concurrency'),
+    timeout: workerOptionHint('timeout'),
     transaction: 'pass it as the last argument of add or addBulk',
     defaultJobOptions: 'set attempts and backoff directly in the options of the queue',
     connection: 'remove it: the queue connects with the options of its Kafka client',
@@ -55,8 +57,8 @@ const advice: ReadonlyMap<string, string> = new Map([
     lockDuration: locks,
     stalledInterval: locks,
     maxStalledCount: locks,
-    retryLimit: ofQueue('attempts'),
-    retryDelay: ofQueue('backoff'),
+    retryLimit: queueOptionHint('attempts'),
+    retryDelay: queueOptionHint('backoff'),
     startAfter: 'use delay or runAt',
     singletonKey: 'use jobId and dedupFor',
   }),
@@ -65,7 +67,7 @@ const advice: ReadonlyMap<string, string> = new Map([
 /** Throws unless `options` is an object whose defined properties are all in `known`. */
 export function checkNames(where: string, options: unknown, known: readonly string[]): void {
   if (typeof options !== 'object' || options === null) {
-    throw invalid(`the options of ${where} must be an object, got ${shown(options)}`)
+    throw invalid(`the options of ${where} must be an object, got ${formatValue(options)}`)
   }
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined || known.includes(name)) continue
@@ -77,18 +79,18 @@ export function checkNames(where: string, options: unknown, known: readonly stri
 
 export function checkInteger(name: string, value: unknown, min: number, max: number): void {
   if (Number.isInteger(value) && (value as number) >= min && (value as number) <= max) return
-  throw invalid(`${name} must be an integer from ${min} to ${max}, got ${shown(value)}`)
+  throw invalid(`${name} must be an integer from ${min} to ${max}, got ${formatValue(value)}`)
 }
 
 function checkNumber(name: string, value: unknown, max: number, unit = ''): void {
   if (typeof value === 'number' && value >= 0 && value <= max) return
-  throw invalid(`${name} must be a number${unit} from 0 to ${max}, got ${shown(value)}`)
+  throw invalid(`${name} must be a number${unit} from 0 to ${max}, got ${formatValue(value)}`)
 }
 
 export function checkLabel(name: string, value: unknown): void {
   if (typeof value === 'string' && value !== '' && value.length <= maxLabelLength) return
   const rule = `a string of 1 to ${maxLabelLength} characters`
-  throw invalid(`${name} must be ${rule}, got ${shown(value)}`)
+  throw invalid(`${name} must be ${rule}, got ${formatValue(value)}`)
 }
 
 /**
@@ -97,12 +99,16 @@ export function checkLabel(name: string, value: unknown): void {
  */
 export function checkJobId(id: unknown): void {
   if (typeof id === 'string' && id !== '' && Buffer.byteLength(id) <= maxJobIdBytes) return
-  throw invalid(`the id of a job must be a string of 1 to ${maxJobIdBytes} bytes, got ${shown(id)}`)
+  throw invalid(
+    `the id of a job must be a string of 1 to ${maxJobIdBytes} bytes, got ${formatValue(id)}`,
+  )
 }
 
 export function checkOneOf(name: string, value: unknown, allowed: readonly unknown[]): void {
   if (value === undefined || allowed.includes(value)) return
-  throw invalid(`${name} must be ${allowed.map(shown).join(' or ')}, got ${shown(value)}`)
+  throw invalid(
+    `${name} must be ${allowed.map(formatValue).join(' or ')}, got ${formatValue(value)}`,
+  )
 }
 
 export function checkQueueOptions<D, R>(options: QueueOptions<D, R>): void {
@@ -114,7 +120,9 @@ export function checkQueueOptions<D, R>(options: QueueOptions<D, R>): void {
     const serde = options[name]
     if (serde === undefined) continue
     if (typeof serde?.serialize === 'function' && typeof serde.deserialize === 'function') continue
-    throw invalid(`${name} must be a serde such as json(schema) or bytes(), got ${shown(serde)}`)
+    throw invalid(
+      `${name} must be a serde such as json(schema) or bytes(), got ${formatValue(serde)}`,
+    )
   }
   const given = settingNames.find(name => options[name] !== undefined)
   if (options.create === false && given !== undefined) {
@@ -145,7 +153,7 @@ function checkSettings(options: SettingOptions): void {
   if (backoff === undefined || backoff === false) return
   if (typeof backoff !== 'object' || backoff === null) {
     const forms = "{ type: 'fixed' | 'exponential', delay } or false"
-    throw invalid(`backoff must be ${forms}, got ${shown(backoff)}`)
+    throw invalid(`backoff must be ${forms}, got ${formatValue(backoff)}`)
   }
   const { type, delay, maxDelay, jitter } = backoff
   checkOneOf('backoff.type', type ?? null, ['fixed', 'exponential'])
@@ -168,7 +176,7 @@ export function checkJobOptions(options: JobOptions): void {
     const atMs = typeof runAt === 'object' ? runAt?.getTime?.() : runAt
     if (!(typeof atMs === 'number' && atMs >= 0 && atMs <= maxScheduleTimeMs)) {
       const rule = 'a Date or ms since the epoch, before the year 10000'
-      throw invalid(`runAt must be ${rule}, got ${shown(runAt)}`)
+      throw invalid(`runAt must be ${rule}, got ${formatValue(runAt)}`)
     }
   }
   checkOneOf('priority', priority, ['high', 'normal', 'low'])

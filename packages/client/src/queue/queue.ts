@@ -9,7 +9,7 @@ import type { RecordMetadata } from '../producer/messages.ts'
 import { Producer } from '../producer/producer.ts'
 import { DeadLetters } from './dead-letters.ts'
 import { listDueJobs } from './due-jobs.ts'
-import { closedError, needsKlamm, shown } from './errors.ts'
+import { closedError, formatValue, needsKlamm } from './errors.ts'
 import { JobWatcher, type ReaderPositions } from './events/job-watcher.ts'
 import { JobCanceller } from './job-canceller.ts'
 import { JobProducer, type OutgoingJob } from './job-producer.ts'
@@ -153,7 +153,8 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
     options: AddOptions = {},
   ): Promise<AddedJob<Result>[]> {
     checkNames('addBulk', options, addOptionNames)
-    if (!Array.isArray(jobs)) throw invalid(`addBulk needs an array of jobs, got ${shown(jobs)}`)
+    if (!Array.isArray(jobs))
+      throw invalid(`addBulk needs an array of jobs, got ${formatValue(jobs)}`)
     const outgoing = (jobs as readonly BulkJob<Data>[]).map(job => {
       checkBulkJob(job)
       return this.#jobs.prepare(job.name, job.data, job.opts, options)
@@ -195,7 +196,7 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
   async cancel(id: string): Promise<'removed' | 'requested'> {
     checkJobId(id)
     if (id.startsWith(schedulerPrefix)) {
-      throw invalid(`cannot cancel ${shown(id)}: it is a scheduler; use removeJobScheduler`)
+      throw invalid(`cannot cancel ${formatValue(id)}: it is a scheduler; use removeJobScheduler`)
     }
     return await this.#canceller.cancel(id, this.#jobs.stamp(true))
   }

@@ -6,10 +6,10 @@
 // knows a job topic also knows that the group starts at the first record of that topic.
 
 import { queueTopicConfigs } from '@klamm/protocol'
-import { type AdminCallOptions, settleOne } from '../admin/call.ts'
 import { alterConfigs, type ConfigEntry, type ConfigsToAlter } from '../admin/configs.ts'
 import { listTopics } from '../admin/describe-topics.ts'
 import { deleteGroups, describeGroups } from '../admin/groups.ts'
+import { type AdminCallOptions, settleOne } from '../admin/retry-loop.ts'
 import { describeShareGroups } from '../admin/share-groups.ts'
 import { fetchTopicOffsets } from '../admin/topic-offsets.ts'
 import { createPartitions, createTopics, deleteTopics, type NewTopic } from '../admin/topics.ts'

@@ -3,10 +3,10 @@
 // authorization failure is returned as a result instead of being thrown.
 
 import { Metadata, zeroUuid } from '@klamm/protocol'
-import { type AdminCallOptions, settleOne } from '../admin/call.ts'
 import { type ConfigResource, describeConfigs } from '../admin/configs.ts'
 import { describeFeatures } from '../admin/features.ts'
 import { errorOf } from '../admin/results.ts'
+import { type AdminCallOptions, settleOne } from '../admin/retry-loop.ts'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import { hasCode, isDenied } from './errors.ts'

@@ -2,7 +2,7 @@
 
 import { deadLetterTopicOf, priorityTopicOf, scheduleTopicOf } from '@klamm/protocol'
 import { invalid } from '../errors.ts'
-import { shown } from './errors.ts'
+import { formatValue } from './errors.ts'
 import type { JobPriority } from './types.ts'
 
 export interface QueueTopics {
@@ -43,7 +43,7 @@ export function priorityOf(topics: QueueTopics, topic: string | undefined): JobP
 export function checkQueueName(name: string): void {
   if (typeof name !== 'string' || !/^[a-zA-Z0-9][\w.-]{0,199}$/.test(name)) {
     const rule = "1 to 200 letters, digits, '.', '_' or '-', starting with a letter or digit"
-    throw invalid(`the name of a queue must be ${rule}, got ${shown(name)}`)
+    throw invalid(`the name of a queue must be ${rule}, got ${formatValue(name)}`)
   }
   const reserved = /^dlq\.|\.(high|low|later|job-events|job-control)$/.exec(name)?.[0]
   if (reserved === undefined) return

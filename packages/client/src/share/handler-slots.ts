@@ -9,7 +9,7 @@ import type { ShareConsumerEvents } from './share-events.ts'
 import {
   accepted,
   acquisitionOf,
-  failed,
+  failureAcknowledgement,
   notAttempted,
   type ShareMessage,
 } from './share-message.ts'
@@ -144,7 +144,7 @@ export class HandlerSlots<K, V> {
       error,
     })
     events.emit('handlerError', { message, error })
-    this.#finish(message, failed('release', error))
+    this.#finish(message, failureAcknowledgement('release', error))
   }
 
   #finish(message: ShareMessage<K, V>, acknowledgement: Acknowledgement | undefined): void {

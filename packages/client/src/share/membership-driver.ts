@@ -8,7 +8,7 @@ import { CoordinatorClient, codeOf, leaveTimeoutMs } from '../consumer/group/coo
 import type { GroupFailure } from '../consumer/group/core/error-actions.ts'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
-import { introduction } from '../network/channel.ts'
+import { apiVersionsBody } from '../network/channel.ts'
 import {
   type AssignedTopic,
   type ShareHeartbeat,
@@ -109,7 +109,7 @@ export class MembershipDriver {
         const { supportedFeatures } = await brokers.request(
           brokerId,
           ApiVersions,
-          introduction,
+          apiVersionsBody,
           options,
         )
         const isKlamm = supportedFeatures.some(({ name }) => name === 'klamm.version')

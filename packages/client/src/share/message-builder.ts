@@ -10,9 +10,9 @@ import { deserialized } from '../serde/apply.ts'
 import type { SerdeContext } from '../serde/serde.ts'
 import type { AcquiredSink } from './acquired-records.ts'
 import type { Acknowledgement } from './core/acquisition.ts'
-import type { LockTerms, PartitionLocks } from './core/partition-locks.ts'
+import type { LockSettings, PartitionLocks } from './core/partition-locks.ts'
 import type { ShareConsumerEvents } from './share-events.ts'
-import { failed, ShareMessage } from './share-message.ts'
+import { failureAcknowledgement, ShareMessage } from './share-message.ts'
 import type { ResolvedShareOptions } from './share-options.ts'
 
 export interface MessageTarget<K, V> {
@@ -28,14 +28,14 @@ const gap: Acknowledgement = { type: 'gap' }
 export class MessageBuilder<K, V> implements AcquiredSink {
   readonly #target: MessageTarget<K, V>
   readonly #locks: PartitionLocks<ShareMessage<unknown, unknown>>
-  readonly #terms: LockTerms
+  readonly #terms: LockSettings
   readonly #keyContext: SerdeContext
   readonly #valueContext: SerdeContext
 
   constructor(
     target: MessageTarget<K, V>,
     locks: PartitionLocks<ShareMessage<unknown, unknown>>,
-    terms: LockTerms,
+    terms: LockSettings,
   ) {
     this.#target = target
     this.#locks = locks
@@ -82,7 +82,7 @@ export class MessageBuilder<K, V> implements AcquiredSink {
     this.#acknowledge(
       firstOffset,
       lastOffset,
-      failed('release', 'the record was missing from the fetch response'),
+      failureAcknowledgement('release', 'the record was missing from the fetch response'),
     )
   }
 
@@ -99,7 +99,7 @@ export class MessageBuilder<K, V> implements AcquiredSink {
   #fail(offset: number, lastOffset: number, error: KafkaError): void {
     const { topic, partition } = this.#locks.id
     const action = this.#target.options.onRecordError
-    this.#acknowledge(offset, lastOffset, failed(action, error.message))
+    this.#acknowledge(offset, lastOffset, failureAcknowledgement(action, error.message))
     this.#target.onRecordError({ topic, partition, offset, lastOffset, error, action })
   }
 

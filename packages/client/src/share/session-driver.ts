@@ -13,7 +13,7 @@ import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import { readAcquired } from './acquired-records.ts'
 import type { SharePartitionId } from './core/acquisition.ts'
-import type { LockTerms } from './core/partition-locks.ts'
+import type { LockSettings } from './core/partition-locks.ts'
 import {
   type AcknowledgePlan,
   type FetchPlan,
@@ -146,7 +146,7 @@ export class SessionDriver<K, V> {
     session.onAcknowledged(errorOf, this.#termsOf(response, true))
   }
 
-  #termsOf({ acquisitionLockTimeoutMs }: Response, canRenew: boolean): LockTerms {
+  #termsOf({ acquisitionLockTimeoutMs }: Response, canRenew: boolean): LockSettings {
     const nowMs = this.#core.env.clock.monotonicMs()
     return { nowMs, durationMs: acquisitionLockTimeoutMs, canRenew }
   }

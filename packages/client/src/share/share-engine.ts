@@ -18,7 +18,7 @@ import type { ResolvedShareOptions } from './share-options.ts'
 import type { Member } from './share-requests.ts'
 
 /** The components that need the member's identity, and so are created after the first heartbeat. */
-interface Fetching<K, V> {
+interface FetchComponents<K, V> {
   readonly member: Member
   readonly fetcher: ShareFetcher<ShareMessage<unknown, unknown>>
   readonly driver: SessionDriver<K, V>
@@ -35,7 +35,7 @@ export class ShareEngine<K, V> {
   readonly #membership: MembershipDriver
   readonly #nextTurn: NextTurn
   readonly #left = new AbortController()
-  #fetching: Fetching<K, V> | undefined
+  #fetching: FetchComponents<K, V> | undefined
   #assignment: readonly AssignedTopic[] = []
   #partitions: readonly SharePartitionId[] = []
   #timer: Timer | undefined
@@ -112,7 +112,10 @@ export class ShareEngine<K, V> {
   async stop(): Promise<void> {
     const { env, scope } = this.#core
     this.#assign()
-    await this.#until(() => this.slots.running === 0 && !this.#fetching?.fetcher.hasUndecided, 0)
+    await this.#waitUntil(
+      () => this.slots.running === 0 && !this.#fetching?.fetcher.hasUndecided,
+      0,
+    )
     this.#fetching?.fetcher.loseUndecided('CLOSED')
     this.#left.abort()
     this.#onProgress()
@@ -123,7 +126,7 @@ export class ShareEngine<K, V> {
       this.changed.notify()
     })
     const isDone = (): boolean => hasLeft && this.#fetching?.fetcher.isUnused !== false
-    await this.#until(isDone, env.clock.monotonicMs() + minBrokerCloseMs)
+    await this.#waitUntil(isDone, env.clock.monotonicMs() + minBrokerCloseMs)
     this.#fetching?.fetcher.abandon()
     this.#settleFinished()
     this.#fetching = undefined
@@ -134,7 +137,7 @@ export class ShareEngine<K, V> {
    * Waits until `isDone` returns true, but at most until `minAtMs` or the deadline of `stop`,
    * whichever is later.
    */
-  async #until(isDone: () => boolean, minAtMs: number): Promise<void> {
+  async #waitUntil(isDone: () => boolean, minAtMs: number): Promise<void> {
     const { env, scope } = this.#core
     while (!isDone() && !scope.signal.aborted) {
       const leftMs = Math.max(this.#stopAtMs ?? 0, minAtMs) - env.clock.monotonicMs()
@@ -160,7 +163,7 @@ export class ShareEngine<K, V> {
     this.#assign()
   }
 
-  #startFetching(member: Member): Fetching<K, V> {
+  #startFetching(member: Member): FetchComponents<K, V> {
     const {
       env,
       options: { retry },

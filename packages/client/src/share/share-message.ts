@@ -4,7 +4,7 @@ import { Buffer } from 'node:buffer'
 import { maxAcknowledgementErrorBytes } from '@klamm/protocol'
 import type { Headers } from '../consumer/message.ts'
 import { invalid, KafkaError, type KafkaErrorCode } from '../errors.ts'
-import type { Acknowledgement, Acquisition, Loss } from './core/acquisition.ts'
+import type { Acknowledgement, Acquisition, LossReason } from './core/acquisition.ts'
 
 export interface RejectOptions {
   /**
@@ -96,12 +96,12 @@ export class ShareMessage<K = Buffer, V = Buffer> {
 
   /** Makes the message available for another delivery, unless it has reached the delivery limit. */
   release({ error, attempted = true }: ReleaseOptions = {}): Promise<void> {
-    return this.#acknowledge(attempted ? failed('release', error) : notAttempted)
+    return this.#acknowledge(attempted ? failureAcknowledgement('release', error) : notAttempted)
   }
 
   /** Marks the message as unprocessable. It goes to the group's dead letter topic, if any. */
   reject({ error }: RejectOptions = {}): Promise<void> {
-    return this.#acknowledge(failed('reject', error))
+    return this.#acknowledge(failureAcknowledgement('reject', error))
   }
 
   [acquisitionOf](): MessageLock {
@@ -167,7 +167,10 @@ export class ShareMessage<K = Buffer, V = Buffer> {
  * Builds a release or reject acknowledgement that carries the text of `error`, truncated to the
  * length that brokers accept.
  */
-export function failed(type: 'release' | 'reject', error: unknown): Acknowledgement {
+export function failureAcknowledgement(
+  type: 'release' | 'reject',
+  error: unknown,
+): Acknowledgement {
   if (error === undefined) return { type }
   const text = textOf(error)
   if (Buffer.byteLength(text) <= maxAcknowledgementErrorBytes) return { type, error: text }
@@ -184,7 +187,7 @@ function textOf(error: unknown): string {
   }
 }
 
-function explain(loss: Loss): [KafkaErrorCode, string] {
+function explain(loss: LossReason): [KafkaErrorCode, string] {
   switch (loss) {
     case 'EXPIRED':
       return ['INVALID_RECORD_STATE', 'the lock expired (share.record.lock.duration.ms)']

@@ -15,7 +15,7 @@ import {
 import { groupedBy } from '../admin/results.ts'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
-import { introduction } from '../network/channel.ts'
+import { apiVersionsBody } from '../network/channel.ts'
 import type { ProducerIdentity } from '../producer/accumulator/batch.ts'
 import type { CoordinatorRequest, TransactionVersion } from './core/transaction-machine.ts'
 import type { TransactionSettings } from './transaction-options.ts'
@@ -61,7 +61,7 @@ export async function initProducerId(
   const { apiKeys, finalizedFeatures } = await core.brokers.request(
     brokerId,
     ApiVersions,
-    introduction,
+    apiVersionsBody,
     options,
   )
   const highest = ({ key }: ApiSchema): number =>
@@ -168,7 +168,7 @@ export function rejection(
 }
 
 /** Whether the coordinator must be looked up again before a retry. */
-export function mayHaveMoved({ code }: KafkaError): boolean {
+export function coordinatorMayHaveMoved({ code }: KafkaError): boolean {
   return (
     code === 'NOT_COORDINATOR' || code === 'COORDINATOR_NOT_AVAILABLE' || code.startsWith('ERR_')
   )

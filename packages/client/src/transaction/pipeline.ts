@@ -15,7 +15,7 @@ import type { ProducerOptions } from '../producer/producer-options.ts'
 import type { TransactionScope } from './transaction.ts'
 
 /** Consumer options that exactly-once processing depends on, each with its only allowed value. */
-const fixed = {
+const fixedConsumerOptions = {
   autoCommit: false,
   isolationLevel: 'read_committed',
   partitions: undefined,
@@ -23,7 +23,9 @@ const fixed = {
 
 export interface PipelineOptions<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData> {
   /** Options of the consumer that reads the input. `fromBeginning` defaults to true. */
-  readonly consumer: Omit<ConsumerOptions<K, V>, keyof typeof fixed> & { readonly groupId: string }
+  readonly consumer: Omit<ConsumerOptions<K, V>, keyof typeof fixedConsumerOptions> & {
+    readonly groupId: string
+  }
   /**
    * Options of the producer that writes the output. `transactionalId` defaults to the group id plus
    * the `groupInstanceId` or a random suffix, and `transactionTimeoutMs` to 10 s.
@@ -73,8 +75,8 @@ export function pipelineOptionsOf<K, V, OutK, OutV>(
   const consumer: ConsumerOptions<K, V> = options?.consumer ?? {}
   const { groupId, groupInstanceId, fromBeginning = true } = consumer
   if (groupId === undefined) throw invalid('consumer.groupId must be set for a pipeline')
-  for (const name of Object.keys(fixed) as (keyof typeof fixed)[]) {
-    if (consumer[name] === undefined || consumer[name] === fixed[name]) continue
+  for (const name of Object.keys(fixedConsumerOptions) as (keyof typeof fixedConsumerOptions)[]) {
+    if (consumer[name] === undefined || consumer[name] === fixedConsumerOptions[name]) continue
     throw invalid(`consumer.${name} must not be set for a pipeline, got ${String(consumer[name])}`)
   }
   const instance = groupInstanceId ?? Buffer.from(env.random.bytes(12)).toString('hex')
@@ -82,7 +84,7 @@ export function pipelineOptionsOf<K, V, OutK, OutV>(
   const { transactionalId = `${groupId}-${instance}`, transactionTimeoutMs = defaultTimeoutMs } =
     producer
   return {
-    consumer: { ...consumer, ...fixed, fromBeginning },
+    consumer: { ...consumer, ...fixedConsumerOptions, fromBeginning },
     producer: { ...producer, transactionalId, transactionTimeoutMs },
   }
 }

@@ -10,8 +10,8 @@ import { unlessAborted } from '../network/with-timeout.ts'
 import type { ProducerIdentity } from '../producer/accumulator/batch.ts'
 import { transactionBackoff } from '../producer/accumulator/reactions.ts'
 import {
+  coordinatorMayHaveMoved,
   initProducerId,
-  mayHaveMoved,
   type Session,
   sendToCoordinator,
 } from './coordinator-requests.ts'
@@ -185,7 +185,7 @@ export class TransactionDriver {
       while (!signal.aborted && this.#machine.hasRequest) {
         const error = await this.#sendOnce(signal)
         this.lastError = error
-        if (error !== undefined && mayHaveMoved(error)) this.#forgetCoordinator()
+        if (error !== undefined && coordinatorMayHaveMoved(error)) this.#forgetCoordinator()
         this.#report()
         if (error === undefined) {
           backoff.succeeded()
@@ -239,7 +239,7 @@ export class TransactionDriver {
       this.#machine.initialized(identity, version)
     } catch (thrown) {
       const error = kafkaErrorOf(thrown)
-      if (mayHaveMoved(error)) this.#forgetCoordinator()
+      if (coordinatorMayHaveMoved(error)) this.#forgetCoordinator()
       if (isFencing(error)) this.fail(error)
       throw this.failure ?? error
     }

@@ -10,7 +10,7 @@ import type { ConsumerGroupMetadata } from '../consumer/consumer.ts'
 import { invalid, KafkaError } from '../errors.ts'
 import { unknownTopicMs } from '../limits.ts'
 import { retrying } from '../network/retry.ts'
-import { mayHaveMoved, rejection, requestVersions } from './coordinator-requests.ts'
+import { coordinatorMayHaveMoved, rejection, requestVersions } from './coordinator-requests.ts'
 import type { TransactionDriver } from './transaction-driver.ts'
 
 /** The key of the consumer's method that returns its `Committer`; internal to this package. */
@@ -39,7 +39,7 @@ export type OffsetsOwner =
  * Errors that mean the generation is outdated. The next heartbeat shows whether the member keeps
  * its partitions.
  */
-const outdated: ReadonlySet<string> = new Set([
+const outdatedGenerationErrors: ReadonlySet<string> = new Set([
   'ILLEGAL_GENERATION',
   'STALE_MEMBER_EPOCH',
   'REBALANCE_IN_PROGRESS',
@@ -111,8 +111,9 @@ export async function commitOffsets(
         const action = `committing the offset of ${topic}-${partition} for group ${groupId}`
         const error = rejection(errorCode, action, transactionalId, { topic, partition })
         if (error === undefined) continue
-        if (mayHaveMoved(error)) coordinators.forget('group', groupId)
-        wasRejected = outdated.has(error.code) && committer.isLive && memberId !== ''
+        if (coordinatorMayHaveMoved(error)) coordinators.forget('group', groupId)
+        wasRejected =
+          outdatedGenerationErrors.has(error.code) && committer.isLive && memberId !== ''
         const isOld = env.clock.monotonicMs() - startMs >= unknownTopicMs
         if (error.code === 'UNKNOWN_TOPIC_OR_PARTITION' && isOld) throw retriable(error, false)
         throw wasRejected ? retriable(error) : error

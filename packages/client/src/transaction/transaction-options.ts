@@ -16,14 +16,16 @@ export interface TransactionSettings {
   readonly maxVersion: TransactionVersion
 }
 
-interface Given {
+interface TransactionOptionsInput {
   readonly transactionalId?: string | undefined
   readonly transactionTimeoutMs?: number | undefined
   readonly [maxTransactionVersion]?: TransactionVersion
 }
 
 /** Undefined for a producer without transactions. Throws ERR_INVALID_ARGUMENT. */
-export function transactionSettingsOf(given: Given): TransactionSettings | undefined {
+export function transactionSettingsOf(
+  given: TransactionOptionsInput,
+): TransactionSettings | undefined {
   const { transactionalId, transactionTimeoutMs: timeoutMs = 60_000 } = given
   if (transactionalId === undefined) return undefined
   if (typeof transactionalId !== 'string' || transactionalId === '') {

@@ -1,7 +1,7 @@
 // What an operator is told about listeners that others can reach.
 
 import { expect, test } from 'vitest'
-import { checkedListeners, readableSecrets } from './listeners.ts'
+import { checkedListeners, cleartextMechanisms } from './listeners.ts'
 
 const mechanisms = 'SCRAM-SHA-512,PLAIN'
 
@@ -16,5 +16,5 @@ test.each([
     ['sasl.enabled.mechanisms', enabled],
   ])
   const [plan] = checkedListeners(config, false)
-  expect(plan && readableSecrets(plan, config)).toEqual(readable)
+  expect(plan && cleartextMechanisms(plan, config)).toEqual(readable)
 })

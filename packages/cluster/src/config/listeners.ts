@@ -37,7 +37,7 @@ export function checkedListeners(
 }
 
 /** The enabled mechanisms that send a password or token over the network unencrypted. */
-export function readableSecrets(
+export function cleartextMechanisms(
   plan: ListenerPlan,
   config: ReadonlyMap<string, string>,
 ): readonly string[] {
@@ -51,7 +51,10 @@ export function isLoopback(host: string): boolean {
 }
 
 /** The listeners of another broker on the same host: fixed ports are increased by `by`. */
-export function shifted(plans: readonly ListenerPlan[], by: number): readonly ListenerPlan[] {
+export function withPortOffset(
+  plans: readonly ListenerPlan[],
+  by: number,
+): readonly ListenerPlan[] {
   const next = (port: number): number => (port === 0 ? 0 : port + by)
   return plans.map(({ advertised, port, ...plan }) => ({
     ...plan,

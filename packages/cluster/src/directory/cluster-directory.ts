@@ -53,11 +53,11 @@ export class ClusterDirectory implements AsyncDisposable {
    */
   static async open(path: string, spec: CheckedSpec, random: Random): Promise<ClusterDirectory> {
     await makeDirectory(path)
-    const lock = await take(path)
+    const lock = await acquireLock(path)
     try {
       const record =
         (await readClusterRecord(path)) ?? (await create(path, newRecord(spec, random)))
-      checkShape(path, record, spec)
+      checkLayout(path, record, spec)
       return new ClusterDirectory(path, record, lock)
     } catch (error) {
       await lock[Symbol.asyncDispose]()
@@ -83,7 +83,7 @@ async function makeDirectory(path: string): Promise<void> {
   }
 }
 
-async function take(path: string): Promise<ProcessLock> {
+async function acquireLock(path: string): Promise<ProcessLock> {
   try {
     return await lockDirectory(path)
   } catch (error) {
@@ -150,7 +150,7 @@ async function write(path: string, record: ClusterRecord): Promise<void> {
   await entries.sync()
 }
 
-function checkShape(path: string, record: ClusterRecord, spec: CheckedSpec): void {
+function checkLayout(path: string, record: ClusterRecord, spec: CheckedSpec): void {
   const { zones, brokersPerZone } = record
   const isSame =
     brokersPerZone === spec.brokersPerZone && zones.join('\n') === spec.zones.join('\n')

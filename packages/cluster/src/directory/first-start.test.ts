@@ -14,7 +14,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Members } from '../members.ts'
 import { checkSpec } from '../spec.ts'
-import { hasStarted, isFirstStart, isUnused } from './first-start.ts'
+import { clearFirstStartMarker, isFirstStart, isUnused } from './first-start.ts'
 
 let path: string
 
@@ -36,16 +36,16 @@ test('the directories of a new cluster are marked, until their brokers have star
   const [first = '', ...others] = await directories()
   expect(others).toHaveLength(2)
   expect([first, ...others].map(isFirstStart)).toEqual([true, true, true])
-  await hasStarted(first)
+  await clearFirstStartMarker(first)
   // A start of the cluster that was cut off is a first start still for those that had not begun.
   expect((await directories()).map(isFirstStart)).toEqual([false, true, true])
-  await hasStarted(first)
+  await clearFirstStartMarker(first)
 })
 
 test('data without the file that says whose they are are refused, and stay', async () => {
   const [first = ''] = await directories()
   writeFileSync(join(first, 'records'), 'all there is')
-  await hasStarted(first)
+  await clearFirstStartMarker(first)
   rmSync(join(path, 'cluster.json'))
   await expect(directories()).rejects.toThrow('has the data of broker-1 but no cluster.json')
   expect(existsSync(join(first, 'records'))).toBe(true)
@@ -67,7 +67,7 @@ test('nobody else on the host reads what brokers store, whoever may look around 
 
 test('a directory that is emptied afterwards is not marked again', async () => {
   for (const directory of await directories()) {
-    await hasStarted(directory)
+    await clearFirstStartMarker(directory)
     rmSync(directory, { recursive: true })
   }
   expect((await directories()).map(isFirstStart)).toEqual([false, false, false])

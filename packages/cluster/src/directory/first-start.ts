@@ -26,6 +26,6 @@ export function isUnused(directory: string): boolean {
 }
 
 /** Removes the marker after the broker's first start. */
-export async function hasStarted(directory: string): Promise<void> {
+export async function clearFirstStartMarker(directory: string): Promise<void> {
   await rm(join(directory, fileName), { force: true })
 }

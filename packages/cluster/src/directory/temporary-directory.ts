@@ -16,7 +16,7 @@ import { tryLockExclusive } from '@klamm/base/node'
 /** The name is short, because a socket path is limited to about 100 bytes. */
 const prefix = 'klamm.'
 const namePattern = /^klamm\.[A-Za-z0-9]{6}$/
-const markName = '.klamm-temporary'
+const markerFileName = '.klamm-temporary'
 
 /**
  * Limits for one cleanup of the temporary directory: how many entries it reads, how many Klamm
@@ -24,7 +24,7 @@ const markName = '.klamm-temporary'
  */
 const sweepLimits = { names: 20_000, examined: 256, removed: 32 }
 
-const everything = { recursive: true, force: true }
+const recursiveRemoval = { recursive: true, force: true }
 
 const removedAtExit = new Set<string>()
 
@@ -45,8 +45,9 @@ export class TemporaryDirectory implements AsyncDisposable {
   static async adopt(path: string): Promise<TemporaryDirectory> {
     // If locking fails, use the directory anyway but omit the marker file, so that the cleanup of
     // abandoned directories never removes it.
-    const lock = await unlessRefused(async () => tryLockExclusive(path))
-    if (lock !== undefined) await unlessRefused(() => writeFile(join(path, markName), ''))
+    const lock = await ignoringFileErrors(async () => tryLockExclusive(path))
+    if (lock !== undefined)
+      await ignoringFileErrors(() => writeFile(join(path, markerFileName), ''))
     return new TemporaryDirectory(path, lock)
   }
 
@@ -65,7 +66,7 @@ export class TemporaryDirectory implements AsyncDisposable {
    * look abandoned if it still had the marker file.
    */
   async disown(): Promise<void> {
-    await rm(join(this.path, markName), everything)
+    await rm(join(this.path, markerFileName), recursiveRemoval)
     this.#lock?.[Symbol.dispose]()
   }
 
@@ -82,7 +83,7 @@ export async function sweepTemporaryDirectories(
   limits = sweepLimits,
 ): Promise<void> {
   const left = { ...limits }
-  await unlessRefused(async () => {
+  await ignoringFileErrors(async () => {
     for await (const { name } of await opendir(parent, { bufferSize: 1_024 })) {
       if (namePattern.test(name)) {
         left.examined -= 1
@@ -99,7 +100,7 @@ export async function sweepTemporaryDirectories(
  * exist, is not a temporary directory of this user, or cannot be removed.
  */
 export async function removeIfAbandoned(path: string): Promise<'removed' | 'inUse' | 'ignored'> {
-  const outcome = await unlessRefused(async () => {
+  const outcome = await ignoringFileErrors(async () => {
     if (!(await isMarkedAndOwn(path))) return 'ignored'
     using lock = tryLockExclusive(path)
     if (lock === undefined) return 'inUse'
@@ -119,7 +120,7 @@ async function isMarkedAndOwn(path: string): Promise<boolean> {
   // Windows has no user ids to compare; instead, each user has a separate temporary directory.
   const uid = process.geteuid?.()
   if (uid !== undefined && (found.uid !== uid || (found.mode & 0o077) !== 0)) return false
-  return (await lstat(join(path, markName))).isFile()
+  return (await lstat(join(path, markerFileName))).isFile()
 }
 
 /**
@@ -137,24 +138,25 @@ async function hasRunningBroker(path: string): Promise<boolean> {
 
 async function remove(path: string, lock: Disposable | undefined): Promise<void> {
   try {
-    const names = (await unlessRefused(() => readdir(path))) ?? []
-    for (const name of names.filter(isContent)) await rm(join(path, name), everything)
+    const names = (await ignoringFileErrors(() => readdir(path))) ?? []
+    for (const name of names.filter(isContent)) await rm(join(path, name), recursiveRemoval)
   } finally {
     // Release the lock first, because Windows cannot delete a file that is open.
     lock?.[Symbol.dispose]()
   }
-  await rm(path, { ...everything, maxRetries: 2 })
+  await rm(path, { ...recursiveRemoval, maxRetries: 2 })
 }
 
 function removeAllAtExit(): void {
   for (const path of removedAtExit) {
     try {
-      for (const name of readdirSync(path).filter(isContent)) rmSync(join(path, name), everything)
-      rmSync(path, everything)
+      for (const name of readdirSync(path).filter(isContent))
+        rmSync(join(path, name), recursiveRemoval)
+      rmSync(path, recursiveRemoval)
     } catch (error) {
       // Removal can fail while broker threads are still writing files. The next cleanup of
       // abandoned directories removes what is left.
-      if (!isRefusal(error)) throw error
+      if (!isFileError(error)) throw error
     }
   }
 }
@@ -164,17 +166,17 @@ function isContent(name: string): boolean {
   return !name.startsWith('.')
 }
 
-async function unlessRefused<T>(work: () => Promise<T>): Promise<T | undefined> {
+async function ignoringFileErrors<T>(work: () => Promise<T>): Promise<T | undefined> {
   try {
     return await work()
   } catch (error) {
-    if (!isRefusal(error)) throw error
+    if (!isFileError(error)) throw error
     return undefined
   }
 }
 
 /** Whether the error comes from the file system or from Node's permission model. */
-function isRefusal(error: unknown): boolean {
+function isFileError(error: unknown): boolean {
   if (error instanceof StorageError) return true
   const { code } = error as { readonly code?: unknown }
   return typeof code === 'string' && /^(E[A-Z]+|ERR_ACCESS_DENIED)$/.test(code)

@@ -23,9 +23,9 @@ export class FaultyLinks implements Network {
   /**
    * Set when the first fault is injected. From then on, new streams are wrapped to apply faults.
    */
-  #isWatched = false
-  #healthy: WeakRef<ByteStream>[] = []
-  readonly #held = new Set<HeldStream>()
+  #wrapsStreams = false
+  #unwrappedStreams: WeakRef<ByteStream>[] = []
+  readonly #held = new Set<DelayedStream>()
 
   constructor(network: Network, clock: Clock) {
     this.#network = network
@@ -35,30 +35,30 @@ export class FaultyLinks implements Network {
   set fault(fault: LinkFault) {
     this.#fault = fault
     const isIll = fault.isCut || fault.delayMs > 0 || fault.lostShare > 0
-    if (!this.#isWatched && isIll) {
-      this.#isWatched = true
+    if (!this.#wrapsStreams && isIll) {
+      this.#wrapsStreams = true
       // Close the unwrapped streams; the brokers reconnect and get wrapped ones.
-      for (const stream of this.#healthy) stream.deref()?.destroy()
-      this.#healthy = []
+      for (const stream of this.#unwrappedStreams) stream.deref()?.destroy()
+      this.#unwrappedStreams = []
     }
     for (const stream of this.#held) stream.changed()
   }
 
   listen(address: Address, onStream: (stream: ByteStream) => void): Promise<Listener> {
-    return this.#network.listen(address, stream => onStream(this.#own(stream)))
+    return this.#network.listen(address, stream => onStream(this.#track(stream)))
   }
 
   async connect(address: Address, signal?: AbortSignal): Promise<ByteStream> {
-    return this.#own(await this.#network.connect(address, signal))
+    return this.#track(await this.#network.connect(address, signal))
   }
 
-  #own(stream: ByteStream): ByteStream {
-    if (!this.#isWatched) {
-      this.#healthy = this.#healthy.filter(each => each.deref() !== undefined)
-      this.#healthy.push(new WeakRef(stream))
+  #track(stream: ByteStream): ByteStream {
+    if (!this.#wrapsStreams) {
+      this.#unwrappedStreams = this.#unwrappedStreams.filter(each => each.deref() !== undefined)
+      this.#unwrappedStreams.push(new WeakRef(stream))
       return stream
     }
-    const held = new HeldStream(stream, this.#clock, () => this.#fault)
+    const held = new DelayedStream(stream, this.#clock, () => this.#fault)
     this.#held.add(held)
     held.onEnded = () => this.#held.delete(held)
     return held
@@ -74,7 +74,7 @@ interface DelayedWrite {
  * One direction of a stream. Delivers data in order, after the injected delay and only while the
  * link is not partitioned.
  */
-class Lane {
+class DelayQueue {
   readonly #clock: Clock
   readonly #fault: () => LinkFault
   #delayedWrites: DelayedWrite[] = []
@@ -97,17 +97,17 @@ class Lane {
     if (isLost) this.#lostShare -= 1
     const takesMs = delayMs + (isLost ? resendMs : 0)
     this.#delayedWrites.push({ dueMs: this.#clock.monotonicMs() + takesMs, deliver })
-    this.go()
+    this.deliverDue()
   }
 
-  go(): void {
+  deliverDue(): void {
     this.#timer?.cancel()
     while (!this.#fault().isCut) {
       const [first] = this.#delayedWrites
       if (first === undefined) return
       const leftMs = first.dueMs - this.#clock.monotonicMs()
       if (leftMs > 0) {
-        this.#timer = this.#clock.setTimer(leftMs, () => this.go())
+        this.#timer = this.#clock.setTimer(leftMs, () => this.deliverDue())
         return
       }
       this.#delayedWrites.shift()
@@ -121,17 +121,17 @@ class Lane {
   }
 }
 
-class HeldStream implements ByteStream {
+class DelayedStream implements ByteStream {
   readonly #stream: ByteStream
-  readonly #incoming: Lane
-  readonly #outgoing: Lane
+  readonly #incoming: DelayQueue
+  readonly #outgoing: DelayQueue
   #heldBytes = 0
   onEnded: (() => void) | undefined
 
   constructor(stream: ByteStream, clock: Clock, fault: () => LinkFault) {
     this.#stream = stream
-    this.#incoming = new Lane(clock, fault)
-    this.#outgoing = new Lane(clock, fault)
+    this.#incoming = new DelayQueue(clock, fault)
+    this.#outgoing = new DelayQueue(clock, fault)
   }
 
   get remoteAddress(): string {
@@ -144,8 +144,8 @@ class HeldStream implements ByteStream {
 
   /** Called when the fault has changed. */
   changed(): void {
-    this.#incoming.go()
-    this.#outgoing.go()
+    this.#incoming.deliverDue()
+    this.#outgoing.deliverDue()
   }
 
   handle(handlers: StreamHandlers): void {

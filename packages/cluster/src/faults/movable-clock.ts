@@ -22,7 +22,7 @@ const turnsPerTimer = 12
  * Converts a duration to ms. Accepts a number of ms or a string such as `45s`, `15m`, `2h` or `7d`.
  * Throws ConfigError for an invalid duration.
  */
-export function lengthMs(duration: number | string): number {
+export function checkedDurationMs(duration: number | string): number {
   const ms = typeof duration === 'string' ? durationMs(duration) : duration
   if (ms === undefined || !(ms >= 0) || ms === Number.POSITIVE_INFINITY) {
     throw new ConfigError(
@@ -72,7 +72,7 @@ export class MovableClock implements Clock {
    * Resolves when all due timers have fired. Throws ConfigError for an invalid duration.
    */
   async advance(duration: number | string): Promise<void> {
-    this.#aheadMs += lengthMs(duration)
+    this.#aheadMs += checkedDurationMs(duration)
     const nowMs = this.monotonicMs()
     const due = [...this.#pending].filter(({ dueMs }) => dueMs <= nowMs)
     for (const each of due.sort((a, b) => a.dueMs - b.dueMs)) {

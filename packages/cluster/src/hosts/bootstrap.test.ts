@@ -100,11 +100,11 @@ test('voters meet without a pause, though who is done stops listening', async ()
   const meet = async (brokerId: number): Promise<string> => {
     const network: BootstrapOptions['network'] = {
       standing: 'empty',
-      onCall: undefined,
-      async ask(id) {
+      onIncomingPeer: undefined,
+      async fetchBootstrapState(id) {
         const other = listening.get(id)
         if (other === undefined) throw new NetworkError('refused', 'nobody listens')
-        other.onCall?.({ brokerId, standing: network.standing } as Greeting)
+        other.onIncomingPeer?.({ brokerId, standing: network.standing } as Greeting)
         return other.standing
       },
     }
@@ -112,7 +112,7 @@ test('voters meet without a pause, though who is done stops listening', async ()
     const end = await bootstrapWithVoters('empty', {
       others: [1, 2, 3].filter(id => id !== brokerId),
       network,
-      note: () => new Promise(resolve => setImmediate(resolve)),
+      persistWaiting: () => new Promise(resolve => setImmediate(resolve)),
       // No pause ever ends.
       clock: { setTimer: () => ({ cancel() {} }) },
       log: silentLogger,

@@ -51,9 +51,9 @@ export interface BootstrapOptions {
    */
   readonly mayBootstrap?: boolean
   /** The network must already be listening. Its handshakes carry this voter's bootstrap state. */
-  readonly network: Pick<PeerHosts, 'standing' | 'onCall' | 'ask'>
+  readonly network: Pick<PeerHosts, 'standing' | 'onIncomingPeer' | 'fetchBootstrapState'>
   /** Persists this voter's bootstrap state as `waiting`. */
-  readonly note: () => Promise<void>
+  readonly persistWaiting: () => Promise<void>
   readonly clock: Pick<Clock, 'setTimer'>
   readonly log: Logger
   readonly signal: AbortSignal
@@ -68,7 +68,7 @@ export async function bootstrapWithVoters(
   first: Exclude<BootstrapState, 'started'>,
   meeting: BootstrapOptions,
 ): Promise<'start' | 'join'> {
-  const { others, network, note, clock, log, signal } = meeting
+  const { others, network, persistWaiting, clock, log, signal } = meeting
   const seen = new Map<number, BootstrapState | undefined>(others.map(id => [id, undefined]))
   const news = new Notifier(clock)
   let own = first
@@ -76,7 +76,7 @@ export async function bootstrapWithVoters(
     const next = nextStep(own, [...seen.values()])
     return next === 'note' && meeting.mayBootstrap === false ? 'ask' : next
   }
-  network.onCall = ({ brokerId, standing }) => {
+  network.onIncomingPeer = ({ brokerId, standing }) => {
     if (seen.has(brokerId)) seen.set(brokerId, standing)
     if (step() !== 'ask') news.notify()
   }
@@ -92,13 +92,13 @@ export async function bootstrapWithVoters(
       const next = step()
       if (next === 'start' || next === 'join') return next
       if (next === 'note') {
-        await note()
+        await persistWaiting()
         own = 'waiting'
         network.standing = own
       }
     }
   } finally {
-    network.onCall = undefined
+    network.onIncomingPeer = undefined
   }
 }
 
@@ -114,7 +114,7 @@ async function pollAll(
     others.map(async id => {
       const before = seen.get(id)
       try {
-        const standing = await network.ask(id, signal)
+        const standing = await network.fetchBootstrapState(id, signal)
         // While this poll was in flight, the voter may have sent a newer state in a poll of its
         // own. An `empty` response must not overwrite that state.
         if (seen.get(id) === before || standing !== 'empty') seen.set(id, standing)

@@ -43,7 +43,7 @@ export function variableOf(path: readonly string[]): string {
 /** Empty variables count as not set. Throws ConfigError that names the variable. */
 export function readEnvironment(variables: Variables): BrokerEnvironment {
   const own = Object.entries(variables).flatMap(([name, text = '']) => {
-    return text !== '' && isOwn(name, text) ? [{ name, text }] : []
+    return text !== '' && isBrokerVariable(name, text) ? [{ name, text }] : []
   })
   const settings = new Map(own.length === 0 ? [] : settingsIn(brokerFileSchema(), []))
   const values: Record<string, unknown> = {}
@@ -51,7 +51,8 @@ export function readEnvironment(variables: Variables): BrokerEnvironment {
     try {
       const direct = settingOf(name, settings)
       const plainName = name.replace(/_FILE$/, '')
-      const setting = direct ?? settingOf(plainName, settings) ?? unknown(plainName, settings)
+      const setting =
+        direct ?? settingOf(plainName, settings) ?? throwUnknownVariable(plainName, settings)
       if (direct === undefined && own.some(other => other.name === plainName))
         throw new ConfigError(`${plainName} is also set; set only one of the two variables`)
       setAt(
@@ -70,7 +71,7 @@ export function readEnvironment(variables: Variables): BrokerEnvironment {
   return { values, hostname: name === '' || isIP(name) !== 0 ? undefined : name }
 }
 
-function isOwn(name: string, text: string): boolean {
+function isBrokerVariable(name: string, text: string): boolean {
   const isLink = serviceLink.test(name) || (name.endsWith('_PORT') && /^[a-z]+:\/\//.test(text))
   return name.startsWith(prefix) && !isLink
 }
@@ -99,7 +100,7 @@ function configOf(name: string): string {
   return words.replaceAll(/_{1,3}/g, run => '._-'.charAt(run.length - 1))
 }
 
-function unknown(name: string, settings: ReadonlyMap<string, Setting>): never {
+function throwUnknownVariable(name: string, settings: ReadonlyMap<string, Setting>): never {
   // Throws an error that suggests the most similar config name.
   if (name.startsWith(configPrefix)) checkedConfig({ [configOf(name)]: '' })
   const problem = unknownName(name, [...settings.keys()], prefix)

@@ -17,7 +17,7 @@ import {
   brokerSchema,
   type TcpAddress,
 } from './broker-schema.ts'
-import { combined, labelOf } from './broker-sources.ts'
+import { combineSources, labelOf } from './broker-sources.ts'
 
 type PeerValues = NonNullable<BrokerValues['peers']>
 
@@ -61,7 +61,7 @@ export interface BrokerSources {
  * format.
  */
 export function brokerSettings(sources: BrokerSources): BrokerSettings {
-  const values = combined(sources)
+  const values = combineSources(sources)
   // Zod's JIT compilation does not pay off for a single parse.
   const parsed = brokerSchema.safeParse(values, { jitless: true })
   if (!parsed.success) {

@@ -10,7 +10,7 @@ import type { BrokerSources } from './broker-settings.ts'
 type Values = Readonly<Record<string, unknown>>
 
 /** Throws ConfigError. */
-export function combined(sources: BrokerSources): Values {
+export function combineSources(sources: BrokerSources): Values {
   const { file = {}, environment, options = {} } = sources
   const layers = [file, environment?.values ?? {}, options].map(withoutAlias)
   const values = layers.reduce(merged, {})

@@ -155,8 +155,8 @@ export class HostBroker {
     const { brokerId, clusterId, dataDirectory, voters, mayBootstrap = true } = this.#settings
     const [network, log] = [this.#network, this.#log]
     const others = [...voters.keys()].filter(id => id !== brokerId)
-    const note = (): Promise<void> => markFirstStart(dataDirectory)
-    const options = { others, mayBootstrap, network, note, clock: nodeClock, log, signal }
+    const persistWaiting = (): Promise<void> => markFirstStart(dataDirectory)
+    const options = { others, mayBootstrap, network, persistWaiting, clock: nodeClock, log, signal }
     const end = await bootstrapWithVoters(own, options).finally(() => listener.close())
     if (end === 'join') {
       log.warn('the data directory is empty but the cluster exists: rejoining as a new replica')

@@ -48,7 +48,7 @@ export interface PeerHostsOptions {
 const greetingTimeoutMs = 5_000
 
 /** Minimum interval between log lines about rejected connections, in ms. */
-const refusalPauseMs = 10_000
+const rejectionLogIntervalMs = 10_000
 
 /** Limits how many addresses are learned from handshakes; no cluster has this many brokers. */
 const maxLearned = 10_000
@@ -66,7 +66,7 @@ export class PeerHosts implements Network {
   /** Addresses that peers announced in the handshake. Removed when a connection fails. */
   readonly #learned = new Map<number, Address>()
   readonly #refusals: LogThrottle
-  readonly #failedCalls: LogThrottle
+  readonly #connectFailureLog: LogThrottle
   readonly #problems = new Map<number, string>()
   #onClient: ((stream: ByteStream) => void) | undefined
   /**
@@ -76,12 +76,12 @@ export class PeerHosts implements Network {
   #expectedUntilMs: number | undefined = Number.NEGATIVE_INFINITY
   standing: BootstrapState = 'started'
   /** Called for every accepted incoming connection. */
-  onCall: ((greeting: Greeting) => void) | undefined
+  onIncomingPeer: ((greeting: Greeting) => void) | undefined
 
   constructor(options: PeerHostsOptions) {
     this.#options = options
-    this.#refusals = new LogThrottle(options.clock, refusalPauseMs)
-    this.#failedCalls = new LogThrottle(options.clock, refusalPauseMs)
+    this.#refusals = new LogThrottle(options.clock, rejectionLogIntervalMs)
+    this.#connectFailureLog = new LogThrottle(options.clock, rejectionLogIntervalMs)
   }
 
   /**
@@ -111,10 +111,10 @@ export class PeerHosts implements Network {
   async listen(_self: Address, onStream: (stream: ByteStream) => void): Promise<Listener> {
     const { sockets, listen, log } = this.#options
     return sockets.listen(listen, stream => {
-      this.#greeting(stream).then(
+      this.#receiveGreeting(stream).then(
         greeting => {
           stream.write([this.#ownGreeting()])
-          const foreign = this.#foreign(greeting, stream)
+          const foreign = this.#identityError(greeting, stream)
           if (foreign === undefined && greeting.isClient) {
             if (this.#onClient === undefined) stream.end()
             else this.#onClient(stream)
@@ -122,7 +122,7 @@ export class PeerHosts implements Network {
           }
           if (foreign === undefined) {
             this.#learn(greeting)
-            this.onCall?.(greeting)
+            this.onIncomingPeer?.(greeting)
             onStream(stream)
             return
           }
@@ -161,7 +161,7 @@ export class PeerHosts implements Network {
     const untilMs = this.#expectedUntilMs
     for (;;) {
       try {
-        const { stream, greeting } = await this.#call(address, signal)
+        const { stream, greeting } = await this.#connectToBroker(address, signal)
         if (greeting.standing === 'started' || clock.monotonicMs() >= untilMs) return stream
         // The peer is still bootstrapping and closes the connection after the handshake.
         stream.destroy()
@@ -174,13 +174,13 @@ export class PeerHosts implements Network {
   }
 
   /** Fetches another broker's bootstrap state. Rejects with NetworkError if it is unreachable. */
-  async ask(brokerId: number, signal?: AbortSignal): Promise<BootstrapState> {
-    const { stream, greeting } = await this.#call({ kind: 'peer', brokerId }, signal)
+  async fetchBootstrapState(brokerId: number, signal?: AbortSignal): Promise<BootstrapState> {
+    const { stream, greeting } = await this.#connectToBroker({ kind: 'peer', brokerId }, signal)
     stream.destroy()
     return greeting.standing
   }
 
-  async #call(
+  async #connectToBroker(
     address: Address,
     signal: AbortSignal | undefined,
   ): Promise<{ readonly stream: ByteStream; readonly greeting: Greeting }> {
@@ -212,25 +212,25 @@ export class PeerHosts implements Network {
     signal: AbortSignal | undefined,
   ): Promise<{ readonly stream: ByteStream; readonly greeting: Greeting }> {
     const stream = await this.#options.sockets.connect(address, signal).catch((error: unknown) => {
-      if (error instanceof NetworkError && error.code === 'tls') this.#warnOfCall(error)
+      if (error instanceof NetworkError && error.code === 'tls') this.#logConnectFailure(error)
       throw error
     })
-    const greeted = this.#greeting(stream, signal)
+    const greeted = this.#receiveGreeting(stream, signal)
     stream.write([this.#ownGreeting(isClient)])
     const greeting = await greeted.catch((error: unknown) => {
       stream.destroy()
       throw error
     })
-    const foreign = this.#foreign(greeting, stream)
+    const foreign = this.#identityError(greeting, stream)
     if (foreign === undefined) return { stream, greeting }
     stream.destroy()
-    this.#warnOfCall(foreign)
+    this.#logConnectFailure(foreign)
     throw foreign
   }
 
-  #warnOfCall(error: NetworkError): void {
+  #logConnectFailure(error: NetworkError): void {
     const { log } = this.#options
-    this.#failedCalls.log(others => log.warn('cannot connect to a broker', { error, others }))
+    this.#connectFailureLog.log(others => log.warn('cannot connect to a broker', { error, others }))
   }
 
   #find(brokerId: number): Address | undefined {
@@ -238,7 +238,7 @@ export class PeerHosts implements Network {
     return this.#learned.get(brokerId) ?? registered(brokerId) ?? contacts.get(brokerId)
   }
 
-  #foreign(
+  #identityError(
     { clusterId, brokerId }: Greeting,
     { remoteAddress: from, certificateName, certificateAlias }: ByteStream,
   ): NetworkError | undefined {
@@ -264,7 +264,7 @@ export class PeerHosts implements Network {
   }
 
   /** Reads the peer's first frame. The peer sends nothing more until it gets a response. */
-  #greeting(stream: ByteStream, signal?: AbortSignal): Promise<Greeting> {
+  #receiveGreeting(stream: ByteStream, signal?: AbortSignal): Promise<Greeting> {
     const { clock } = this.#options
     const frames = new FrameReader({ maxFrameBytes: maxGreetingBytes })
     const { promise, resolve, reject } = Promise.withResolvers<Greeting>()

@@ -37,7 +37,7 @@ async function pair(listener: object, caller: object, lookup?: LookupFunction) {
   listeners.push(listening, await one.network.clients.listen(self, () => accepted.push('client')))
   const address = listening.address as Address & { kind: 'tcp' }
   const two = await open(2, caller, address.port, lookup)
-  return { one, two, accepted, address, call: () => two.network.ask(1) }
+  return { one, two, accepted, address, call: () => two.network.fetchBootstrapState(1) }
 }
 
 test.each([

@@ -20,7 +20,7 @@ const suite = {
 } as const
 
 /** Minimum interval between log lines about rejected connections, in ms. */
-const refusalPauseMs = 10_000
+const rejectionLogIntervalMs = 10_000
 
 /** `secrets` lists the preferred secret first. */
 export function peerSecretNetwork(
@@ -31,7 +31,7 @@ export function peerSecretNetwork(
   const keys = new Map(
     secrets.map(secret => [derived(secret, 'id', 8).toString('hex'), derived(secret, 'key', 32)]),
   )
-  const refusals = new LogThrottle(nodeClock, refusalPauseMs)
+  const refusals = new LogThrottle(nodeClock, rejectionLogIntervalMs)
   const keyOfCaller = ({ remoteAddress: remote }: TLSSocket, identity: string): Buffer | null => {
     const key = keys.get(identity)
     if (key !== undefined) return key

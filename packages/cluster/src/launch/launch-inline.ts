@@ -8,7 +8,7 @@ import { MovableClock } from '../faults/movable-clock.ts'
 import { NodeFaults } from '../faults/node-faults.ts'
 import { nodeReport } from '../metrics/node-report.ts'
 import type { NodeOptions } from '../node/node-options.ts'
-import { handOverMs, nodeLogger, openNode, portsOf } from '../node/open-node.ts'
+import { leadershipTransferTimeoutMs, nodeLogger, openNode, portsOf } from '../node/open-node.ts'
 import type { Launcher, NodeEvents, NodeHandle } from './launcher.ts'
 import { flushLimitMs } from './remote-node.ts'
 import { waitForEnd } from './wait-for-end.ts'
@@ -61,8 +61,8 @@ export class InlineLauncher implements Launcher {
       brokerId,
       ports: portsOf(opened),
       stop: how => {
-        const limitMs = handOverMs(how) + (this.#endLimitMs ?? flushLimitMs)
-        return waitForEnd(opened.stop(handOverMs(how)), limitMs, log)
+        const limitMs = leadershipTransferTimeoutMs(how) + (this.#endLimitMs ?? flushLimitMs)
+        return waitForEnd(opened.stop(leadershipTransferTimeoutMs(how)), limitMs, log)
       },
       kill: () => end(opened),
       report: async () => nodeReport(opened),
@@ -87,12 +87,12 @@ export class InlineLauncher implements Launcher {
       memory = new MemoryEngine()
       this.#memories.set(brokerId, memory)
     }
-    return outliving(memory)
+    return withDataKeptOnClose(memory)
   }
 }
 
 /** Wraps the engine so that its data survives when the broker closes it. */
-function outliving(engine: MemoryEngine): StorageEngine {
+function withDataKeptOnClose(engine: MemoryEngine): StorageEngine {
   const opened: Environment[] = []
   return {
     durability: engine.durability,

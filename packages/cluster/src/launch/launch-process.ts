@@ -10,7 +10,7 @@ import type { NodeOptions } from '../node/node-options.ts'
 import { brokerSockets } from './broker-sockets.ts'
 import type { ProcessData } from './control-messages.ts'
 import type { Launcher, NodeEvents, NodeHandle } from './launcher.ts'
-import { ProcessBody } from './process-body.ts'
+import { ProcessHost } from './process-host.ts'
 import { RemoteNode } from './remote-node.ts'
 
 /**
@@ -62,7 +62,7 @@ export class ProcessLauncher implements Launcher {
       serialization: 'advanced',
     })
     const data: ProcessData = { options, socketDirectory: this.socketDirectory }
-    const node = new RemoteNode(brokerId, new ProcessBody(child), events, nodeClock)
+    const node = new RemoteNode(brokerId, new ProcessHost(child), events, nodeClock)
     if (child.connected) child.send(data, () => undefined)
     try {
       await node.started

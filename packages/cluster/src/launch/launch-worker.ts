@@ -6,7 +6,7 @@ import type { NodeOptions } from '../node/node-options.ts'
 import type { ThreadData } from './control-messages.ts'
 import type { Launcher, NodeEvents, NodeHandle } from './launcher.ts'
 import { RemoteNode } from './remote-node.ts'
-import { ThreadBody } from './thread-body.ts'
+import { ThreadHost } from './thread-host.ts'
 
 export function threadEntry(): URL {
   return siblingUrl('./thread-main', import.meta.url)
@@ -28,7 +28,7 @@ export class WorkerLauncher implements Launcher {
       transferList: [peers, clients],
       name: `klamm broker ${brokerId}`,
     })
-    const body = new ThreadBody(worker, nodeClock)
+    const body = new ThreadHost(worker, nodeClock)
     const node = new RemoteNode(brokerId, body, events, nodeClock)
     try {
       await node.started

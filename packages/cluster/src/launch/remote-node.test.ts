@@ -3,7 +3,7 @@
 import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { reportWith } from '../metrics/testing/reports.ts'
-import { handOverMs } from '../node/open-node.ts'
+import { leadershipTransferTimeoutMs } from '../node/open-node.ts'
 import type { ToNode } from './control-messages.ts'
 import { flushLimitMs, type NodeHost, RemoteNode } from './remote-node.ts'
 
@@ -54,7 +54,7 @@ function started() {
 test.each(['alone', 'all'] as const)('a node that does not stop is killed (%s)', async how => {
   const { clock, body, failures, node } = started()
   const stopped = node.stop(how)
-  clock.advance(handOverMs(how) + flushLimitMs - 1)
+  clock.advance(leadershipTransferTimeoutMs(how) + flushLimitMs - 1)
   await Promise.resolve()
   expect(body.log).toEqual(['resumed', { kind: 'stop', how }])
   clock.advance(1)

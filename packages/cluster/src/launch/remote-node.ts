@@ -3,7 +3,7 @@
 import { type Clock, ConfigError } from '@klamm/base/env'
 import type { NodeFaultList } from '../faults/fault.ts'
 import type { NodeReport } from '../metrics/node-report.ts'
-import { handOverMs } from '../node/open-node.ts'
+import { leadershipTransferTimeoutMs } from '../node/open-node.ts'
 import type { FromNode, ToNode } from './control-messages.ts'
 import type { NodeEvents, NodeHandle, StopKind } from './launcher.ts'
 
@@ -34,7 +34,7 @@ export const flushLimitMs = 20_000
 export class RemoteNode implements NodeHandle {
   readonly brokerId: number
   readonly started: Promise<void>
-  readonly #body: NodeHost
+  readonly #host: NodeHost
   readonly #clock: Clock
   readonly #ready = Promise.withResolvers<void>()
   readonly #stopped = Promise.withResolvers<void>()
@@ -42,14 +42,14 @@ export class RemoteNode implements NodeHandle {
   /** The pending report request, shared by concurrent callers. */
   #report: PromiseWithResolvers<NodeReport> | undefined
   /** The `setFaults` calls that await an acknowledgement, in order. */
-  readonly #faulty: (() => void)[] = []
+  readonly #pendingFaultAcks: (() => void)[] = []
   /** Set once the exit is expected, so that it is not reported as a failure. */
-  #isEnding = false
-  #hasEnded = false
+  #isExitExpected = false
+  #hasExited = false
 
   constructor(brokerId: number, body: NodeHost, events: NodeEvents, clock: Clock) {
     this.brokerId = brokerId
-    this.#body = body
+    this.#host = body
     this.#clock = clock
     const { promise: started, resolve, reject } = Promise.withResolvers<void>()
     this.started = started
@@ -57,10 +57,10 @@ export class RemoteNode implements NodeHandle {
     const failed = (error: Error): void => {
       reject(error)
       this.#ready.reject(error)
-      if (this.#isEnding) return
-      this.#isEnding = true
+      if (this.#isExitExpected) return
+      this.#isExitExpected = true
       // Kill the failed node first, so that its port and directory are free for a restart.
-      void this.#body.kill().then(() => events.onFailure(brokerId, error))
+      void this.#host.kill().then(() => events.onFailure(brokerId, error))
     }
     const onMessage = (message: FromNode): void => {
       switch (message.kind) {
@@ -79,13 +79,13 @@ export class RemoteNode implements NodeHandle {
           this.#report = undefined
           break
         case 'faulty':
-          this.#faulty.shift()?.()
+          this.#pendingFaultAcks.shift()?.()
           break
         case 'stopped':
           this.#stopped.resolve()
           break
         case 'notStarted': {
-          this.#isEnding = true
+          this.#isExitExpected = true
           const { message: text, operator } = message
           reject(operator ? new ConfigError(text) : new Error(`broker ${brokerId}: ${text}`))
           break
@@ -98,9 +98,9 @@ export class RemoteNode implements NodeHandle {
       failed(reason)
       const ended = new Error(`broker ${brokerId} has exited`)
       this.#ready.reject(ended)
-      this.#hasEnded = true
+      this.#hasExited = true
       this.#report?.reject(ended)
-      for (const resolve of this.#faulty.splice(0)) resolve()
+      for (const resolve of this.#pendingFaultAcks.splice(0)) resolve()
       this.#stopped.resolve()
     }
     body.handle({ onMessage, onExit })
@@ -115,47 +115,47 @@ export class RemoteNode implements NodeHandle {
   }
 
   report(): Promise<NodeReport> {
-    if (this.#hasEnded) return Promise.reject(new Error(`broker ${this.brokerId} has exited`))
+    if (this.#hasExited) return Promise.reject(new Error(`broker ${this.brokerId} has exited`))
     if (this.#report === undefined) {
       this.#report = Promise.withResolvers()
-      this.#body.send({ kind: 'report' })
+      this.#host.send({ kind: 'report' })
     }
     return this.#report.promise
   }
 
   setFaults(faults: NodeFaultList): Promise<void> {
-    if (this.#hasEnded) return Promise.resolve()
+    if (this.#hasExited) return Promise.resolve()
     return new Promise(resolve => {
-      this.#faulty.push(resolve)
-      this.#body.send({ kind: 'faults', faults })
+      this.#pendingFaultAcks.push(resolve)
+      this.#host.send({ kind: 'faults', faults })
     })
   }
 
   async stop(how: StopKind): Promise<void> {
-    this.#isEnding = true
+    this.#isExitExpected = true
     // Resume first, because a paused node cannot receive the stop message.
-    this.#body.resume()
-    this.#body.send({ kind: 'stop', how })
+    this.#host.resume()
+    this.#host.send({ kind: 'stop', how })
     let hasStopped = true
-    const timer = this.#clock.setTimer(handOverMs(how) + flushLimitMs, () => {
+    const timer = this.#clock.setTimer(leadershipTransferTimeoutMs(how) + flushLimitMs, () => {
       hasStopped = false
       this.#stopped.resolve()
     })
     await this.#stopped.promise
     timer.cancel()
-    await (hasStopped ? this.#body.end() : this.#body.kill())
+    await (hasStopped ? this.#host.end() : this.#host.kill())
   }
 
   async kill(): Promise<void> {
-    this.#isEnding = true
-    await this.#body.kill()
+    this.#isExitExpected = true
+    await this.#host.kill()
   }
 
   pause(): void {
-    this.#body.pause()
+    this.#host.pause()
   }
 
   resume(): void {
-    this.#body.resume()
+    this.#host.resume()
   }
 }

@@ -7,7 +7,7 @@ import { NodeFaults } from '../faults/node-faults.ts'
 import { nodeReport } from '../metrics/node-report.ts'
 import type { NodeOptions } from '../node/node-options.ts'
 import {
-  handOverMs,
+  leadershipTransferTimeoutMs,
   nodeLogger,
   openNode,
   type ProcessNetworks,
@@ -32,7 +32,7 @@ export interface NodeParent {
  * cluster at a time, so if the lock is held, the holder is an orphaned broker whose parent was
  * killed. Such a broker shuts down gracefully and releases the lock within this time.
  */
-const leftOverMs = 30_000
+const directoryLockTimeoutMs = 30_000
 
 export async function runNode(
   parent: NodeParent,
@@ -43,7 +43,14 @@ export async function runNode(
   const faults = new NodeFaults(networks.peers, nodeClock)
   const { peers, intercept, disk } = faults
   const log = nodeLogger(options, options.forwardsLog ? parent.log : undefined)
-  const surroundings = { ...networks, log, peers, intercept, disk, lockTimeoutMs: leftOverMs }
+  const surroundings = {
+    ...networks,
+    log,
+    peers,
+    intercept,
+    disk,
+    lockTimeoutMs: directoryLockTimeoutMs,
+  }
   const broker = await openNode(options, surroundings, failed).catch((error: unknown) => {
     const operator = error instanceof ConfigError
     parent.post({ kind: 'notStarted', message: textOf(error), operator })
@@ -61,7 +68,7 @@ export async function runNode(
   const stop = async (how: StopKind): Promise<void> => {
     if (isStopping) return
     isStopping = true
-    await broker.stop(handOverMs(how)).catch(failed)
+    await broker.stop(leadershipTransferTimeoutMs(how)).catch(failed)
     parent.post({ kind: 'stopped' })
     parent.leave()
   }

@@ -38,7 +38,7 @@ function countLed(help: string, isCounted: (leads: LeadershipReport) => boolean)
 }
 
 /** Only the active controller reports the value, so that sums over all brokers are correct. */
-function ofController(help: string, value: (report: NodeReport) => number): Metric {
+function controllerGauge(help: string, value: (report: NodeReport) => number): Metric {
   return perBroker('gauge', help, report => (report.isActiveController ? value(report) : 0))
 }
 
@@ -141,15 +141,15 @@ const replication: Metrics = {
 }
 
 const controller: Metrics = {
-  kafka_controller_kafkacontroller_activecontrollercount: ofController(
+  kafka_controller_kafkacontroller_activecontrollercount: controllerGauge(
     '1 on the active controller',
     () => 1,
   ),
-  kafka_controller_kafkacontroller_offlinepartitionscount: ofController(
+  kafka_controller_kafkacontroller_offlinepartitionscount: controllerGauge(
     'Partitions without a leader; reported by the active controller only',
     ({ cluster }) => cluster.offline.count,
   ),
-  kafka_controller_kafkacontroller_activebrokercount: ofController(
+  kafka_controller_kafkacontroller_activebrokercount: controllerGauge(
     'Unfenced brokers; reported by the active controller only',
     ({ cluster }) => cluster.brokers.filter(({ isServing }) => isServing).length,
   ),
@@ -158,7 +158,7 @@ const controller: Metrics = {
     'Unclean leader elections won by the broker; acknowledged records may be lost',
     ({ uncleanElections }) => uncleanElections,
   ),
-  kafka_controller_kafkacontroller_fencedbrokercount: ofController(
+  kafka_controller_kafkacontroller_fencedbrokercount: controllerGauge(
     'Registered brokers that are fenced; reported by the active controller only',
     ({ cluster }) => cluster.brokers.filter(({ isServing }) => !isServing).length,
   ),

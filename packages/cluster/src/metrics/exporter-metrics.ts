@@ -6,14 +6,17 @@ import type { GroupReport, LeadershipReport, ReplicaReport } from '@klamm/broker
 import { type Metric, type Metrics, oncePerScrape, type Sample } from './metric.ts'
 import type { NodeReport } from './node-report.ts'
 
-interface Led {
+interface LeaderPartition {
   readonly labels: { readonly topic: string; readonly partition: number }
   readonly log: ReplicaReport['log']
   readonly leads: LeadershipReport
   readonly leaderId: number
 }
 
-function ofPartitions(help: string, value: (partition: Led) => number | undefined): Metric {
+function partitionGauge(
+  help: string,
+  value: (partition: LeaderPartition) => number | undefined,
+): Metric {
   const samples = (reports: readonly NodeReport[]): Sample[] => {
     const found: Sample[] = []
     for (const partition of ledPartitions(reports)) {
@@ -26,8 +29,8 @@ function ofPartitions(help: string, value: (partition: Led) => number | undefine
 }
 
 /** One entry per partition. If two brokers claim leadership, the higher high watermark wins. */
-const ledPartitions = oncePerScrape((reports): readonly Led[] => {
-  const led = new Map<string, Led>()
+const ledPartitions = oncePerScrape((reports): readonly LeaderPartition[] => {
+  const led = new Map<string, LeaderPartition>()
   for (const { brokerId: leaderId, replicas } of reports) {
     for (const { topic, partition, log, leads } of replicas) {
       if (leads === undefined) continue
@@ -44,7 +47,7 @@ const ledPartitions = oncePerScrape((reports): readonly Led[] => {
  * A cluster-wide gauge. Only the active controller reports it; otherwise a sum over all brokers
  * would count the value several times.
  */
-function ofCluster(
+function clusterGauge(
   help: string,
   samples: (cluster: NodeReport['cluster']) => readonly Sample[],
 ): Metric {
@@ -90,7 +93,10 @@ const committed = oncePerScrape((reports): readonly Committed[] => {
   )
 })
 
-function ofGroups(help: string, value: (committed: Committed) => number | undefined): Metric {
+function groupOffsetGauge(
+  help: string,
+  value: (committed: Committed) => number | undefined,
+): Metric {
   const samples = (reports: readonly NodeReport[]): Sample[] =>
     committed(reports).flatMap(each => {
       const found = value(each)
@@ -116,36 +122,39 @@ function summed(help: string, value: (committed: Committed) => number | undefine
 }
 
 export const exporterMetrics: Metrics = {
-  kafka_brokers: ofCluster('Unfenced brokers', ({ brokers }) => {
+  kafka_brokers: clusterGauge('Unfenced brokers', ({ brokers }) => {
     return [{ labels: {}, value: brokers.filter(({ isServing }) => isServing).length }]
   }),
-  kafka_topic_partitions: ofCluster('Partitions of the topic', ({ topics }) =>
+  kafka_topic_partitions: clusterGauge('Partitions of the topic', ({ topics }) =>
     topics.map(({ topic, partitions }) => ({ labels: { topic }, value: partitions })),
   ),
-  kafka_topic_partition_current_offset: ofPartitions(
+  kafka_topic_partition_current_offset: partitionGauge(
     'High watermark of the partition',
     ({ log }) => log?.highWatermark,
   ),
-  kafka_topic_partition_oldest_offset: ofPartitions(
+  kafka_topic_partition_oldest_offset: partitionGauge(
     'Log start offset of the partition',
     ({ log }) => log?.logStartOffset,
   ),
-  kafka_topic_partition_leader: ofPartitions('Broker id of the leader', ({ leaderId }) => leaderId),
-  kafka_topic_partition_leader_is_preferred: ofPartitions(
+  kafka_topic_partition_leader: partitionGauge(
+    'Broker id of the leader',
+    ({ leaderId }) => leaderId,
+  ),
+  kafka_topic_partition_leader_is_preferred: partitionGauge(
     '1 when the preferred replica is the leader of the partition',
     ({ leads }) => Number(leads.isPreferred),
   ),
-  kafka_topic_partition_replicas: ofPartitions('Replicas', ({ leads }) => leads.replicas),
-  kafka_topic_partition_in_sync_replica: ofPartitions(
+  kafka_topic_partition_replicas: partitionGauge('Replicas', ({ leads }) => leads.replicas),
+  kafka_topic_partition_in_sync_replica: partitionGauge(
     'Number of in-sync replicas of the partition',
     ({ leads }) => leads.inSync,
   ),
-  kafka_topic_partition_under_replicated_partition: ofPartitions(
+  kafka_topic_partition_under_replicated_partition: partitionGauge(
     '1 when the partition is under-replicated',
     ({ leads }) => Number(leads.inSync < leads.replicas),
   ),
-  kafka_consumergroup_current_offset: ofGroups('Committed offset', ({ offset }) => offset),
-  kafka_consumergroup_lag: ofGroups('Consumer lag, in records', ({ lag }) => lag),
+  kafka_consumergroup_current_offset: groupOffsetGauge('Committed offset', ({ offset }) => offset),
+  kafka_consumergroup_lag: groupOffsetGauge('Consumer lag, in records', ({ lag }) => lag),
   kafka_consumergroup_current_offset_sum: summed('Committed offsets', ({ offset }) => offset),
   kafka_consumergroup_lag_sum: summed('Consumer lag summed over the partitions', ({ lag }) => lag),
   klamm_consumergroup_state: {

@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { clusterHealth } from './health.ts'
-import { answerTo } from './routes.ts'
+import { responseFor } from './routes.ts'
 import { reportWith, stateOf } from './testing/reports.ts'
 
 const none = { count: 0, examples: [] }
@@ -72,12 +72,12 @@ test('readiness names who has to be waited for, and with verbose everybody', asy
     'broker 3: it does not respond\n' +
     'not ready\n'
   const ask = async () => states
-  expect(await answerTo('/readyz', ask)).toMatchObject({ status: 503, body: waiting })
-  expect(await answerTo('/readyz?verbose', ask)).toMatchObject({
+  expect(await responseFor('/readyz', ask)).toMatchObject({ status: 503, body: waiting })
+  expect(await responseFor('/readyz?verbose', ask)).toMatchObject({
     status: 503,
     body: `broker 1: ready\n${waiting}`,
   })
-  expect(await answerTo('/readyz', async () => states.slice(0, 1))).toMatchObject({
+  expect(await responseFor('/readyz', async () => states.slice(0, 1))).toMatchObject({
     status: 200,
     body: 'ready\n',
   })

@@ -7,7 +7,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import { type AddressInfo, isIP } from 'node:net'
 import { ConfigError } from '@klamm/base/env'
 import { nodeModule, tcpListenOptions } from '@klamm/base/node'
-import { answerTo, type RequestStates } from './routes.ts'
+import { type RequestStates, responseFor } from './routes.ts'
 
 /** The conventional port of metrics exporters for Kafka brokers. */
 export const defaultPort = 9404
@@ -92,12 +92,12 @@ async function respond(
     response.writeHead(405, { allow: 'GET, HEAD' }).end()
     return
   }
-  if (!isOwnName(headers.host, response.socket?.localAddress)) {
+  if (!isAllowedHostHeader(headers.host, response.socket?.localAddress)) {
     response.writeHead(421).end()
     return
   }
   try {
-    const { status, type, body } = await answerTo(url, states)
+    const { status, type, body } = await responseFor(url, states)
     response.writeHead(status, { 'content-type': type, 'cache-control': 'no-store' })
     response.end(method === 'HEAD' ? undefined : body)
   } catch (error) {
@@ -110,7 +110,7 @@ async function respond(
  * read endpoints that are meant for local programs. The page cannot choose the Host header, so on a
  * loopback connection only `localhost` or an IP address is accepted in that header.
  */
-function isOwnName(host: string | undefined, localAddress: string | undefined): boolean {
+function isAllowedHostHeader(host: string | undefined, localAddress: string | undefined): boolean {
   const isLoopback = localAddress === '::1' || /^(::ffff:)?127\./.test(localAddress ?? '')
   if (!isLoopback || host === undefined) return true
   const name = host.replace(/:\d+$/, '')

@@ -8,7 +8,7 @@ import {
   type NodeState,
 } from './health.ts'
 
-export interface Answer {
+export interface HttpResponse {
   readonly status: number
   readonly type: string
   readonly body: string
@@ -27,7 +27,7 @@ export type RequestStates = () => Promise<readonly NodeState[]>
 export const paths = ['/metrics', '/livez', '/readyz', '/healthz'] as const
 
 /** `target` is the request's path and query string. */
-export async function answerTo(target: string, states: RequestStates): Promise<Answer> {
+export async function responseFor(target: string, states: RequestStates): Promise<HttpResponse> {
   const { pathname, searchParams } = new URL(target, 'http://localhost')
   switch (pathname) {
     case '/metrics': {
@@ -57,7 +57,7 @@ export async function answerTo(target: string, states: RequestStates): Promise<A
   }
 }
 
-function readiness(brokers: readonly BrokerHealth[], isVerbose: boolean): Answer {
+function readiness(brokers: readonly BrokerHealth[], isVerbose: boolean): HttpResponse {
   const waiting = brokers.filter(({ reasons }) => reasons.length > 0)
   const shown = isVerbose ? brokers : waiting
   const lines = shown.map(({ brokerId, reasons }) => {
@@ -67,6 +67,6 @@ function readiness(brokers: readonly BrokerHealth[], isVerbose: boolean): Answer
   return text(isReady ? 200 : 503, `${lines.join('')}${isReady ? 'ready' : 'not ready'}\n`)
 }
 
-function text(status: number, body: string): Answer {
+function text(status: number, body: string): HttpResponse {
   return { status, type: 'text/plain; charset=utf-8', body }
 }

@@ -85,7 +85,7 @@ export async function movePartitions(
 ): Promise<void> {
   const stuck = await withoutLeader(admin, moves)
   const isStuck = new Set(stuck)
-  await moveLed(
+  await moveOnlinePartitions(
     admin,
     moves.filter(move => !isStuck.has(move)),
     options,
@@ -109,7 +109,7 @@ async function withoutLeader(
   return moves.filter(({ topic, partition }) => found.get(topic)?.[partition]?.leaderId === -1)
 }
 
-async function moveLed(
+async function moveOnlinePartitions(
   admin: Admin,
   moves: readonly PlacedPartition[],
   { onMoved, throttle }: MoveOptions,

@@ -54,7 +54,7 @@ class Plan {
   /** The target replicas, in the order of `#partitions`. */
   readonly #targets: number[][]
   /** For each partition, whether it stays unchanged because one of its brokers is offline. */
-  readonly #waits: readonly boolean[]
+  readonly #isDeferred: readonly boolean[]
 
   constructor(
     loads: ReadonlyMap<number, BrokerLoad>,
@@ -64,7 +64,7 @@ class Plan {
     this.#loads = loads
     this.#partitions = partitions
     this.#targets = partitions.map(({ replicas }) => [...replicas])
-    this.#waits = partitions.map(({ replicas }) => {
+    this.#isDeferred = partitions.map(({ replicas }) => {
       return (
         replicas.some(id => away.has(id)) && replicas.every(id => loads.has(id) || away.has(id))
       )
@@ -78,7 +78,7 @@ class Plan {
   /** Replaces each replica on an excluded broker, keeping its position in the replica list. */
   replaceAbsent(): void {
     this.#targets.forEach((replicas, index) => {
-      if (this.#waits[index] === true) return
+      if (this.#isDeferred[index] === true) return
       replicas.forEach((id, place) => {
         if (this.#loads.has(id)) return
         const candidates = [...this.#loads.values()].filter(load => !replicas.includes(load.id))
@@ -88,7 +88,7 @@ class Plan {
         const [best] = candidates.sort(
           (a, b) => beside(a) - beside(b) || a.replicas - b.replicas || a.id - b.id,
         )
-        if (best === undefined) throw tooFew(this.#partitions[index], this.#loads.size)
+        if (best === undefined) throw tooFewBrokersError(this.#partitions[index], this.#loads.size)
         this.#replace(index, place, best.id)
       })
     })
@@ -134,7 +134,7 @@ class Plan {
     for (let index = 0; index < this.#targets.length; index++) {
       const replicas = this.#targets[index] ?? []
       const place = replicas.indexOf(from.id)
-      if (place < 0 || this.#waits[index] === true || replicas.includes(to.id)) continue
+      if (place < 0 || this.#isDeferred[index] === true || replicas.includes(to.id)) continue
       if (this.#zones(replicas.with(place, to.id)) >= this.#zones(replicas)) return { index, place }
     }
     return undefined
@@ -143,7 +143,7 @@ class Plan {
   #moveOneLeader(): boolean {
     let best: { index: number; place: number; gain: number } | undefined
     this.#targets.forEach((replicas, index) => {
-      if (this.#waits[index] === true) return
+      if (this.#isDeferred[index] === true) return
       const leader = this.#loads.get(replicas[0] ?? -1)
       replicas.forEach((id, place) => {
         const gain = (leader?.leaders ?? 0) - (this.#loads.get(id)?.leaders ?? 0)
@@ -191,7 +191,10 @@ class Plan {
   }
 }
 
-function tooFew(partition: PlacedPartition | undefined, brokerCount: number): ConfigError {
+function tooFewBrokersError(
+  partition: PlacedPartition | undefined,
+  brokerCount: number,
+): ConfigError {
   const { topic, replicas } = partition ?? { topic: '', replicas: [] }
   const brokers = `${brokerCount} broker${brokerCount === 1 ? '' : 's'}`
   return new ConfigError(

@@ -36,7 +36,7 @@ export async function throttleMoves(
       }),
     ],
   })
-  return { [Symbol.asyncDispose]: () => lift(admin, [...partitionsOf.keys()]) }
+  return { [Symbol.asyncDispose]: () => removeThrottleConfigs(admin, [...partitionsOf.keys()]) }
 }
 
 /** Removes throttles that an interrupted program left behind. Resolves with the affected topics. */
@@ -50,12 +50,12 @@ export async function liftThrottles(admin: Admin): Promise<readonly string[]> {
     return [...configs.values()].some(({ isDefault }) => !isDefault)
   })
   const topics = throttled.map(({ name }) => name)
-  await lift(admin, topics)
+  await removeThrottleConfigs(admin, topics)
   return topics
 }
 
 /** Ignores topics that were deleted in the meantime. */
-async function lift(admin: Admin, topics: readonly string[]): Promise<void> {
+async function removeThrottleConfigs(admin: Admin, topics: readonly string[]): Promise<void> {
   const resources: ConfigsToAlter[] = [
     { type: 'broker', name: '', configs: valuesOf(rateOf, () => null) },
     ...topics.map((name): ConfigsToAlter => {

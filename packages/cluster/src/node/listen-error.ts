@@ -9,20 +9,20 @@ import { ConfigError, NetworkError } from '@klamm/base/env'
  */
 export function listenError(error: unknown): unknown {
   if (!(error instanceof NetworkError)) return error
-  const place = placeOf(error.cause)
+  const place = listenAddressOf(error.cause)
   if (place === undefined) {
     return error.code === 'addressInUse' ? new ConfigError(error.message, { cause: error }) : error
   }
   return new ConfigError(problemAt(place, error), { cause: error })
 }
 
-interface Place {
+interface ListenAddress {
   readonly host: string
   readonly port: number
 }
 
 /** The address in Node's error for a failed `listen`. */
-function placeOf(cause: unknown): Place | undefined {
+function listenAddressOf(cause: unknown): ListenAddress | undefined {
   if (!(cause instanceof Error && 'syscall' in cause && cause.syscall === 'listen'))
     return undefined
   if (!('address' in cause && 'port' in cause)) return undefined
@@ -32,7 +32,7 @@ function placeOf(cause: unknown): Place | undefined {
     : undefined
 }
 
-function problemAt({ host, port }: Place, { code, message }: NetworkError): string {
+function problemAt({ host, port }: ListenAddress, { code, message }: NetworkError): string {
   switch (code) {
     case 'addressInUse':
       return `port ${port} on ${host} is in use`

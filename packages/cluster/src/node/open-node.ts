@@ -29,15 +29,15 @@ import {
   type TokenChecks,
 } from '@klamm/broker'
 import { type ListenerPlan, listenerValue } from '@klamm/broker/config'
-import { readableSecrets } from '../config/listeners.ts'
-import { hasStarted, isFirstStart } from '../directory/first-start.ts'
+import { cleartextMechanisms } from '../config/listeners.ts'
+import { clearFirstStartMarker, isFirstStart } from '../directory/first-start.ts'
 import { iamSettingsOf, mechanismsOf } from '../iam/listener-settings.ts'
 import type { StopKind } from '../launch/launcher.ts'
 import { listenError } from './listen-error.ts'
 import type { NodeOptions } from './node-options.ts'
 
 /** How long a stopping broker tries to transfer its partition leaderships, in ms. */
-export function handOverMs(how: StopKind): number {
+export function leadershipTransferTimeoutMs(how: StopKind): number {
   return how === 'alone' ? 10_000 : 0
 }
 
@@ -95,7 +95,7 @@ async function open(
   // Set up the listeners before opening the storage, so that an invalid certificate or key file
   // does not leave the data directory locked.
   const listenerOptions = await Promise.all(listeners.map(plan => listenerOf(plan, config, log)))
-  const engine = storage ?? (await whenFree(() => openStorage(options, log), lockTimeoutMs))
+  const engine = storage ?? (await retryWhileLocked(() => openStorage(options, log), lockTimeoutMs))
   const broker = await openBroker(
     {
       clock,
@@ -127,7 +127,7 @@ async function open(
       onFailure,
     },
   )
-  if (dataDirectory !== undefined) await hasStarted(dataDirectory)
+  if (dataDirectory !== undefined) await clearFirstStartMarker(dataDirectory)
   return broker
 }
 
@@ -146,7 +146,7 @@ async function listenerOf(
   log: Logger,
 ): Promise<ListenerOptions> {
   const { name, protocol, host, port, advertised } = plan
-  const readable = readableSecrets(plan, config)
+  const readable = cleartextMechanisms(plan, config)
   if (readable.length > 0) {
     log.warn('client credentials are sent unencrypted on this listener; use SASL_SSL', {
       listener: name,
@@ -212,7 +212,7 @@ function ownConfig({ brokerId, voters, dataDirectory }: NodeOptions): [string, s
   return dataDirectory === undefined ? [roles] : [roles, ['log.dirs', dataDirectory]]
 }
 
-async function whenFree<T>(openIt: () => Promise<T>, lockTimeoutMs: number): Promise<T> {
+async function retryWhileLocked<T>(openIt: () => Promise<T>, lockTimeoutMs: number): Promise<T> {
   const deadlineMs = nodeClock.monotonicMs() + lockTimeoutMs
   for (;;) {
     try {
@@ -234,12 +234,12 @@ async function openStorage(
   return openLmdbEngine({ directory: dataDirectory, durability, log })
 }
 
-const lastResort =
+const replicatedCorruptionAdvice =
   '; restore the directory from a backup or, as a last resort and only while the other brokers ' +
   'are healthy, move it aside: the broker then replicates everything from them'
 
 function corruptionAdvice({ brokerId, voters, dataDirectory }: NodeOptions): string {
-  if (voters.some(({ nodeId }) => nodeId !== brokerId)) return lastResort
+  if (voters.some(({ nodeId }) => nodeId !== brokerId)) return replicatedCorruptionAdvice
   if (dataDirectory === undefined) return ''
   return (
     `; keep a copy of the directory, then restore it from a backup; "klamm log dump --records ` +

@@ -13,7 +13,7 @@ import {
 } from 'jose'
 import { fileJwks, type Jwks, RemoteJwks } from './jwks.ts'
 
-type Value = (name: string) => string | undefined
+type ConfigLookup = (name: string) => string | undefined
 
 /** Asymmetric algorithms only: no shared secrets, and never `none`. */
 const algorithms = [
@@ -35,7 +35,7 @@ export function bearerTokensOf(
   listener: string,
   log: Logger,
 ): CheckToken {
-  const value: Value = name => listenerValue(config, listener, `sasl.${name}`) || undefined
+  const value: ConfigLookup = name => listenerValue(config, listener, `sasl.${name}`) || undefined
   const issuer = expectedClaim(value, 'issuer')
   const audience = expectedClaim(value, 'audience')
     ?.split(',')
@@ -95,7 +95,7 @@ async function verify(
   }
 }
 
-function expectedClaim(value: Value, what: 'issuer' | 'audience'): string | undefined {
+function expectedClaim(value: ConfigLookup, what: 'issuer' | 'audience'): string | undefined {
   const expected = value(`oauthbearer.expected.${what}`)
   if (expected !== undefined) return expected
   if (value(`oauthbearer.allow.unverified.${what}`) === 'true') return undefined
@@ -104,7 +104,7 @@ function expectedClaim(value: Value, what: 'issuer' | 'audience'): string | unde
   )
 }
 
-function jwksOf(value: Value, log: Logger): Jwks {
+function jwksOf(value: ConfigLookup, log: Logger): Jwks {
   const name = 'sasl.oauthbearer.jwks.endpoint.url'
   const text = value('oauthbearer.jwks.endpoint.url') ?? ''
   const url = URL.parse(text)

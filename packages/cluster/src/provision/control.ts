@@ -10,7 +10,7 @@ import { nodeClock, siblingUrl, systemCode } from '@klamm/base/node'
 import { checkedConfig } from '../config/config-names.ts'
 import { readClusterRecord } from '../directory/cluster-directory.ts'
 import { openKeysFile } from '../iam/keys-file.ts'
-import { dataIn, interrupt, type Operation, readJournal } from './journal.ts'
+import { dataDirectoryIn, markInterrupted, type Operation, readJournal } from './journal.ts'
 import { newCluster, planSteps, textOfStep } from './plan/plan-steps.ts'
 import { desiredCluster, listenerName, startSpec } from './plan/settings.ts'
 import {
@@ -21,7 +21,7 @@ import {
   type ProvisionSpec,
 } from './spec.ts'
 import { stateOf } from './state.ts'
-import type { AskedPlan, ZoneCut } from './supervisor/control-server.ts'
+import type { PlanRequest, ZoneCut } from './supervisor/control-server.ts'
 import type { ProvisionStatus } from './supervisor/provisioner.ts'
 import type {
   TopicArgument,
@@ -41,7 +41,7 @@ const pollMs = 50
  * How long to wait for a new supervisor to take over from the old one, in ms. This does not have to
  * allow for broker startup, because no broker starts during the takeover.
  */
-const successionLimitMs = 60_000
+const takeoverTimeoutMs = 60_000
 
 function ownProgram(): SupervisorProgram {
   const main = fileURLToPath(siblingUrl('./supervisor-main', import.meta.url))
@@ -85,7 +85,7 @@ export class ProvisionedCluster {
     if (status !== undefined) return status
     const { spec, operations, grownBytes } = await readJournal(this.#directory)
     // No supervisor is running, so unfinished operations were interrupted.
-    interrupt(operations)
+    markInterrupted(operations)
     if (operations.length === 0) return undefined
     const left = operations.map(operation => {
       return operation.state === 'running'
@@ -106,7 +106,7 @@ export class ProvisionedCluster {
     const checked = checkProvision(spec, before)
     await checkFiles(checked)
     const version = installedVersion()
-    const asked: AskedPlan = { spec, version }
+    const asked: PlanRequest = { spec, version }
     const steps = await this.#request<readonly string[]>('/plan', asked)
     if (steps !== undefined) return steps
     const wanted = desiredCluster(checked, {}, version)
@@ -152,7 +152,7 @@ export class ProvisionedCluster {
    */
   async brokerIdUsage(): Promise<{ readonly count: number; readonly highestId: number }> {
     const { brokers = [], nextBrokerId = 1 } =
-      (await readClusterRecord(dataIn(this.#directory))) ?? {}
+      (await readClusterRecord(dataDirectoryIn(this.#directory))) ?? {}
     return { count: brokers.length, highestId: nextBrokerId - 1 }
   }
 
@@ -211,7 +211,7 @@ export class ProvisionedCluster {
       (await this.#request<ProvisionStatus>('/status'))?.version === version
     if (await isOurs()) return
     await this.#request('/succeed', ownProgram())
-    const deadlineMs = nodeClock.monotonicMs() + successionLimitMs
+    const deadlineMs = nodeClock.monotonicMs() + takeoverTimeoutMs
     while (!(await isOurs())) {
       if (nodeClock.monotonicMs() >= deadlineMs) {
         throw new ConfigError(

@@ -11,7 +11,7 @@ test('of a cluster that was half deleted nothing is left but its history', async
   const directory = mkdtempSync(join(tmpdir(), 'klamm-journal-'))
   try {
     const journal = await Journal.open(directory, new TestClock(), 'test')
-    await journal.remember({ begunWith: 2, users: { ada: 'hash' } })
+    await journal.updateFields({ begunWith: 2, users: { ada: 'hash' } })
     const made = await journal.begin('create', ['the cluster is made'])
     expect(await readJournal(directory)).toMatchObject({ begunWith: 2, users: { ada: 'hash' } })
     await journal.end(made)

@@ -55,13 +55,13 @@ const contentSchema = z.object({
 export type Operation = z.output<typeof operationSchema>
 type Content = z.output<typeof contentSchema>
 
-const nothing = { formatVersion, users: {}, acls: [] } as const
+const emptyJournal = { formatVersion, users: {}, acls: [] } as const
 
 /**
  * The journal fields that callers may update directly. The operation history is changed only
  * through dedicated methods.
  */
-type Facts = Omit<Content, 'formatVersion' | 'operations'>
+type JournalFields = Omit<Content, 'formatVersion' | 'operations'>
 
 export class Journal {
   readonly #path: string
@@ -85,11 +85,11 @@ export class Journal {
   static async open(directory: string, clock: Clock, version: string): Promise<Journal> {
     const path = join(directory, 'provision.json')
     const content = await readJournal(directory)
-    interrupt(content.operations)
+    markInterrupted(content.operations)
     return new Journal(path, clock, version, content)
   }
 
-  get facts(): Facts {
+  get facts(): JournalFields {
     return this.#content
   }
 
@@ -98,7 +98,7 @@ export class Journal {
     return this.#content.operations
   }
 
-  async remember(facts: Partial<Facts>): Promise<void> {
+  async updateFields(facts: Partial<JournalFields>): Promise<void> {
     this.#content = { ...this.#content, ...facts }
     await this.#save()
   }
@@ -120,7 +120,7 @@ export class Journal {
   }
 
   /** Runs and records a complete operation. Rejects if a step rejects. */
-  async whole(
+  async runOperation(
     kind: Operation['kind'],
     steps: readonly (readonly [what: string, work: () => Promise<void>])[],
   ): Promise<Operation> {
@@ -183,7 +183,7 @@ export class Journal {
 }
 
 /** Marks running operations and their running steps as interrupted. */
-export function interrupt(operations: readonly Operation[]): void {
+export function markInterrupted(operations: readonly Operation[]): void {
   for (const operation of operations) {
     if (operation.state !== 'running') continue
     operation.state = 'interrupted'
@@ -192,7 +192,7 @@ export function interrupt(operations: readonly Operation[]): void {
 }
 
 /** The brokers' data directory, which is beside the journal. */
-export function dataIn(directory: string): string {
+export function dataDirectoryIn(directory: string): string {
   return join(directory, 'data')
 }
 
@@ -203,14 +203,14 @@ export async function readJournal(directory: string): Promise<Content> {
     text = await readFile(join(directory, 'provision.json'), 'utf8')
   } catch (error) {
     if (systemCode(error) !== 'ENOENT') throw error
-    return { ...nothing, operations: [] }
+    return { ...emptyJournal, operations: [] }
   }
   const parsed = contentSchema.safeParse(JSON.parse(text))
   if (parsed.success) {
     const { operations } = parsed.data
     // If the last operation was a deletion, even an unfinished one, treat the cluster as deleted
     // and return only its operation history.
-    return operations.at(-1)?.kind === 'delete' ? { ...nothing, operations } : parsed.data
+    return operations.at(-1)?.kind === 'delete' ? { ...emptyJournal, operations } : parsed.data
   }
   throw new ConfigError(
     `${directory} has a provision.json in a format that this version does not support`,

@@ -9,7 +9,7 @@ export function fingerprintOf(password: string): string {
   return `${salt.toString('base64')}:${derived(password, salt).toString('base64')}`
 }
 
-export function isPassword(password: string, fingerprint: string): boolean {
+export function matchesFingerprint(password: string, fingerprint: string): boolean {
   const [salt = '', hash = ''] = fingerprint.split(':')
   const kept = Buffer.from(hash, 'base64')
   const asked = derived(password, Buffer.from(salt, 'base64'))

@@ -6,7 +6,7 @@ import { createLogger, launchOptions, nodeClock } from '@klamm/base/node'
 import type { BrokerSettings } from '../hosts/broker-settings.ts'
 import { threadEntry } from '../launch/launch-worker.ts'
 import { flushLimitMs, RemoteNode } from '../launch/remote-node.ts'
-import { ThreadBody } from '../launch/thread-body.ts'
+import { ThreadHost } from '../launch/thread-host.ts'
 import { waitForEnd } from '../launch/wait-for-end.ts'
 import type { NodeState } from '../metrics/health.ts'
 
@@ -41,7 +41,7 @@ export interface HostHandle {
 }
 
 /** How long a broker in inline mode tries to transfer its leaderships at shutdown, in ms. */
-const handOverMs = 10_000
+const leadershipTransferTimeoutMs = 10_000
 
 /** Rejects with ConfigError for problems that the operator can fix. */
 export function launchHost(
@@ -66,7 +66,7 @@ async function inThread(host: BrokerSettings, events: HostEvents): Promise<HostH
   }
   const node = new RemoteNode(
     host.brokerId,
-    new ThreadBody(worker, nodeClock),
+    new ThreadHost(worker, nodeClock),
     { onLog: events.onLog, onFailure },
     nodeClock,
   )
@@ -109,6 +109,6 @@ async function inline(settings: BrokerSettings, events: HostEvents): Promise<Hos
   return {
     ready: () => broker.ready(),
     state: async () => broker.state(),
-    stop: () => stop(handOverMs),
+    stop: () => stop(leadershipTransferTimeoutMs),
   }
 }

@@ -4,7 +4,7 @@ import { ConfigError } from '@klamm/base/env'
 import type { BrokerSettings } from '../hosts/broker-settings.ts'
 import { HostBroker } from '../hosts/host-broker.ts'
 import type { FromNode, ToNode } from '../launch/control-messages.ts'
-import { handOverMs, nodeLogger } from '../node/open-node.ts'
+import { leadershipTransferTimeoutMs, nodeLogger } from '../node/open-node.ts'
 import type { FromHost, ToHost } from './host-launch.ts'
 
 export interface HostParent {
@@ -28,7 +28,7 @@ export async function runHost(parent: HostParent, settings: BrokerSettings): Pro
     if (message.kind === 'state') parent.post({ kind: 'state', state: broker.state() })
     if (message.kind !== 'stop') return
     void broker
-      .stop(handOverMs(message.how))
+      .stop(leadershipTransferTimeoutMs(message.how))
       .catch((error: unknown) => log.error('the graceful shutdown failed', { error }))
       .then(() => parent.post({ kind: 'stopped' }))
   })

@@ -21,7 +21,7 @@ import {
   clientNetwork,
   type ServiceClientOptions,
   serviceClient,
-  watching,
+  withConsumerCloseHook,
 } from './service-client.ts'
 
 export interface ServiceHealth {
@@ -132,7 +132,7 @@ export class ServiceBroker implements AsyncDisposable {
     const onConsumerClosed = (): void => {
       this.#consumerClosedMs = nodeClock.monotonicMs()
     }
-    const owner = watching(this.#clients, onConsumerClosed)
+    const owner = withConsumerCloseHook(this.#clients, onConsumerClosed)
     return serviceClient(this.#settings, { ...options, logger, env }, owner)
   }
 

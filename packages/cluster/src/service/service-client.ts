@@ -32,7 +32,10 @@ export function serviceClient(
 }
 
 /** Wraps `owner` so that `onConsumerClosed` is called whenever a consumer closes. */
-export function watching(owner: ClientOwner, onConsumerClosed: () => void): ClientOwner {
+export function withConsumerCloseHook(
+  owner: ClientOwner,
+  onConsumerClosed: () => void,
+): ClientOwner {
   return {
     get isClosed() {
       return owner.isClosed

@@ -145,7 +145,7 @@ const maxCutDelaysMs: Record<Moment, number> = { ack: 5, deletion: 5, election: 
  * The longest time for which a leader is isolated. It is shorter than the leader's session timeout,
  * so that no new leader is elected.
  */
-const maxLeaderAwayMs = 2_500
+const maxLeaderIsolationMs = 2_500
 
 export interface FaultScheduleOptions {
   readonly settings: FaultSettings
@@ -175,8 +175,8 @@ function faultsOf(
       atMs,
       victim: random.pick(brokerIds),
       other: random.pick(brokerIds),
-      durationMs: spanMs(random, maxFaultMs),
-      absenceMs: spanMs(random, maxFaultMs),
+      durationMs: randomDurationMs(random, maxFaultMs),
+      absenceMs: randomDurationMs(random, maxFaultMs),
       share: random.float(),
     }
     return kind === undefined ? [] : [{ ...fault, kind }]
@@ -199,13 +199,13 @@ function cutsOf(
       count,
       victim: random.chance(0.5) ? undefined : victim,
       delayMs: random.float() ** 4 * maxCutDelaysMs[after],
-      absenceMs: spanMs(random, settings.maxFaultMs),
+      absenceMs: randomDurationMs(random, settings.maxFaultMs),
     }
     if (after !== 'join') cuts.push(cut)
     // After a `join` event, restart the broker almost immediately, so that the cluster does not
     // detect that it was down.
     else {
-      const leaderAwayMs = random.float() * maxLeaderAwayMs
+      const leaderAwayMs = random.float() * maxLeaderIsolationMs
       const isSpared = cut.victim === undefined
       cuts.push({ ...cut, victim, absenceMs: random.float() * 10, leaderAwayMs, isSpared })
     }
@@ -222,7 +222,7 @@ function clientFaultsOf(random: Random, options: FaultScheduleOptions): ClientFa
     kind: random.pick(kinds),
     client: random.pick(clients),
     broker: random.pick(brokerIds),
-    durationMs: spanMs(random, settings.maxFaultMs),
+    durationMs: randomDurationMs(random, settings.maxFaultMs),
   }))
 }
 
@@ -236,7 +236,7 @@ function timesOf(random: Random, meanMs: number, endMs: number): number[] {
 }
 
 /** A random duration, biased towards short ones. */
-function spanMs(random: Random, maxMs: number): number {
+function randomDurationMs(random: Random, maxMs: number): number {
   return 100 + random.float() ** 2 * maxMs
 }
 

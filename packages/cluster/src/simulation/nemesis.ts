@@ -8,7 +8,7 @@ export const maxSkewMs = 50 * 60_000
 /** The most free space that a `fillDisk` fault leaves, in bytes. */
 const maxFreeBytes = 80_000_000
 /** How long a graceful shutdown waits for leadership transfers, in ms. */
-const handOverMs = 5_000
+const transferTimeoutMs = 5_000
 /** The maximum number of bits that one fault flips. */
 const maxFlips = 3
 /** The fraction of graceful shutdowns that do not wait for leadership transfers. */
@@ -70,14 +70,14 @@ export class Nemesis {
     this.#counts[moment] += 1
     for (const cut of this.#schedule.cuts) {
       if (cut.after !== moment || cut.count !== this.#counts[moment]) continue
-      if (leader !== undefined) this.#holdUp(leader, cut.leaderAwayMs ?? 0)
+      if (leader !== undefined) this.#delayPeerTraffic(leader, cut.leaderAwayMs ?? 0)
       if (cut.isSpared === true) continue
       this.#cutLater(cut, cut.victim === undefined ? undefined : (broker ?? cut.victim))
     }
   }
 
   /** Drops the broker's in-flight peer traffic and delays new traffic in both directions. */
-  #holdUp(brokerId: number, durationMs: number): void {
+  #delayPeerTraffic(brokerId: number, durationMs: number): void {
     const { network } = this.#cluster.world
     const name = `broker-${brokerId}`
     for (const other of this.#others(brokerId)) {
@@ -89,7 +89,7 @@ export class Nemesis {
 
   #cutLater({ after, delayMs, absenceMs }: Cut, victim: number | undefined): void {
     this.#later(delayMs, () => {
-      this.#note('cut', `${victim ?? 'all'} after ${after}`)
+      this.#trace('cut', `${victim ?? 'all'} after ${after}`)
       const victims = victim === undefined ? this.#cluster.brokerIds : [victim]
       for (const id of victims) this.#crash(id, 'power', absenceMs)
     })
@@ -101,7 +101,7 @@ export class Nemesis {
     const { network } = world
     const [a, b] = [`broker-${victim}`, `broker-${other}`]
     const node = this.#cluster.node(victim)
-    this.#note(kind, `${victim} ${other}`)
+    this.#trace(kind, `${victim} ${other}`)
     switch (kind) {
       case 'killProcess':
         this.#crash(victim, 'process', absenceMs)
@@ -113,7 +113,7 @@ export class Nemesis {
         for (const id of brokerIds) this.#crash(id, 'power', absenceMs)
         break
       case 'restart':
-        this.#restart(victim, share < immediateShutdownShare ? 0 : handOverMs, absenceMs)
+        this.#restart(victim, share < immediateShutdownShare ? 0 : transferTimeoutMs, absenceMs)
         break
       case 'isolate':
         this.#partition([[a], this.#others(victim)], durationMs)
@@ -181,7 +181,7 @@ export class Nemesis {
     if (!this.#cluster.isRedundant()) return
     this.#bitFlipBroker ??= victim
     const { disk } = this.#cluster.node(this.#bitFlipBroker)
-    this.#restart(this.#bitFlipBroker, handOverMs, absenceMs, () => {
+    this.#restart(this.#bitFlipBroker, transferTimeoutMs, absenceMs, () => {
       const segments = disk.names.filter(name => name.startsWith('segment-'))
       if (segments.length === 0) return
       for (let i = 0; i < count; i++) disk.flipBit(disk.random.pick(segments))
@@ -225,7 +225,7 @@ export class Nemesis {
     return this.#cluster.brokerIds.filter(id => id !== brokerId).map(id => `broker-${id}`)
   }
 
-  #note(kind: string, detail: string): void {
+  #trace(kind: string, detail: string): void {
     const { world } = this.#cluster
     world.trace.event(world.scheduler.nowMs, 'nemesis', kind, detail)
   }

@@ -35,14 +35,14 @@ export interface ProgramMachineOptions {
 }
 
 /** The maximum downtime of the machine, in ms. */
-const maxAbsenceMs = 5_000
+const maxDowntimeMs = 5_000
 
 export class ProgramMachine implements ClientMachine {
   readonly name: string
   readonly #options: ProgramMachineOptions
   readonly #node: SimNode
   readonly #random: Random
-  #isSafe: boolean
+  #isKillingDisabled: boolean
 
   constructor(options: ProgramMachineOptions) {
     const { world, name, meanLifeMs } = options
@@ -50,13 +50,13 @@ export class ProgramMachine implements ClientMachine {
     this.name = name
     this.#node = world.node(name)
     this.#random = world.random(`program/${name}`)
-    this.#isSafe = meanLifeMs === undefined
+    this.#isKillingDisabled = meanLifeMs === undefined
     this.#begin()
   }
 
   /** Stops killing the program, and starts or resumes it if needed. */
   heal(): void {
-    this.#isSafe = true
+    this.#isKillingDisabled = true
     this.wake()
     if (!this.#node.isUp) this.#begin()
   }
@@ -82,17 +82,17 @@ export class ProgramMachine implements ClientMachine {
       // Ignore errors from a process that was already killed.
       if (this.#node.isUp && this.#node.incarnation === incarnation) onFailure(error)
     })
-    this.#dieLater()
+    this.#scheduleKill()
   }
 
-  #dieLater(): void {
+  #scheduleKill(): void {
     const { world, meanLifeMs = 0 } = this.#options
-    if (this.#isSafe) return
+    if (this.#isKillingDisabled) return
     const random = this.#random
     world.scheduler.after(-Math.log(1 - random.float()) * meanLifeMs, () => {
-      if (this.#isSafe) return
+      if (this.#isKillingDisabled) return
       this.#node.crash(random.chance(0.5) ? 'process' : 'power')
-      world.scheduler.after(random.float() * maxAbsenceMs, () => {
+      world.scheduler.after(random.float() * maxDowntimeMs, () => {
         if (!this.#node.isUp) this.#begin()
       })
     })

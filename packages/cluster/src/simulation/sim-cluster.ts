@@ -24,7 +24,7 @@ export interface SimClusterOptions {
 }
 
 const clientPort = 9092
-const loginPort = 9093
+const saslPort = 9093
 /** The storage errors that may legitimately stop a broker: an I/O error or a full disk. */
 const diskErrors: ReadonlySet<string> = new Set(['io', 'full'])
 /** The delay before restarting a broker that stopped on a disk error, in ms. */
@@ -82,7 +82,7 @@ export class SimCluster {
 
   /** The address of the SASL listener. */
   loginAddress(brokerId: number): Address {
-    return { kind: 'tcp', host: nodeName(brokerId), port: loginPort }
+    return { kind: 'tcp', host: nodeName(brokerId), port: saslPort }
   }
 
   /** Starts a broker asynchronously. It is running once `broker(id)` returns it. */
@@ -110,13 +110,13 @@ export class SimCluster {
     })
     opening.then(
       broker => {
-        if (node.isUp && node.incarnation === incarnation + 1) this.#runs(brokerId, broker)
+        if (node.isUp && node.incarnation === incarnation + 1) this.#setRunning(brokerId, broker)
       },
       (error: unknown) => this.#failed(brokerId, incarnation + 1, error),
     )
   }
 
-  #runs(brokerId: number, broker: Broker | undefined): void {
+  #setRunning(brokerId: number, broker: Broker | undefined): void {
     if (broker === undefined) this.#brokers.delete(brokerId)
     else this.#brokers.set(brokerId, broker)
     this.#running = undefined
@@ -136,7 +136,7 @@ export class SimCluster {
   crash(brokerId: number, kind: CrashKind): void {
     const node = this.node(brokerId)
     const broker = this.#brokers.get(brokerId)
-    this.#runs(brokerId, undefined)
+    this.#setRunning(brokerId, undefined)
     // A crashed broker may still leave a clean shutdown marker on disk. If it dies while opening
     // its stores, the previous marker may not have been removed yet. If it dies while closing them,
     // it may already have written the new marker.
@@ -172,7 +172,7 @@ export class SimCluster {
       this.#failed(brokerId, incarnation, error)
       return false
     }
-    this.#runs(brokerId, undefined)
+    this.#setRunning(brokerId, undefined)
     this.#stoppedCleanly.add(brokerId)
     this.node(brokerId).stop()
     return true

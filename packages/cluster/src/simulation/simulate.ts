@@ -2,7 +2,7 @@
 
 import { ConfigError } from '@klamm/base/env'
 import { checkedConfig, unknownName } from '../config/config-names.ts'
-import { lengthMs } from '../faults/movable-clock.ts'
+import { checkedDurationMs } from '../faults/movable-clock.ts'
 import { type FaultKind, faultKinds } from './faults.ts'
 import { Simulation } from './simulation.ts'
 
@@ -47,7 +47,7 @@ export async function simulate(
     brokerCount: brokers,
     config: checkedConfig(config),
     faults,
-    limitMs: lengthMs(limit),
+    limitMs: checkedDurationMs(limit),
   }
   const [first, last] = seed === undefined ? [1, seeds] : [seed, seed]
   for (let current = first; current <= last; current++) {

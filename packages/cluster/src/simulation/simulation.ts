@@ -5,7 +5,7 @@ import { addressText, type Clock, ConfigError, type Env } from '@klamm/base/env'
 import { Kafka } from '@klamm/client'
 import { SimWorld } from '@klamm/sim'
 import { defaultConfig } from '../config/config-defaults.ts'
-import { lengthMs } from '../faults/movable-clock.ts'
+import { checkedDurationMs } from '../faults/movable-clock.ts'
 import { ClientNemesis } from './client-nemesis.ts'
 import {
   type ClientFaultKind,
@@ -180,7 +180,7 @@ export class Simulation {
     holds: () => boolean | Promise<boolean>,
     timeout: number | string = '2m',
   ): Promise<void> {
-    const endMs = this.clock.monotonicMs() + lengthMs(timeout)
+    const endMs = this.clock.monotonicMs() + checkedDurationMs(timeout)
     while (!(await holds())) {
       if (this.clock.monotonicMs() >= endMs)
         throw new Error(`condition not met within ${timeout}: ${holds}`)

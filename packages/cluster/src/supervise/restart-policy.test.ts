@@ -3,7 +3,7 @@
 import { seededRandom } from '@klamm/base'
 import { ConfigError } from '@klamm/base/env'
 import { expect, test } from 'vitest'
-import { maxRefusals, RestartPolicy, steadyMs } from './restart-policy.ts'
+import { backoffResetAfterMs, maxConsecutiveConfigErrors, RestartPolicy } from './restart-policy.ts'
 
 const crash = new Error('the process ended (SIGKILL)')
 const refusal = new ConfigError('the port is in use')
@@ -26,16 +26,16 @@ test('a broker that breaks again and again is started ever more rarely, but for 
 test('one that has run for a while is started at once, one that did not start is not', () => {
   const policy = new RestartPolicy(seededRandom(1))
   policy.started(0)
-  const waits = [policy.recordCrash(crash, 10), policy.recordCrash(crash, 10 + steadyMs)]
-  policy.started(steadyMs)
-  waits.push(policy.recordCrash(crash, 2 * steadyMs))
+  const waits = [policy.recordCrash(crash, 10), policy.recordCrash(crash, 10 + backoffResetAfterMs)]
+  policy.started(backoffResetAfterMs)
+  waits.push(policy.recordCrash(crash, 2 * backoffResetAfterMs))
   expect(steps(waits)).toEqual([1, 2, 1])
 })
 
 test('what an operator has to mend is tried a few times in a row, then no more', () => {
   const policy = new RestartPolicy(seededRandom(1))
   const refused = () => policy.recordCrash(refusal, 0) !== undefined
-  const tries = Array.from({ length: maxRefusals }, refused)
+  const tries = Array.from({ length: maxConsecutiveConfigErrors }, refused)
   expect(tries).toEqual([...tries.slice(1).map(() => true), false])
   policy.started(0)
   expect(refused()).toBe(true)

@@ -40,7 +40,9 @@ export function negotiationOptions(
   const enabled = versionsOf(config('ssl.enabled.protocols'), warn)
   const names = listOf(config('ssl.cipher.suites')).filter(name => name !== renegotiationSignal)
   const suites = names.flatMap(name => opensslName(name, warn) ?? [])
-  const usable = enabled.filter(version => names.length === 0 || offers(version, names, suites))
+  const usable = enabled.filter(
+    version => names.length === 0 || hasSuiteFor(version, names, suites),
+  )
   const [minVersion] = usable
   if (minVersion === undefined) {
     const needed = `a supported cipher suite for ${enabled.join(' or ')}`
@@ -57,7 +59,11 @@ export function negotiationOptions(
  * A cipher list that uses Java's names restricts both TLS 1.2 and TLS 1.3. A list that uses only
  * OpenSSL's names restricts only TLS 1.2.
  */
-function offers(version: Version, names: readonly string[], suites: readonly string[]): boolean {
+function hasSuiteFor(
+  version: Version,
+  names: readonly string[],
+  suites: readonly string[],
+): boolean {
   if (version === 'TLSv1.2') return suites.some(suite => !isJavaName(suite))
   return suites.some(isJavaName) || !names.some(isJavaName)
 }
@@ -90,7 +96,7 @@ function opensslName(name: string, warn: (message: string) => void): string | un
   // Pass OpenSSL cipher list operators, such as `!aNULL`, through unchecked. They select no suite
   // on their own, so they would fail the check below.
   if (/^[!+@-]/.test(name)) return name
-  const candidate = isJavaName(name) ? translated(name.toUpperCase()) : name
+  const candidate = isJavaName(name) ? javaToOpensslName(name.toUpperCase()) : name
   if (isSupported(candidate)) return candidate
   if (!obsoleteSuites.test(name.toUpperCase())) {
     throw new ConfigError(
@@ -103,7 +109,7 @@ function opensslName(name: string, warn: (message: string) => void): string | un
 }
 
 /** TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA becomes ECDHE-RSA-AES128-SHA. */
-function translated(name: string): string {
+function javaToOpensslName(name: string): string {
   if (!name.includes('_WITH_')) return name
   return name
     .replace(/^(?:TLS|SSL)_(?:RSA_WITH_)?/, '')

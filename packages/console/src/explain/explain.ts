@@ -18,7 +18,7 @@ import { last } from './core/measures.ts'
 import type { Observations, ObservedQueue, ReplicaState } from './core/observations.ts'
 import { counted } from './core/text.ts'
 import { defaultWindowMs, maxDelayedJobs, maxWindowMs, minWindowMs } from './limits.ts'
-import { Observer, quoted } from './observer.ts'
+import { Observer, truncatedFirstLine } from './observer.ts'
 import { probe } from './probes.ts'
 import { sample } from './sampler.ts'
 import { findSubject, type Subject } from './subject.ts'
@@ -128,7 +128,10 @@ async function observeQueue(
     const end = await queue.deadLetterEnd()
     const newlyDead = Math.max(0, end - (deadBefore ?? end))
     const found = newlyDead === 0 ? undefined : await queue.deadLetterAt(end - 1)
-    const lastDead = found && { id: quoted(found.id), error: quoted(found.error) }
+    const lastDead = found && {
+      id: truncatedFirstLine(found.id),
+      error: truncatedFirstLine(found.error),
+    }
     return { newlyDead, lastDead, dead: await queue.countDeadLetters() }
   }
   const [settings, dead, delayed = []] = await Promise.all([
@@ -141,7 +144,7 @@ async function observeQueue(
     isOrdered: settings?.ordered ?? false,
     ...(dead ?? { newlyDead: 0, dead: undefined }),
     delayed: delayed.map(({ id, attemptsMade, runAt }) => ({
-      id: quoted(id),
+      id: truncatedFirstLine(id),
       attemptsMade,
       runAt,
     })),

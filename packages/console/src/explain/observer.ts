@@ -43,7 +43,7 @@ export class Observer {
 }
 
 /** The first line of `text`, truncated to `maxQuotedLength` characters. */
-export function quoted(text: string): string {
+export function truncatedFirstLine(text: string): string {
   const [line = ''] = text.slice(0, maxQuotedLength + 1).split('\n')
   return line.length > maxQuotedLength ? `${line.slice(0, maxQuotedLength - 1)}…` : line
 }

@@ -8,14 +8,14 @@ import {
   first,
   groupedBy,
   hotPartition,
-  isHeld,
+  isBlockedByTransaction,
   isUnmoved,
   last,
   produced,
 } from './core/measures.ts'
 import type { KeySample, ObservedPartition, Transaction } from './core/observations.ts'
 import { maxProbedPartitions, maxProbeFetches, maxQuotedLength } from './limits.ts'
-import { type Observer, quoted } from './observer.ts'
+import { type Observer, truncatedFirstLine } from './observer.ts'
 
 export async function probe(
   observer: Observer,
@@ -27,7 +27,7 @@ export async function probe(
     byTopic.flatMap(ofTopic => hotPartition(ofTopic) ?? []),
     produced,
   )
-  const held = partitions.filter(isHeld).slice(0, maxProbedPartitions)
+  const held = partitions.filter(isBlockedByTransaction).slice(0, maxProbedPartitions)
   const each = async <T>(
     what: string,
     chosen: readonly ObservedPartition[],
@@ -92,7 +92,9 @@ async function sampleKeys({ core, signal }: Observer, at: ObservedPartition): Pr
 }
 
 function keyText(key: Buffer): string {
-  return quoted(isUtf8(key) ? key.toString() : `0x${key.toString('hex', 0, maxQuotedLength)}`)
+  return truncatedFirstLine(
+    isUtf8(key) ? key.toString() : `0x${key.toString('hex', 0, maxQuotedLength)}`,
+  )
 }
 
 async function findTransaction(

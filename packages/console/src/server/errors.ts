@@ -50,7 +50,7 @@ export function isDenied(error: unknown): boolean {
  * A `catch` handler for optional data. Turns a KafkaError into undefined, so that the page is shown
  * without that data. Rethrows other errors, and the Kafka errors listed in `endsRequest`.
  */
-export function unlessKafkaError(error: unknown): undefined {
+export function ignoreKafkaError(error: unknown): undefined {
   const isEnded = KafkaError.is(error) && endsRequest.includes(error.code)
   if (!KafkaError.is(error) || isEnded) throw error
   return undefined

@@ -4,7 +4,7 @@ import type { OffsetSpec } from '@klamm/client'
 import type { TopicInfo } from '@klamm/client/internal'
 import { DescribeLogDirs, type DescribeLogDirsResponse } from '@klamm/protocol'
 import type { RequestContext, UserContext } from './context.ts'
-import { ApiError, unlessKafkaError } from './errors.ts'
+import { ApiError, ignoreKafkaError } from './errors.ts'
 import { optionalTimeoutMs } from './limits.ts'
 
 export interface TopicPartition {
@@ -80,6 +80,6 @@ export async function logDirsOf(
   const topics = [...byTopic].map(([topic, numbers]) => ({ topic, partitions: numbers }))
   const response = await core.brokers
     .request(brokerId, DescribeLogDirs, { topics }, { timeoutMs: optionalTimeoutMs })
-    .catch(unlessKafkaError)
+    .catch(ignoreKafkaError)
   return response?.errorCode === 0 ? response.results : undefined
 }

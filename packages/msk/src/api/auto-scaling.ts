@@ -9,7 +9,7 @@ import { account, newUuid, regionOf } from '../model/arns.ts'
 import { absent, only, text } from '../model/settings.ts'
 import type { ClusterRecord, ScalingRecord, State } from '../model/state.ts'
 import { descending, pageOf } from './paging.ts'
-import { type Call, type Handler, parse } from './route.ts'
+import { type Handler, parse, type RequestContext } from './route.ts'
 import { tags, withoutTags, withTags } from './tags.ts'
 
 const dimension = 'kafka:broker-storage:VolumeSize'
@@ -73,14 +73,14 @@ export const autoScalingHandlers: Readonly<Record<string, Handler>> = {
   DeregisterScalableTarget: call => {
     const { ResourceId } = parse(targetRequest, call.body)
     return change(call, ResourceId, draft => {
-      registered(draft, ResourceId).cluster.scaling = undefined
+      findScalableTarget(draft, ResourceId).cluster.scaling = undefined
       return {}
     })
   },
   DeleteScalingPolicy: call => {
     const { ResourceId, PolicyName } = parse(policyRequest, call.body)
     return change(call, ResourceId, draft => {
-      const { scaling } = registered(draft, ResourceId)
+      const { scaling } = findScalableTarget(draft, ResourceId)
       if (scaling.policy?.name !== PolicyName) {
         const message = `the scalable target has no policy ${quoted(PolicyName)}`
         throw new ApiError('ObjectNotFoundException', message)
@@ -90,12 +90,14 @@ export const autoScalingHandlers: Readonly<Record<string, Handler>> = {
     })
   },
   ListTagsForResource: ({ store, body }) => {
-    return { Tags: tagged(store.state, parse(taggedRequest, body).ResourceARN).tags }
+    return {
+      Tags: findScalableTargetByArn(store.state, parse(taggedRequest, body).ResourceARN).tags,
+    }
   },
   TagResource: ({ store, body }) => {
     const { ResourceARN, Tags } = parse(taggedRequest.extend({ Tags: tags }), body)
     return store.update(draft => {
-      const scaling = tagged(draft, ResourceARN)
+      const scaling = findScalableTargetByArn(draft, ResourceARN)
       scaling.tags = withTags(scaling.tags, Tags)
       return {}
     })
@@ -103,7 +105,7 @@ export const autoScalingHandlers: Readonly<Record<string, Handler>> = {
   UntagResource: ({ store, body }) => {
     const { ResourceARN, TagKeys } = parse(taggedRequest.extend({ TagKeys: z.array(text) }), body)
     return store.update(draft => {
-      const scaling = tagged(draft, ResourceARN)
+      const scaling = findScalableTargetByArn(draft, ResourceARN)
       scaling.tags = withoutTags(scaling.tags, TagKeys)
       return {}
     })
@@ -114,14 +116,14 @@ export const autoScalingHandlers: Readonly<Record<string, Handler>> = {
  * Stores a change to the state, then triggers the cluster's `ClusterRunner`, which applies the
  * change to the brokers.
  */
-async function change(call: Call, clusterArn: string, apply: (draft: State) => object) {
+async function change(call: RequestContext, clusterArn: string, apply: (draft: State) => object) {
   const result = await call.store.update(apply)
   void call.clusters.runner(clusterArn).reconcile()
   return result
 }
 
 /** Creates the scalable target, or updates the fields that are set in the request. */
-function register(call: Call) {
+function register(call: RequestContext) {
   const request = parse(registerRequest, call.body)
   return change(call, request.ResourceId, draft => {
     const cluster = draft.clusters.find(({ arn }) => arn === request.ResourceId)
@@ -156,11 +158,11 @@ function register(call: Call) {
   })
 }
 
-function putPolicy(call: Call) {
+function putPolicy(call: RequestContext) {
   const request = parse(putRequest, call.body)
   const { ResourceId, PolicyName: name } = request
   return change(call, ResourceId, draft => {
-    const { scaling } = registered(draft, ResourceId)
+    const { scaling } = findScalableTarget(draft, ResourceId)
     if (scaling.policy !== undefined && scaling.policy.name !== name) {
       const rule = 'a cluster can have only one scaling policy'
       const message = `${rule}; delete ${quoted(scaling.policy.name)} first`
@@ -178,7 +180,7 @@ function putPolicy(call: Call) {
   })
 }
 
-function describeTargets(call: Call) {
+function describeTargets(call: RequestContext) {
   const request = parse(listRequest.extend({ ResourceIds: z.array(text).default([]) }), call.body)
   const all = clustersIn(call, request.ResourceIds).flatMap(({ arn, scaling }) => {
     if (scaling === undefined) return []
@@ -196,7 +198,7 @@ function describeTargets(call: Call) {
   return { ScalableTargets: items, NextToken: nextToken }
 }
 
-function describePolicies(call: Call) {
+function describePolicies(call: RequestContext) {
   const filters = { ResourceId: text.optional(), PolicyNames: z.array(text).default([]) }
   const {
     ResourceId,
@@ -221,7 +223,7 @@ function describePolicies(call: Call) {
 }
 
 /** Lists the automatic storage expansions from the clusters' operation histories, newest first. */
-function describeActivities(call: Call) {
+function describeActivities(call: RequestContext) {
   const filters = {
     ResourceId: text.optional(),
     IncludeNotScaledActivities: z.boolean().optional(),
@@ -248,7 +250,7 @@ function describeActivities(call: Call) {
 /**
  * The region's clusters whose ARN is in `arns`, or all of the region's clusters if `arns` is empty.
  */
-function clustersIn({ store, region }: Call, arns: readonly string[]): ClusterRecord[] {
+function clustersIn({ store, region }: RequestContext, arns: readonly string[]): ClusterRecord[] {
   return store.state.clusters.filter(({ arn }) => {
     return regionOf(arn) === region && (arns.length === 0 || arns.includes(arn))
   })
@@ -263,14 +265,14 @@ function queryOf({ MaxResults, NextToken = '' }: z.output<typeof listRequest>): 
   return new URLSearchParams({ ...size, nextToken: NextToken })
 }
 
-function registered(state: State, clusterArn: string) {
+function findScalableTarget(state: State, clusterArn: string) {
   const cluster = state.clusters.find(({ arn }) => arn === clusterArn)
   if (cluster?.scaling !== undefined) return { cluster, scaling: cluster.scaling }
   const message = `no scalable target is registered for ${quoted(clusterArn)}`
   throw new ApiError('ObjectNotFoundException', message)
 }
 
-function tagged(state: State, arn: string): ScalingRecord {
+function findScalableTargetByArn(state: State, arn: string): ScalingRecord {
   const scaling = state.clusters.find(each => each.scaling?.arn === arn)?.scaling
   if (scaling !== undefined) return scaling
   throw new ApiError('ResourceNotFoundException', `scalable target ${quoted(arn)} does not exist`)

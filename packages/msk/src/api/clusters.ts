@@ -3,7 +3,7 @@
 // difference from its configuration and plan a change.
 
 import { badRequest, quoted } from '../errors.ts'
-import { partArn, regionOf } from '../model/arns.ts'
+import { clusterResourceArn, regionOf } from '../model/arns.ts'
 import { activeOperation, currentVersionOf } from '../model/operations.ts'
 import { brokerHost, brokerPort } from '../model/ports.ts'
 import { listenersOf } from '../model/settings.ts'
@@ -11,7 +11,7 @@ import { type ClusterRecord, clusterOf } from '../model/state.ts'
 import { isoTime } from '../time.ts'
 import { checkState, checkVersion, runningStates } from './checks.ts'
 import { ascending, pageOf } from './paging.ts'
-import type { Call, Routes } from './route.ts'
+import type { RequestContext, Routes } from './route.ts'
 
 const bootstrapFields = {
   PLAINTEXT: 'bootstrapBrokerString',
@@ -20,7 +20,7 @@ const bootstrapFields = {
   IAM: 'bootstrapBrokerStringSaslIam',
 } as const
 
-type View = (call: Call, cluster: ClusterRecord) => object
+type View = (call: RequestContext, cluster: ClusterRecord) => object
 
 const viewV1: View = (call, cluster) => ({ ...summaryOf(call, cluster), ...provisionedOf(cluster) })
 
@@ -40,11 +40,11 @@ export const clusterRoutes: Routes = {
   ListNodes: ['GET /v1/clusters/:arn/nodes', listNodes],
 }
 
-function describe(call: Call, view: View) {
+function describe(call: RequestContext, view: View) {
   return { clusterInfo: view(call, clusterOf(call.store.state, call.arn)) }
 }
 
-function list(call: Call, view: View) {
+function list(call: RequestContext, view: View) {
   const { store, query, region } = call
   const prefix = query.get('clusterNameFilter') ?? ''
   const type = query.get('clusterTypeFilter') || 'PROVISIONED'
@@ -60,7 +60,7 @@ function list(call: Call, view: View) {
 }
 
 /** If an operation is running on the cluster, the deletion starts after that operation finishes. */
-async function deleteCluster({ store, clusters, arn, query }: Call) {
+async function deleteCluster({ store, clusters, arn, query }: RequestContext) {
   const runner = clusters.runner(arn)
   await store.update(draft => {
     const cluster = clusterOf(draft, arn)
@@ -73,7 +73,7 @@ async function deleteCluster({ store, clusters, arn, query }: Call) {
 }
 
 /** Returns one broker per zone, as MSK does: the zone's first broker, which is never removed. */
-function bootstrapBrokers(call: Call) {
+function bootstrapBrokers(call: RequestContext) {
   const cluster = clusterOf(call.store.state, call.arn)
   checkState(call, cluster, runningStates)
   const { firstPort, zoneIds, settings } = cluster
@@ -84,11 +84,11 @@ function bootstrapBrokers(call: Call) {
   return Object.fromEntries(fields)
 }
 
-function listNodes({ store, arn, query }: Call) {
+function listNodes({ store, arn, query }: RequestContext) {
   const cluster = clusterOf(store.state, arn)
   const { items, nextToken } = pageOf(cluster.brokers, each => ascending(each.brokerId), query)
   const nodeInfoList = items.map(({ brokerId, zone, addedMs }) => ({
-    nodeARN: partArn('broker', arn, brokerId),
+    nodeARN: clusterResourceArn('broker', arn, brokerId),
     nodeType: 'BROKER',
     instanceType: cluster.settings.instanceType.replace(/^kafka\./, ''),
     addedToClusterTime: isoTime(addedMs),
@@ -103,7 +103,7 @@ function listNodes({ store, arn, query }: Call) {
   return { nodeInfoList, nextToken }
 }
 
-function summaryOf({ clusters }: Call, cluster: ClusterRecord) {
+function summaryOf({ clusters }: RequestContext, cluster: ClusterRecord) {
   return {
     clusterArn: cluster.arn,
     clusterName: cluster.name,

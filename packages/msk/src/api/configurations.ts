@@ -17,7 +17,7 @@ import {
 import { isoTime } from '../time.ts'
 import { resourceName } from './create-cluster.ts'
 import { ascending, pageOf } from './paging.ts'
-import { type Call, parse, type Routes } from './route.ts'
+import { parse, type RequestContext, type Routes } from './route.ts'
 
 const revisionRequest = z.strictObject({
   serverProperties: z.base64('must be base64-encoded'),
@@ -64,7 +64,7 @@ export const configurationRoutes: Routes = {
   ],
 }
 
-function create({ store, body, region, random, nowMs }: Call) {
+function create({ store, body, region, random, nowMs }: RequestContext) {
   const request = parse(createRequest, body)
   const { name, description, kafkaVersions } = request
   return store.update(draft => {
@@ -83,7 +83,7 @@ function create({ store, body, region, random, nowMs }: Call) {
   })
 }
 
-function update({ store, body, arn, nowMs }: Call) {
+function update({ store, body, arn, nowMs }: RequestContext) {
   const request = parse(revisionRequest, body)
   return store.update(draft => {
     return { arn, latestRevision: addRevision(draft, configurationOf(draft, arn), request, nowMs) }
@@ -113,7 +113,7 @@ function addRevision(
   return revisionsOf(configuration).at(-1)
 }
 
-function deleteConfiguration({ store, arn }: Call) {
+function deleteConfiguration({ store, arn }: RequestContext) {
   return store.update(draft => {
     const { name } = configurationOf(draft, arn)
     const user = draft.clusters.find(cluster => {

@@ -17,7 +17,7 @@ import {
 } from '../model/settings.ts'
 import type { ClusterRecord, State } from '../model/state.ts'
 import { checkSpec } from './checks.ts'
-import { type Call, parse, type Routes } from './route.ts'
+import { parse, type RequestContext, type Routes } from './route.ts'
 import { tags } from './tags.ts'
 
 /** MSK's default, in GiB. It is only a limit: no disk space is reserved. */
@@ -92,7 +92,7 @@ export const createRoutes: Routes = {
   ],
 }
 
-async function create(call: Call, request: Request) {
+async function create(call: RequestContext, request: Request) {
   const { clientSubnets, zoneIds = clientSubnets } = request.brokerNodeGroupInfo
   checkBrokerCount(request.numberOfBrokerNodes, clientSubnets.length, 'numberOfBrokerNodes')
   if (zoneIds.length !== clientSubnets.length) {
@@ -120,7 +120,11 @@ function checkCapacity({ clusters }: State, region: string, name: string): void 
   }
 }
 
-function newCluster({ region, random, nowMs }: Call, request: Request, firstPort: number) {
+function newCluster(
+  { region, random, nowMs }: RequestContext,
+  request: Request,
+  firstPort: number,
+) {
   const { brokerNodeGroupInfo: group, encryptionInfo, clusterName: name } = request
   const { clientBroker = 'TLS', inCluster = true } = encryptionInfo?.encryptionInTransit ?? {}
   const storage = group.storageInfo?.ebsStorageInfo

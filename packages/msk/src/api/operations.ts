@@ -4,7 +4,7 @@ import { notFound } from '../errors.ts'
 import { type ClusterRecord, clusterOf, type OperationRecord } from '../model/state.ts'
 import { isoTime } from '../time.ts'
 import { descending, pageOf } from './paging.ts'
-import type { Call, Routes } from './route.ts'
+import type { RequestContext, Routes } from './route.ts'
 
 type View = (cluster: ClusterRecord, operation: OperationRecord) => object
 
@@ -36,7 +36,7 @@ export const operationRoutes: Routes = {
   ListClusterOperationsV2: ['GET /api/v2/clusters/:arn/operations', call => list(call, summaryV2)],
 }
 
-function describe({ store, arn }: Call, view: View) {
+function describe({ store, arn }: RequestContext, view: View) {
   for (const cluster of store.state.clusters) {
     const operation = cluster.operations.find(each => each.arn === arn)
     if (operation !== undefined) return { clusterOperationInfo: view(cluster, operation) }
@@ -44,7 +44,7 @@ function describe({ store, arn }: Call, view: View) {
   throw notFound('operation', arn, 'clusterOperationArn')
 }
 
-function list({ store, arn, query }: Call, view: View) {
+function list({ store, arn, query }: RequestContext, view: View) {
   const cluster = clusterOf(store.state, arn)
   const { items, nextToken } = pageOf(cluster.operations, each => descending(each.sequence), query)
   return { clusterOperationInfoList: items.map(each => view(cluster, each)), nextToken }

@@ -22,7 +22,7 @@ export function pageOf<T>(
   query: Pick<URLSearchParams, 'get'>,
 ): Page<T> {
   const size = sizeOf(query.get('maxResults'))
-  const after = keyIn(query.get('nextToken'))
+  const after = decodeToken(query.get('nextToken'))
   const rest = all
     .map(item => ({ item, key: keyOf(item) }))
     .filter(({ key }) => key > after)
@@ -52,7 +52,7 @@ function sizeOf(text: string | null): number {
   )
 }
 
-function keyIn(token: string | null): string {
+function decodeToken(token: string | null): string {
   if (token === null || token === '') return ''
   const text = Buffer.from(token, 'base64url').toString()
   if (text.startsWith(tokenPrefix)) return text.slice(tokenPrefix.length)

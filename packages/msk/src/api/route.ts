@@ -17,7 +17,7 @@ export interface Services {
   readonly random: Random
 }
 
-export interface Call extends Services {
+export interface RequestContext extends Services {
   /** The region that the request was signed for. */
   readonly region: string
   readonly nowMs: number
@@ -30,7 +30,7 @@ export interface Call extends Services {
 }
 
 /** Returns the JSON body of the response, or undefined for 204. Throws ApiError. */
-export type Handler = (call: Call) => object | undefined | Promise<object | undefined>
+export type Handler = (call: RequestContext) => object | undefined | Promise<object | undefined>
 
 /**
  * The routes, keyed by the operation's name in the AWS SDK. Each has an HTTP method and a path,

@@ -9,13 +9,17 @@ import { listenersOf, text } from '../model/settings.ts'
 import { type ClusterRecord, clusterOf } from '../model/state.ts'
 import { checkState, runningStates } from './checks.ts'
 import { pageOf } from './paging.ts'
-import { type Call, parse, type Routes } from './route.ts'
+import { parse, type RequestContext, type Routes } from './route.ts'
 
 /** MSK accepts at most ten secrets per request. */
 const batchRequest = z.strictObject({ secretArnList: z.array(text).min(1).max(10) })
 
 /** Associates or disassociates one secret, or returns the reason why that is not possible. */
-type SecretChange = (cluster: ClusterRecord, secretArn: string, call: Call) => string | undefined
+type SecretChange = (
+  cluster: ClusterRecord,
+  secretArn: string,
+  call: RequestContext,
+) => string | undefined
 
 export const secretRoutes: Routes = {
   BatchAssociateScramSecret: [
@@ -42,7 +46,7 @@ export function usersOf({ secretArns }: ClusterRecord, file: SecretsFile | undef
 }
 
 /** If the cluster is ACTIVE, responds only after the brokers have applied the change. */
-async function batch(call: Call, change: SecretChange) {
+async function batch(call: RequestContext, change: SecretChange) {
   const { store, clusters, arn } = call
   const runner = clusters.runner(arn)
   const { secretArnList } = parse(batchRequest, call.body)

@@ -6,11 +6,11 @@ import { ConfigError } from '@klamm/base/env'
 import type { TopicArgument, TopicRequestName, TopicValue } from '@klamm/cluster/provision-internal'
 import { z } from 'zod'
 import { ApiError, badRequest, notFound } from '../errors.ts'
-import { partArn } from '../model/arns.ts'
+import { clusterResourceArn } from '../model/arns.ts'
 import { clusterOf } from '../model/state.ts'
 import { checkState, runningStates } from './checks.ts'
 import { ascending, pageOf } from './paging.ts'
-import { type Call, parse, type Routes } from './route.ts'
+import { parse, type RequestContext, type Routes } from './route.ts'
 
 const topicName = z
   .string()
@@ -21,7 +21,7 @@ const partitionCount = z.int32().min(1)
 const configValues = z.record(z.string().max(249), z.union([z.string(), z.number(), z.boolean()]))
 
 const configs = z.string().transform((base64, context) => {
-  const values = configValues.safeParse(jsonIn(base64)).data
+  const values = configValues.safeParse(parseBase64Json(base64)).data
   if (values === undefined) {
     context.addIssue({
       code: 'custom',
@@ -80,14 +80,14 @@ export const topicRoutes: Routes = {
   ],
 }
 
-async function create(call: Call) {
+async function create(call: RequestContext) {
   const request = parse(createRequest, call.body)
   const { topicName: topic, partitionCount: numPartitions, replicationFactor, configs } = request
   await send(call, 'create', { topic, numPartitions, replicationFactor, configs })
   return { ...identityOf(call, topic), status: 'ACTIVE' }
 }
 
-async function list(call: Call) {
+async function list(call: RequestContext) {
   const prefix = call.query.get('topicNameFilter') ?? ''
   const names = (await send(call, 'list', null)).filter(name => name.startsWith(prefix))
   const { items, nextToken } = pageOf(names, String, call.query)
@@ -103,7 +103,7 @@ async function list(call: Call) {
  * As on MSK, a request changes either the configs or the partition count, so that it cannot partly
  * succeed.
  */
-async function update(call: Call) {
+async function update(call: RequestContext) {
   const { partitionCount: count, configs } = parse(updateRequest, call.body)
   if ((count === undefined) === (configs === undefined)) {
     throw badRequest('exactly one of configs and partitionCount must be set')
@@ -114,7 +114,7 @@ async function update(call: Call) {
   return { ...identityOf(call, topic), status: 'ACTIVE' }
 }
 
-async function describe(call: Call) {
+async function describe(call: RequestContext) {
   const [topic] = await send(call, 'describe', [
     parse(z.object({ topicName }), { topicName: call.item }).topicName,
   ])
@@ -123,7 +123,7 @@ async function describe(call: Call) {
 }
 
 async function send<N extends TopicRequestName>(
-  call: Call,
+  call: RequestContext,
   name: N,
   argument: TopicArgument<N>,
 ): Promise<TopicValue<N>> {
@@ -141,11 +141,11 @@ async function send<N extends TopicRequestName>(
   throw new ApiError(isRetriable ? 'ServiceUnavailableException' : 'BadRequestException', message)
 }
 
-function identityOf({ arn }: Call, name: string) {
-  return { topicArn: partArn('topic', arn, name), topicName: name }
+function identityOf({ arn }: RequestContext, name: string) {
+  return { topicArn: clusterResourceArn('topic', arn, name), topicName: name }
 }
 
-function viewOf(call: Call, { topic, partitions }: TopicValue<'describe'>[number]) {
+function viewOf(call: RequestContext, { topic, partitions }: TopicValue<'describe'>[number]) {
   return {
     ...identityOf(call, topic),
     partitionCount: partitions.length,
@@ -154,7 +154,7 @@ function viewOf(call: Call, { topic, partitions }: TopicValue<'describe'>[number
 }
 
 /** Parses base64-encoded JSON. Returns undefined if the decoded text is not valid JSON. */
-function jsonIn(base64: string): unknown {
+function parseBase64Json(base64: string): unknown {
   try {
     return JSON.parse(Buffer.from(base64, 'base64').toString())
   } catch {

@@ -29,7 +29,7 @@ export async function ensureCertificates(home: string, nowMs: number): Promise<C
   const [caFile, keystore] = [join(home, 'ca.pem'), join(home, 'broker.pem')]
   if (existsSync(caFile) && existsSync(keystore)) return { caFile, keystore }
   const [caKey, brokerKey] = await Promise.all([newKey(), newKey()])
-  const ca = unsigned(`Klamm MSK CA ${randomBytes(4).toString('hex')}`, caKey, nowMs, [
+  const ca = unsignedCertificate(`Klamm MSK CA ${randomBytes(4).toString('hex')}`, caKey, nowMs, [
     { name: 'basicConstraints', cA: true, critical: true },
     { name: 'keyUsage', keyCertSign: true, critical: true },
   ])
@@ -37,7 +37,7 @@ export async function ensureCertificates(home: string, nowMs: number): Promise<C
     { type: dnsName, value: 'localhost' },
     { type: ipAddress, ip: brokerHost },
   ]
-  const broker = unsigned('localhost', brokerKey, nowMs, [
+  const broker = unsignedCertificate('localhost', brokerKey, nowMs, [
     { name: 'keyUsage', digitalSignature: true, keyEncipherment: true, critical: true },
     { name: 'extKeyUsage', serverAuth: true },
     { name: 'subjectAltName', altNames },
@@ -60,7 +60,7 @@ async function newKey(): Promise<forge.pki.rsa.PrivateKey> {
   return forge.pki.privateKeyFromPem(`${privateKey.export({ type: 'pkcs1', format: 'pem' })}`)
 }
 
-function unsigned(
+function unsignedCertificate(
   commonName: string,
   key: forge.pki.rsa.PrivateKey,
   nowMs: number,

@@ -14,7 +14,7 @@ export function newArn(
 }
 
 /** The ARN of a resource that belongs to a cluster. It includes the cluster's name and UUID. */
-export function partArn(
+export function clusterResourceArn(
   kind: 'cluster-operation' | 'broker' | 'topic',
   clusterArn: string,
   id: string | number,

@@ -3,7 +3,7 @@
 
 import type { Random } from '@klamm/base'
 import { maxOperations } from '../limits.ts'
-import { newUuid, partArn } from './arns.ts'
+import { clusterResourceArn, newUuid } from './arns.ts'
 import type { Settings } from './settings.ts'
 import type { ClusterRecord, OperationRecord } from './state.ts'
 
@@ -44,7 +44,7 @@ export function beginOperation(
   const changed = Object.entries(cluster.settings).filter(([name]) => name in change.target)
   const operation: OperationRecord = {
     ...change,
-    arn: partArn('cluster-operation', cluster.arn, newUuid(random)),
+    arn: clusterResourceArn('cluster-operation', cluster.arn, newUuid(random)),
     sequence: (cluster.operations.at(-1)?.sequence ?? 0) + 1,
     state: 'pending',
     createdMs: nowMs,

@@ -213,7 +213,7 @@ export class ClusterRunner {
     this.#attempts = 0
     await this.#update((cluster, nowMs) => {
       endOperation(cluster, nowMs)
-      if (status !== undefined && hasOtherBrokers(cluster, status)) {
+      if (status !== undefined && hasDifferentBrokers(cluster, status)) {
         setBrokers(cluster, status.brokers, nowMs)
       }
     })
@@ -251,10 +251,10 @@ export class ClusterRunner {
     // must adopt the larger size.
     const volumeSize = Math.max(expanded, Number.parseInt(status.spec?.storage.size ?? '0', 10))
     const hasGrown = (cluster: ClusterRecord) => volumeSize > cluster.settings.volumeSize
-    if (!hasGrown(this.#record) && !hasOtherBrokers(this.#record, status)) return
+    if (!hasGrown(this.#record) && !hasDifferentBrokers(this.#record, status)) return
     await this.#update((cluster, nowMs) => {
       if (activeOperation(cluster) !== undefined) return
-      if (hasOtherBrokers(cluster, status)) setBrokers(cluster, status.brokers, nowMs)
+      if (hasDifferentBrokers(cluster, status)) setBrokers(cluster, status.brokers, nowMs)
       if (!hasGrown(cluster)) return
       const isAutomatic = volumeSize === expanded
       const change = { type: 'UPDATE_BROKER_STORAGE', target: { volumeSize }, isAutomatic }
@@ -274,7 +274,10 @@ export class ClusterRunner {
  * omits brokers that are not running, so this returns false unless the status lists the expected
  * number of brokers.
  */
-function hasOtherBrokers({ brokers, settings }: ClusterRecord, status: ProvisionStatus): boolean {
+function hasDifferentBrokers(
+  { brokers, settings }: ClusterRecord,
+  status: ProvisionStatus,
+): boolean {
   if (status.brokers.length !== settings.numberOfBrokerNodes) return false
   const idsOf = (list: readonly { brokerId: number }[]) => list.map(each => each.brokerId).join()
   return idsOf(brokers) !== idsOf(status.brokers)

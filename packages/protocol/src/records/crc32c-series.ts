@@ -38,14 +38,14 @@ export function crcSeries(expectedBytes: number): CrcSeries {
 }
 
 class OneByOne implements CrcSeries {
-  #isRight = true
+  #allMatch = true
 
   add(input: Uint8Array, crc: number): void {
-    if (crc32c(input) !== crc) this.#isRight = false
+    if (crc32c(input) !== crc) this.#allMatch = false
   }
 
   end(): boolean {
-    return this.#isRight
+    return this.#allMatch
   }
 }
 

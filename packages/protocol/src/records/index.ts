@@ -53,9 +53,9 @@ export {
 export { crc32c, crc32cByTable, crc32cNative } from './crc32c.ts'
 export { crcSeries } from './crc32c-series.ts'
 export { DecompressedOutput } from './decompressed-output.ts'
+export { EncodedHeaders } from './encoded-headers.ts'
 export { type BatchFilter, filterBatch } from './filter-batch.ts'
 export { maxOpenedBatchBytes } from './limits.ts'
-export { EncodedHeaders } from './encoded-headers.ts'
 export { RecordCursor, type RecordHeader } from './record-cursor.ts'
 export {
   firstRecordAtOrAfter,

@@ -106,7 +106,7 @@ export function lz4Decompress(bytes: Uint8Array, output: DecompressedOutput): vo
 
 /** The end of the skippable frame at `at`; undefined when there is none. */
 function skipFrame(view: Buffer, at: number): number | undefined {
-  need(view, at, 8)
+  requireBytes(view, at, 8)
   if ((view.readUInt32LE(at) & ~0xf) !== skippableMagic) return undefined
   return at + 8 + view.readUInt32LE(at + 4)
 }
@@ -130,7 +130,7 @@ function decodeFrame(view: Buffer, start: number, output: DecompressedOutput): n
 }
 
 function walkFrame(view: Buffer, start: number, output: DecompressedOutput): Frame {
-  need(view, start, 7)
+  requireBytes(view, start, 7)
   if (view.readUInt32LE(start) !== frameMagic) throw invalid('no frame header')
   const flags = view.readUInt8(start + 4)
   const maxBlockBytes = blockBytesOf(view.readUInt8(start + 5))
@@ -141,16 +141,16 @@ function walkFrame(view: Buffer, start: number, output: DecompressedOutput): Fra
   let at = start + 6
   let declaredBytes: number | undefined
   if ((flags & flag.contentSize) !== 0) {
-    need(view, at, 8)
+    requireBytes(view, at, 8)
     declaredBytes = view.readUInt32LE(at) + view.readUInt32LE(at + 4) * 0x1_0000_0000
     at += 8
   }
   // Skip the header checksum, which the native decoder verifies.
-  need(view, at, 1)
+  requireBytes(view, at, 1)
   at += 1
   at = walkBlocks(view, at, flags, maxBlockBytes, output)
   if ((flags & flag.contentChecksum) !== 0) {
-    need(view, at, 4)
+    requireBytes(view, at, 4)
     at += 4
   }
   const hasIndependentBlocks = (flags & flag.independentBlocks) !== 0
@@ -173,13 +173,13 @@ function walkBlocks(
   let count = 0
   let at = start
   for (;;) {
-    need(view, at, 4)
+    requireBytes(view, at, 4)
     const size = view.readUInt32LE(at)
     at += 4
     if (size === endMark) break
     const blockBytes = size & sizeMask
     if (blockBytes > maxBlockBytes) throw invalid(`a block of ${blockBytes} bytes is too large`)
-    need(view, at, blockBytes)
+    requireBytes(view, at, blockBytes)
     at += blockBytes + checksumBytes
     count += 1
   }
@@ -260,7 +260,7 @@ function decompressed(frame: Buffer, output: DecompressedOutput): Uint8Array {
   }
 }
 
-function need(view: Buffer, at: number, byteLength: number): void {
+function requireBytes(view: Buffer, at: number, byteLength: number): void {
   if (byteLength > view.length - at) throw invalid('a frame is truncated')
 }
 

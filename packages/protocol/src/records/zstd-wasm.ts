@@ -33,12 +33,12 @@ declare const WebAssembly: {
 
 const pageBytes = 64 * 1024
 /** WebAssembly memory cannot shrink, so an instance that has grown past this is discarded. */
-const maxKeptBytes = 32 * 1024 * 1024
+const maxCachedMemoryBytes = 32 * 1024 * 1024
 /** ZSTD_error_dstSize_tooSmall, negated as the library returns it. */
 const targetTooSmall = -70
 
 let compiled: object | undefined
-let kept: Exports | undefined
+let cachedInstance: Exports | undefined
 
 export function wasmZstdCompress(bytes: Uint8Array, level: number): Uint8Array {
   const result = call(bytes, instance().i(bytes.length), (zstd, ...args) => zstd.m(...args, level))
@@ -78,7 +78,7 @@ function call(
   const zstd = instance()
   // Clear the cached instance during the call, so that the instance is discarded if the call
   // throws.
-  kept = undefined
+  cachedInstance = undefined
   const source = zstd.s(input.length + capacity)
   if (source === 0) throw new RangeError(`zstd cannot allocate ${input.length + capacity} bytes`)
   const target = source + input.length
@@ -86,12 +86,12 @@ function call(
   const length = work(zstd, target, capacity, source, input.length)
   const result = length < 0 ? length : new Uint8Array(zstd.f.buffer).slice(target, target + length)
   zstd.t(source)
-  if (zstd.f.buffer.byteLength <= maxKeptBytes) kept = zstd
+  if (zstd.f.buffer.byteLength <= maxCachedMemoryBytes) cachedInstance = zstd
   return result
 }
 
 function instance(): Exports {
-  if (kept !== undefined) return kept
+  if (cachedInstance !== undefined) return cachedInstance
   const main = createRequire(import.meta.url).resolve('@bokuweb/zstd-wasm')
   compiled ??= new WebAssembly.Module(readFileSync(join(dirname(main), 'zstd.wasm')))
   const abort = (): never => {
@@ -104,6 +104,6 @@ function instance(): Exports {
   const imports = { a: { a: abort, b: abort, c: abort, d: abort, e: resizeHeap } }
   const { exports } = new WebAssembly.Instance(compiled, imports)
   exports.g()
-  kept = exports
+  cachedInstance = exports
   return exports
 }

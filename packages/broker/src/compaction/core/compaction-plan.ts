@@ -11,7 +11,7 @@ const maxClockSkewMs = 3_600_000
  * The number of batches scanned between two yields to the event loop. Scanning this many takes a
  * few ms.
  */
-const stepBatches = 20_000
+const batchesPerStep = 20_000
 
 export interface CompactionLimits {
   /** Minimum time that a record stays uncompacted. */
@@ -116,7 +116,7 @@ export function* compactionPlan(
 }
 
 /**
- * Yields the batches from offset `from` up to the last stable offset. After every `stepBatches`
+ * Yields the batches from offset `from` up to the last stable offset. After every `batchesPerStep`
  * batches it yields undefined, which tells the caller to let the event loop run.
  */
 function* inSteps(log: CompactableLog, from: number): Generator<CompactableBatch | undefined> {
@@ -126,8 +126,8 @@ function* inSteps(log: CompactableLog, from: number): Generator<CompactableBatch
       yield batch
       offset = batch.lastOffset + 1
       count += 1
-      if (count === stepBatches) break
+      if (count === batchesPerStep) break
     }
-    if (count < stepBatches) return
+    if (count < batchesPerStep) return
   }
 }

@@ -137,7 +137,7 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
     const { groupId, groupInstanceId, clientId } = request
     const name = groupInstanceId ?? clientId
     const newMemberId = `${name.length <= maxMemberNameLength ? name : ''}-${this.#uuid()}`
-    return this.#runNamed(
+    return this.#runWithNonEmptyId(
       groupId,
       replyTo => ({
         kind: 'join',
@@ -151,7 +151,7 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
   }
 
   syncGroup(request: SyncRequest, signal: AbortSignal): Promise<SyncReply> {
-    return this.#runNamed(
+    return this.#runWithNonEmptyId(
       request.groupId,
       replyTo => ({ kind: 'sync', request, replyTo, availableBytes: this.availableBytes }),
       signal,
@@ -161,7 +161,7 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
   async heartbeat(request: HeartbeatRequest, signal: AbortSignal): Promise<ErrorName> {
     // The member cannot be validated while the group is loading, so let the heartbeat succeed.
     if (this.runtime.stateOf(request.groupId) === 'loading') return 'NONE'
-    return this.#runNamed<ErrorName>(
+    return this.#runWithNonEmptyId<ErrorName>(
       request.groupId,
       replyTo => ({ kind: 'heartbeat', request, replyTo }),
       signal,
@@ -169,7 +169,11 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
   }
 
   leaveGroup(request: LeaveRequest, signal: AbortSignal): Promise<LeaveReply> {
-    return this.#runNamed(request.groupId, replyTo => ({ kind: 'leave', request, replyTo }), signal)
+    return this.#runWithNonEmptyId(
+      request.groupId,
+      replyTo => ({ kind: 'leave', request, replyTo }),
+      signal,
+    )
   }
 
   consumerHeartbeat(
@@ -201,7 +205,7 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
   }
 
   deleteOffsets(request: OffsetDeleteRequest, signal: AbortSignal): Promise<OffsetDeleteReply> {
-    return this.#runNamed(
+    return this.#runWithNonEmptyId(
       request.groupId,
       replyTo => ({ kind: 'deleteOffsets', request, replyTo }),
       signal,
@@ -231,7 +235,7 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
   ): Promise<readonly DescribedConsumerGroup[]> {
     const describe = (request: string): Promise<DescribedConsumerGroup> => {
       const kind = 'describeConsumerGroup'
-      return this.#runNamed(request, replyTo => ({ kind, request, replyTo }), signal)
+      return this.#runWithNonEmptyId(request, replyTo => ({ kind, request, replyTo }), signal)
     }
     return Promise.all(
       groupIds.map(groupId =>
@@ -290,7 +294,7 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
   }
 
   /** Like `#run`, but rejects the empty group id, which is valid only for storing offsets. */
-  #runNamed<Reply>(
+  #runWithNonEmptyId<Reply>(
     groupId: string,
     make: (replyTo: ReplyTo<Reply>) => RequestOperation,
     signal: AbortSignal,

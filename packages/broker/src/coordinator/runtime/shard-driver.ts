@@ -137,7 +137,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
     if (this.#state === 'loading') this.#scheduled.push({ key, operation })
     if (this.#state !== 'active') return
     this.#shard.schedule(key, operation, this.#at.nowMs)
-    this.#arm()
+    this.#armTimer()
   }
 
   /** Stops serving after a loss of leadership. Parked requests fail with NOT_COORDINATOR. */
@@ -248,7 +248,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
           outcome.producer,
         )
       } catch (error) {
-        this.#refused(operation, timer, error)
+        this.#appendFailed(operation, timer, error)
         return
       }
     }
@@ -258,11 +258,15 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
     }
   }
 
-  #refused(operation: Operation, timer: DueTimer<Operation> | undefined, error: unknown): void {
+  #appendFailed(
+    operation: Operation,
+    timer: DueTimer<Operation> | undefined,
+    error: unknown,
+  ): void {
     if (!(error instanceof KafkaError)) throw error
     const name = coordinatorError(error.errorName)
     this.#options.logger.debug('appending coordinator records failed', { error: error.errorName })
-    this.#shard.refused(operation, name, timer, this.#at)
+    this.#shard.appendFailed(operation, name, timer, this.#at)
     if (name === 'NOT_COORDINATOR') this.resign()
   }
 
@@ -279,7 +283,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
     if (this.#state !== 'active') return
     for (const request of this.#shard.takeRequests()) this.#send(request)
     this.#awaitCommits()
-    this.#arm()
+    this.#armTimer()
   }
 
   /**
@@ -316,7 +320,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
   }
 
   /** Sets the timer for the shard's next deadline. A timer that fires early is harmless. */
-  #arm(): void {
+  #armTimer(): void {
     const deadlineMs = this.#shard.nextDeadlineMs()
     if (deadlineMs === undefined || deadlineMs >= this.#timerDeadlineMs) return
     const { clock } = this.#options

@@ -62,7 +62,7 @@ export class LogOffsets {
           for (let open = some; ; await clock.sleep(retryMs, deadline.signal)) {
             // Leaders may have changed since the last attempt.
             for (const batch of this.#byLeader(open))
-              await this.#ask(batch, isReadCommitted, deadline.signal)
+              await this.#listOffsets(batch, isReadCommitted, deadline.signal)
             open = open.filter(({ offset }) => offset === undefined)
             if (open.length === 0) return
           }
@@ -100,7 +100,7 @@ export class LogOffsets {
     return [...grouped(queries, query => this.#leaderOf(query)).values()]
   }
 
-  async #ask(
+  async #listOffsets(
     queries: readonly Query[],
     isReadCommitted: boolean,
     signal: AbortSignal,

@@ -226,7 +226,7 @@ export class ShareGroups {
     if (missing.length === 0) return
     const keyOf = ({ topicId, partition }: PartitionId): string => `${topicId} ${partition}`
     const byKey = new Map(given.map(state => [keyOf(state), state]))
-    const defaults = await this.#startsOf(groupId, missing, signal)
+    const defaults = await this.#initialStatesOf(groupId, missing, signal)
     const partitions = defaults.map(state => byKey.get(keyOf(state)) ?? state)
     await client.request({ ...request, partitions }, signal)
   }
@@ -235,7 +235,7 @@ export class ShareGroups {
    * The initial states of the topics' partitions. Topics that existed when the group subscribed
    * start where share.auto.offset.reset specifies; topics created later start at offset 0.
    */
-  async #startsOf(
+  async #initialStatesOf(
     groupId: string,
     topics: readonly NewTopic[],
     signal: AbortSignal,

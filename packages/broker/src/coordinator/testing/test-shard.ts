@@ -282,7 +282,7 @@ export class TestShard {
     const outcome = this.#shard.decide(operation, at)
     if (outcome.records.length > 0) {
       if (this.refusal !== undefined) {
-        this.#shard.refused(operation, this.refusal, timer, at)
+        this.#shard.appendFailed(operation, this.refusal, timer, at)
         return
       }
       this.log.endOffset += outcome.records.length

@@ -48,7 +48,7 @@ interface Job {
 }
 
 /** The partitions of one transaction that have the same leader. */
-interface Part {
+interface LeaderPartitions {
   readonly job: Job
   readonly topics: readonly { readonly name: string; readonly partitionIndexes: number[] }[]
 }
@@ -82,7 +82,7 @@ export class MarkerSender implements AsyncDisposable {
   readonly #warnings: LogThrottle
   readonly #jobs = new Set<Job>()
   /** The markers to send in the next flush, by broker id. */
-  #queued = new Map<number, Part[]>()
+  #queued = new Map<number, LeaderPartitions[]>()
   /** One abort controller for each request in flight and each pending retry. */
   readonly #pending = new Set<AbortController>()
 
@@ -147,14 +147,14 @@ export class MarkerSender implements AsyncDisposable {
    * partition precedes this broker's election as coordinator. A topic that was deleted and
    * re-created still gets the marker, because it may have accepted batches of the transaction.
    */
-  #route(job: Job): Map<number, Part['topics'][number][]> {
+  #route(job: Job): Map<number, LeaderPartitions['topics'][number][]> {
     const { topics } = this.#options.image()
-    const byLeader = new Map<number, Part['topics'][number][]>()
+    const byLeader = new Map<number, LeaderPartitions['topics'][number][]>()
     for (const [name, indexes] of job.remaining) {
       const partitions = topics.byName(name)?.partitions
       for (const index of indexes) {
         const leader = partitions?.[index]?.leader
-        if (leader === undefined) forget(job, name, index)
+        if (leader === undefined) removeRemainingPartition(job, name, index)
         else if (leader === noLeader) job.lastError = `${name}-${index} has no leader`
         else {
           const led = byLeader.get(leader) ?? []
@@ -181,7 +181,11 @@ export class MarkerSender implements AsyncDisposable {
     }
   }
 
-  async #send(brokerId: number, parts: readonly Part[], signal: AbortSignal): Promise<void> {
+  async #send(
+    brokerId: number,
+    parts: readonly LeaderPartitions[],
+    signal: AbortSignal,
+  ): Promise<void> {
     const { clock, request } = this.#options
     const markers = parts.map(({ job, topics }) => {
       const { isCommit, ...marker } = job.request.marker
@@ -191,7 +195,7 @@ export class MarkerSender implements AsyncDisposable {
     try {
       const response = await request(brokerId, { markers }, deadline.signal)
       // The response has one entry per marker, in order.
-      for (const [i, { job }] of parts.entries()) noteResults(job, response.markers[i])
+      for (const [i, { job }] of parts.entries()) applyMarkerResults(job, response.markers[i])
     } catch (error) {
       if (!(error instanceof NetworkError || error instanceof TimeoutError)) throw error
       for (const { job } of parts) job.lastError = `broker ${brokerId}: ${error.message}`
@@ -236,8 +240,8 @@ export class MarkerSender implements AsyncDisposable {
   }
 }
 
-function splitIntoRequests(parts: readonly Part[]): Part[][] {
-  const requests: Part[][] = []
+function splitIntoRequests(parts: readonly LeaderPartitions[]): LeaderPartitions[][] {
+  const requests: LeaderPartitions[][] = []
   let freeCount = 0
   for (const part of parts) {
     const count = part.topics.reduce((sum, topic) => sum + topic.partitionIndexes.length, 0)
@@ -256,7 +260,7 @@ function splitIntoRequests(parts: readonly Part[]): Part[][] {
  * INVALID_PRODUCER_EPOCH is removed too and not retried, because it has seen a later producer
  * epoch.
  */
-function noteResults(
+function applyMarkerResults(
   job: Job,
   result: WriteTxnMarkersResponse['markers'][number] | undefined,
 ): void {
@@ -265,13 +269,13 @@ function noteResults(
     for (const { partitionIndex, errorCode } of partitions) {
       const isDone =
         errorCode === errorCodes.NONE || errorCode === errorCodes.INVALID_PRODUCER_EPOCH
-      if (isDone) forget(job, name, partitionIndex)
+      if (isDone) removeRemainingPartition(job, name, partitionIndex)
       else job.lastError = `${name}-${partitionIndex}: ${errorNameOf(errorCode)}`
     }
   }
 }
 
-function forget({ remaining }: Job, topic: string, partitionIndex: number): void {
+function removeRemainingPartition({ remaining }: Job, topic: string, partitionIndex: number): void {
   const indexes = remaining.get(topic)
   indexes?.delete(partitionIndex)
   if (indexes?.size === 0) remaining.delete(topic)

@@ -14,7 +14,7 @@ import {
   finalEpoch,
   initialEpoch,
   noSession,
-  type PartitionAnswer,
+  type PartitionResponseSummary,
   type SessionPartition,
 } from './fetch-session.ts'
 
@@ -63,7 +63,7 @@ export interface FetchSessionCacheOptions {
 }
 
 /** The top-level fields of a response, and the partitions it includes. */
-export interface FetchAnswer {
+export interface FetchSessionResponse {
   /** The top-level error. If set, the response has no partitions. */
   readonly error: ErrorName
   /** 0 if there is no session. */
@@ -93,7 +93,11 @@ export interface FetchContext {
    * response. `answers[i]` is the read result for `partitions[i]`. Partitions that were added to
    * `partitions` after the last read have no entry in `answers`.
    */
-  respond(answers: readonly PartitionAnswer[], nowMs: number, watch: WatchAt): FetchAnswer
+  respond(
+    answers: readonly PartitionResponseSummary[],
+    nowMs: number,
+    watch: WatchAt,
+  ): FetchSessionResponse
 }
 
 /**
@@ -275,7 +279,11 @@ class FullFetch implements FetchContext {
     this.#open = open
   }
 
-  respond(answers: readonly PartitionAnswer[], nowMs: number, watch: WatchAt): FetchAnswer {
+  respond(
+    answers: readonly PartitionResponseSummary[],
+    nowMs: number,
+    watch: WatchAt,
+  ): FetchSessionResponse {
     assert(answers.length === this.partitions.length, 'full fetch must have 1 result per partition')
     const session = this.#open(nowMs)
     const included: number[] = []
@@ -283,7 +291,7 @@ class FullFetch implements FetchContext {
       const cached = session?.get(request)
       // If a request names a partition twice, the session keeps the last entry.
       if (cached?.request === request) {
-        session?.responded(cached, answers[i] as PartitionAnswer, fetch => watch(i, fetch))
+        session?.responded(cached, answers[i] as PartitionResponseSummary, fetch => watch(i, fetch))
       }
       included.push(i)
     }
@@ -316,7 +324,11 @@ class IncrementalFetch implements FetchContext {
     }
   }
 
-  respond(answers: readonly PartitionAnswer[], _nowMs: number, watch: WatchAt): FetchAnswer {
+  respond(
+    answers: readonly PartitionResponseSummary[],
+    _nowMs: number,
+    watch: WatchAt,
+  ): FetchSessionResponse {
     assert(answers.length <= this.partitions.length, 'fetch has more results than partitions')
     const session = this.#session
     const { id: sessionId, epoch } = session
@@ -342,7 +354,7 @@ class FailedFetch implements FetchContext {
     this.error = error
   }
 
-  respond(): FetchAnswer {
+  respond(): FetchSessionResponse {
     return { error: this.error, sessionId: noSession, included: [] }
   }
 }

@@ -9,7 +9,7 @@ import {
   type FetchConditions,
   type FetchPartition,
   nextSessionEpoch,
-  type PartitionAnswer,
+  type PartitionResponseSummary,
 } from './fetch-session.ts'
 import { FetchSessionCache, type SessionRequest } from './fetch-session-cache.ts'
 
@@ -59,7 +59,7 @@ function ask(change: Partial<SessionRequest> = {}): SessionRequest {
   }
 }
 
-const quiet: PartitionAnswer = {
+const quiet: PartitionResponseSummary = {
   error: 'NONE',
   highWatermark: 5,
   lastStableOffset: 5,

@@ -30,7 +30,7 @@ export interface FetchPartition extends SessionPartition {
 }
 
 /** The fields of a partition's response that sessions track. */
-export interface PartitionAnswer {
+export interface PartitionResponseSummary {
   readonly error: ErrorName
   readonly highWatermark: number
   readonly lastStableOffset: number
@@ -96,7 +96,7 @@ export class CachedPartition implements IdleFetch {
    * Returns whether an incremental response must include the partition, and remembers the values in
    * `answer` as the last ones sent.
    */
-  updateResponseData(answer: PartitionAnswer): boolean {
+  updateResponseData(answer: PartitionResponseSummary): boolean {
     // A follower discards the response to a fetch that it sent in an earlier leader epoch, so the
     // offsets are sent again when the epoch changes. They are also sent again while the follower's
     // log start offset is behind, because the follower needs the leader's log start offset to join
@@ -294,7 +294,11 @@ export class FetchSession implements SessionActivity {
    * Records the response for an active partition. Returns whether an incremental response must
    * include that partition.
    */
-  responded(cached: CachedPartition, answer: PartitionAnswer, watchIfIdle: WatchIfIdle): boolean {
+  responded(
+    cached: CachedPartition,
+    answer: PartitionResponseSummary,
+    watchIfIdle: WatchIfIdle,
+  ): boolean {
     const hasNews = cached.updateResponseData(answer)
     if (answer.sizeInBytes > 0) cached.rank = this.#nextRank++
     else if (isPlain(answer) && !this.#isClosed) {
@@ -323,6 +327,10 @@ export class FetchSession implements SessionActivity {
  * partition with one of those fields set cannot become idle, because the field must be repeated in
  * every response.
  */
-function isPlain({ error, hasDivergingEpoch, preferredReadReplica }: PartitionAnswer): boolean {
+function isPlain({
+  error,
+  hasDivergingEpoch,
+  preferredReadReplica,
+}: PartitionResponseSummary): boolean {
   return error === 'NONE' && !hasDivergingEpoch && preferredReadReplica < 0
 }

@@ -46,7 +46,7 @@ export interface OffsetQuery {
  * If `mayLag` is true, records from `endOffset` on may have been visible under an earlier leader,
  * so a lookup that finds no match returns OFFSET_NOT_AVAILABLE instead of -1.
  */
-export type OffsetAnswer =
+export type OffsetResolution =
   | { readonly kind: 'offset'; readonly offset: number }
   | {
       readonly kind: 'lookup'
@@ -65,7 +65,7 @@ export function listOffset(
   question: OffsetQuery,
   log: ReadableLog | undefined,
   clientHighWatermark: number | undefined,
-): OffsetAnswer {
+): OffsetResolution {
   if (log === undefined) return { kind: 'error', error: 'NOT_LEADER_OR_FOLLOWER' }
   const { timestamp, currentLeaderEpoch, isolation } = question
   const epochError = problemWithLeaderEpoch(currentLeaderEpoch, log.leaderEpoch)
@@ -89,4 +89,4 @@ export function listOffset(
   return { kind: 'lookup', timestamp, endOffset, mayLag }
 }
 
-const notAvailable: OffsetAnswer = { kind: 'error', error: 'OFFSET_NOT_AVAILABLE' }
+const notAvailable: OffsetResolution = { kind: 'error', error: 'OFFSET_NOT_AVAILABLE' }

@@ -65,7 +65,7 @@ const noRead: ReadStep = { kind: 'nothing' }
 export class ReadPlan {
   readonly #options: ReadPlanOptions
   #readBytes = 0
-  #mustAnswer = false
+  #mustRespond = false
 
   constructor(options: ReadPlanOptions) {
     this.#options = options
@@ -77,7 +77,7 @@ export class ReadPlan {
 
   /** Whether the response is ready: it has enough bytes, or must be sent immediately. */
   get isSatisfied(): boolean {
-    return this.#mustAnswer || this.#readBytes >= this.#options.minBytes
+    return this.#mustRespond || this.#readBytes >= this.#options.minBytes
   }
 
   /**
@@ -87,14 +87,14 @@ export class ReadPlan {
     const { isolation } = this.#options
     const error = problemWithRead(request, log, isolation)
     if (error !== undefined) {
-      this.#mustAnswer = true
+      this.#mustRespond = true
       return { kind: 'error', error }
     }
     const { fetchOffset } = request
     // An offset between the high watermark and the log end is valid but not readable yet. The high
     // watermark lags on a new leader (KIP-207), and it always lags on a follower.
     if (fetchOffset < log.logStartOffset || fetchOffset > log.logEndOffset) {
-      this.#mustAnswer = true
+      this.#mustRespond = true
       return log.isLeader ? { kind: 'error', error: 'OFFSET_OUT_OF_RANGE' } : { kind: 'askLeader' }
     }
     const endOffset = readableEnd(log, isolation)

@@ -55,7 +55,9 @@ export class EpochCache {
     const last = this.#entries.at(-1)
     if (last !== undefined) {
       if (last.epoch === epoch) return false
-      assert(epoch > last.epoch, 'leader epochs must not decrease', () => this.#with(epoch))
+      assert(epoch > last.epoch, 'leader epochs must not decrease', () =>
+        this.#describeOutOfOrder(epoch),
+      )
       assert(startOffset > last.startOffset, 'epoch start offsets must increase')
     }
     this.#entries.push({ epoch, startOffset })
@@ -137,7 +139,7 @@ export class EpochCache {
     return index
   }
 
-  #with(epoch: number): string {
+  #describeOutOfOrder(epoch: number): string {
     return `${epoch} after ${this.#entries.map(e => `${e.epoch}@${e.startOffset}`).join(' ')}`
   }
 }

@@ -2,7 +2,7 @@
 // determine the partition's last stable offset. Like the producer state, this state is derived from
 // the log. A transaction uses no memory once its marker is committed.
 
-interface Open {
+interface OpenTransaction {
   /** The base offsets of the transaction's batches; never empty. */
   readonly offsets: number[]
   /** When this replica first saw the transaction, or replayed it after a restart. */
@@ -10,7 +10,7 @@ interface Open {
 }
 
 /** A transaction whose marker is not known to be committed. */
-interface Decided {
+interface DecidedTransaction {
   readonly firstOffset: number
   readonly markerOffset: number
 }
@@ -21,8 +21,8 @@ interface Decided {
  */
 export class OpenTransactions {
   /** By producer id. */
-  #open = new Map<number, Open>()
-  readonly #decided: Decided[] = []
+  #open = new Map<number, OpenTransaction>()
+  readonly #decided: DecidedTransaction[] = []
 
   /** The wall time at which the oldest open transaction began; undefined if none is open. */
   get oldestOpenedMs(): number | undefined {
@@ -95,7 +95,7 @@ export class OpenTransactions {
   deletedBefore(offset: number): readonly number[] {
     if ((this.firstOpenOffset ?? offset) >= offset) return []
     const affected: number[] = []
-    const remaining: [number, Open][] = []
+    const remaining: [number, OpenTransaction][] = []
     for (const [producerId, open] of this.#open) {
       const offsets = open.offsets.filter(baseOffset => baseOffset >= offset)
       if (offsets.length < open.offsets.length) affected.push(producerId)
@@ -106,7 +106,7 @@ export class OpenTransactions {
     return affected
   }
 
-  #oldest(): Open | undefined {
+  #oldest(): OpenTransaction | undefined {
     return this.#open.values().next().value
   }
 

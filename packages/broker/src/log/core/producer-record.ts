@@ -133,7 +133,7 @@ export class ProducerRecord {
   }
 
   applied(batch: LoggedBatch, wallMs: number): void {
-    this.#enter(batch.producerEpoch)
+    this.#enterEpoch(batch.producerEpoch)
     // Transactional offset commits, which a coordinator writes, have no sequence numbers.
     if (batch.baseSequence >= 0) {
       this.#lastSequencedOffset = batch.baseOffset
@@ -152,7 +152,7 @@ export class ProducerRecord {
   }
 
   appliedMarker(marker: LoggedMarker, wallMs: number): void {
-    this.#enter(marker.producerEpoch)
+    this.#enterEpoch(marker.producerEpoch)
     this.#currentTxnFirstOffset = undefined
     this.#coordinatorEpoch = marker.coordinatorEpoch
     this.#lastMarkerOffset = marker.offset
@@ -184,7 +184,7 @@ export class ProducerRecord {
   }
 
   /** Sequences restart in every epoch. */
-  #enter(producerEpoch: number): void {
+  #enterEpoch(producerEpoch: number): void {
     if (producerEpoch === this.#producerEpoch) return
     this.#producerEpoch = producerEpoch
     this.#batches = []

@@ -65,7 +65,8 @@ function alterOne(
     problemWithEpochs(brokerId, before, proposed) ??
     problemWithIsr(before, proposed) ??
     problemWithMembers(state, before, proposed)
-  if (error === 'INELIGIBLE_REPLICA') records.push(endOfEpoch(topic.id, proposed.partitionIndex))
+  if (error === 'INELIGIBLE_REPLICA')
+    records.push(epochBumpRecord(topic.id, proposed.partitionIndex))
   if (error !== undefined) return failed(proposed, error)
   const record = changePartition(
     topic.id,
@@ -92,7 +93,7 @@ function alterOne(
 }
 
 /** A record that only bumps the partition epoch. */
-function endOfEpoch(topicId: TopicId, partitionIndex: number): PartitionChangeRecord {
+function epochBumpRecord(topicId: TopicId, partitionIndex: number): PartitionChangeRecord {
   return {
     kind: 'partitionChange',
     topicId,

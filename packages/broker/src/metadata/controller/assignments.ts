@@ -22,7 +22,7 @@ export interface AssignmentRequest {
 }
 
 /** Places the replicas automatically. */
-export function placed(
+export function automaticAssignment(
   state: ControllerState,
   wanted: AssignmentRequest,
   random: Random,
@@ -41,7 +41,7 @@ export function placed(
 }
 
 /** Validates a manual assignment. Every list must have `replicationFactor` entries. */
-export function checked(
+export function validateManualAssignment(
   state: ControllerState,
   replicas: readonly (readonly number[])[],
   replicationFactor: number | undefined,

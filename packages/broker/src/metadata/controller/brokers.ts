@@ -2,7 +2,7 @@
 
 import type { BrokerImage } from '../image/cluster.ts'
 import { type MetadataRecord, noLeader, type RegisterBrokerRecord } from '../records/records.ts'
-import { type BrokerMoves, partitionChangesFor } from './broker-moves.ts'
+import { type BrokerTransitions, partitionChangesFor } from './broker-transitions.ts'
 import { type ControllerState, noError, refused } from './state.ts'
 import type { ItemResult, Outcome, RegisterBrokerReply, RegisterBrokerRequest } from './types.ts'
 
@@ -25,7 +25,7 @@ export function registerBroker(
   const brokerEpoch = isAmendment ? existing.epoch : nextOffset
   const records: MetadataRecord[] = []
   if (existing !== undefined && !isAmendment) {
-    for (const change of partitionChangesFor(state, movesOfRestart(request, existing))) {
+    for (const change of partitionChangesFor(state, transitionsOfRestart(request, existing))) {
       records.push(change)
     }
   }
@@ -162,7 +162,10 @@ function haveSameDirs(request: RegisterBrokerRequest, existing: BrokerImage): bo
  * ISR until it has caught up. Unless the broker proves a clean shutdown by sending its previous
  * broker epoch, it may have lost the tail of its logs (KIP-966).
  */
-function movesOfRestart(request: RegisterBrokerRequest, existing: BrokerImage): BrokerMoves {
+function transitionsOfRestart(
+  request: RegisterBrokerRequest,
+  existing: BrokerImage,
+): BrokerTransitions {
   const { brokerId } = request
   const leaving = new Set([brokerId])
   const keepsDirs =

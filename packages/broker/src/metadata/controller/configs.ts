@@ -67,7 +67,8 @@ function alter<R extends ConfigResource>(
     if (next.kind === 'refused') return { type, name, ...next.result }
     const conflict = conflictWith(state, resource, next.values)
     if (conflict !== undefined) return { type, name, ...conflict }
-    for (const record of differences(state.image, resource, next.values)) records.push(record)
+    for (const record of changedConfigRecords(state.image, resource, next.values))
+      records.push(record)
     return { type, name, ...noError }
   })
   if (validateOnly) return { records: [], reply }
@@ -136,14 +137,14 @@ function changedValues({ image }: ControllerState, resource: ResourceChange): Ne
       values.delete(change.name)
       continue
     }
-    const problem = applied(resource, change, values)
+    const problem = applyConfigChange(resource, change, values)
     if (problem !== undefined) return refusal(problem)
   }
   return { kind: 'values', values }
 }
 
 /** Applies the change to `values`, or returns an error. */
-function applied(
+function applyConfigChange(
   resource: ConfigResource,
   { name, operation, value }: ConfigChange,
   values: Map<string, string>,
@@ -178,14 +179,14 @@ function replacedValues(resource: ResourceReplacement): NewValues {
       return refusal(refused('INVALID_REQUEST', 'Error due to duplicate config keys'))
     }
     const change = { name, operation: 'set', value } as const
-    const problem = applied(resource, change, values)
+    const problem = applyConfigChange(resource, change, values)
     if (problem !== undefined) return refusal(problem)
   }
   return { kind: 'values', values }
 }
 
 /** One record per changed value. */
-function differences(
+function changedConfigRecords(
   image: MetadataImage,
   { type, name: resourceName }: ConfigResource,
   values: ReadonlyMap<string, string>,

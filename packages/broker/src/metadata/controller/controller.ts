@@ -93,7 +93,7 @@ export class Controller {
       // reach this offset. Waiting for the current log end offset instead might never finish,
       // because the log keeps growing.
       if (inControlledShutdown) this.#heartbeats.shuttingDown(id, image.position.offset)
-      this.#heartbeats.lost(id, image.position.offset)
+      this.#heartbeats.recordLeadershipLoss(id, image.position.offset)
     }
   }
 
@@ -107,22 +107,23 @@ export class Controller {
     assert(position.offset > this.#image.position.offset, 'replay offset must increase')
     const before = this.#image
     this.#image = imageAfter(before, records, position)
-    for (const record of records) this.#note(record, before, position.offset)
+    for (const record of records) this.#trackBrokerOffsets(record, before, position.offset)
   }
 
   /**
    * Remembers the offsets of controlled shutdowns, fencings and leadership losses. Brokers must
    * have applied those offsets before a shutdown completes or a broker is unfenced.
    */
-  #note(record: MetadataRecord, { topics }: MetadataImage, offset: number): void {
+  #trackBrokerOffsets(record: MetadataRecord, { topics }: MetadataImage, offset: number): void {
     if (record.kind === 'unregisterBroker') this.#heartbeats.forget(record.brokerId)
     else if (record.kind === 'brokerChange') {
       const { brokerId, inControlledShutdown, fenced } = record
       if (inControlledShutdown === true) this.#heartbeats.shuttingDown(brokerId, offset)
-      if (fenced === true) this.#heartbeats.lost(brokerId, offset)
+      if (fenced === true) this.#heartbeats.recordLeadershipLoss(brokerId, offset)
     } else if (record.kind === 'partitionChange' && record.leader !== undefined) {
       const leader = topics.byId(record.topicId)?.partitions[record.partitionIndex]?.leader
-      if (leader !== undefined && leader !== record.leader) this.#heartbeats.lost(leader, offset)
+      if (leader !== undefined && leader !== record.leader)
+        this.#heartbeats.recordLeadershipLoss(leader, offset)
     }
   }
 

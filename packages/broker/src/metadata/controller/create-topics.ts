@@ -4,7 +4,12 @@ import { type Random, uuidFrom, zeroUuid } from '@klamm/base'
 import { brokerValue } from '../../config/effective.ts'
 import { numberOf } from '../../config/topic-config.ts'
 import type { MetadataRecord, TopicId } from '../records/records.ts'
-import { type Assignment, checked, newPartition, placed } from './assignments.ts'
+import {
+  type Assignment,
+  automaticAssignment,
+  newPartition,
+  validateManualAssignment,
+} from './assignments.ts'
 import { problemWithTopicConfigs } from './config-schema.ts'
 import { problemWithQueueConfigs } from './queue-configs.ts'
 import { ReplicaBudget } from './replica-limits.ts'
@@ -13,9 +18,9 @@ import {
   admitAll,
   type ControllerState,
   layersOf,
+  mutationQuotaExceeded,
   noError,
   refused,
-  tooManyChanges,
 } from './state.ts'
 import { canCollide, collisionKey, problemWithTopicName } from './topic-names.ts'
 import type { CreatedTopic, CreateTopicsRequest, ItemResult, NewTopic, Outcome } from './types.ts'
@@ -39,7 +44,7 @@ export function createTopics(
       continue
     }
     reply.push(createTopic(state, topic, replicaBudget, records, random, isAdmitted))
-    names.taken(topic.name)
+    names.markCreated(topic.name)
   }
   return { records: request.validateOnly ? [] : records, reply }
 }
@@ -73,7 +78,7 @@ function createTopic(
   }
   const overfull = replicaBudget.take(replicas)
   if (overfull !== undefined) return failed(topic.name, overfull)
-  if (!admit(replicas.length)) return failed(topic.name, tooManyChanges)
+  if (!admit(replicas.length)) return failed(topic.name, mutationQuotaExceeded)
   const topicId = freshId(state, random)
   addRecords(state, topicId, topic.name, configs, replicas, records)
   return {
@@ -137,7 +142,7 @@ function assign(state: ControllerState, topic: NewTopic, random: Random): Assign
     replicationFactor: given(topic.replicationFactor, 'default.replication.factor'),
     existing: [],
   }
-  return placed(state, wanted, random)
+  return automaticAssignment(state, wanted, random)
 }
 
 function assignManually(state: ControllerState, topic: NewTopic): Assignment {
@@ -150,7 +155,7 @@ function assignManually(state: ControllerState, topic: NewTopic): Assignment {
     }
     replicas.push(brokerIds)
   }
-  return checked(state, replicas, undefined)
+  return validateManualAssignment(state, replicas, undefined)
 }
 
 function freshId(state: ControllerState, random: Random): TopicId {
@@ -212,7 +217,7 @@ class NameCheck {
   }
 
   /** Records a name created by this request, so that later names cannot collide with it. */
-  taken(name: string): void {
+  markCreated(name: string): void {
     if (canCollide(name)) this.#names().set(collisionKey(name), name)
   }
 

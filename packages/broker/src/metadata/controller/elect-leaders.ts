@@ -79,7 +79,7 @@ function electWhere(
       if (records.length >= limit) return { records, reply: records.length }
       const partition = topic.partitions[index]
       if (partition === undefined || !wants(partition) || !allows(topic)) continue
-      const record = changed(state, topic, index, partition, election, configs)
+      const record = electionRecord(state, topic, index, partition, election, configs)
       if (record !== undefined) records.push(record)
     }
   }
@@ -106,7 +106,7 @@ function electOne(
     const message = 'Leader election not needed for topic partition.'
     return refused('ELECTION_NOT_NEEDED', message)
   }
-  const record = changed(state, topic, index, partition, electionType, configs)
+  const record = electionRecord(state, topic, index, partition, electionType, configs)
   if (record?.leader === undefined) {
     return electionType === 'preferred'
       ? refused('PREFERRED_LEADER_NOT_AVAILABLE', 'The preferred leader was not available.')
@@ -119,7 +119,7 @@ function electOne(
   return noError
 }
 
-function changed(
+function electionRecord(
   { image }: ControllerState,
   topic: TopicImage,
   index: number,

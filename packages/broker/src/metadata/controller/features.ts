@@ -37,7 +37,8 @@ function problemWith(
     return `The controller supports levels ${own.minLevel} to ${own.maxLevel}.`
   for (const { id, features } of image.cluster.brokers.values()) {
     const known = features.find(feature => feature.name === name)
-    if (!covers(known ?? unknown, level)) return `Broker ${id} does not support this level.`
+    if (!covers(known ?? unsupportedRange, level))
+      return `Broker ${id} does not support this level.`
   }
   const now = image.featureLevel(name)
   if (level > now && direction !== 'up')
@@ -48,7 +49,7 @@ function problemWith(
 }
 
 /** The level range assumed for a broker that does not support the feature. */
-const unknown = { minLevel: 0, maxLevel: 0 }
+const unsupportedRange = { minLevel: 0, maxLevel: 0 }
 
 function covers({ minLevel, maxLevel }: Omit<FeatureRange, 'name'>, level: number): boolean {
   return minLevel <= level && level <= maxLevel

@@ -3,7 +3,7 @@
 
 import type { BrokerImage } from '../image/cluster.ts'
 import { type MetadataRecord, noLeader } from '../records/records.ts'
-import { partitionChangesFor } from './broker-moves.ts'
+import { partitionChangesFor } from './broker-transitions.ts'
 import { fencingRecords } from './brokers.ts'
 import { cordonRecords } from './cordon.ts'
 import type { ControllerState } from './state.ts'

@@ -92,7 +92,7 @@ export class BrokerHeartbeats {
   }
 
   /** Records that the broker was fenced or lost a leadership at `offset`. */
-  lost(brokerId: number, offset: number): void {
+  recordLeadershipLoss(brokerId: number, offset: number): void {
     const session = this.#sessions.get(brokerId)
     if (session !== undefined) session.lossOffset = offset
   }

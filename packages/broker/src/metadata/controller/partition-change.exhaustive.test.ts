@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { describePartition } from '../image/describe.ts'
 import { type PartitionImage, partitionAfter } from '../image/partition.ts'
 import { noLeader } from '../records/records.ts'
-import { changePartition, type Election, partitionTowards } from './partition-change.ts'
+import { changePartition, type Election, partitionAfterChange } from './partition-change.ts'
 
 const replicas = [1, 2, 3]
 const elections: readonly Election[] = ['online', 'preferred', 'unclean']
@@ -57,7 +57,7 @@ function* cases(): Generator<Case> {
             const target = { isr, ...(lost === undefined ? {} : { lost }) }
             const config = { minInsyncReplicas, uncleanLeaderElection: false }
             const context = { election, config, mayLead: (id: number) => active.includes(id) }
-            const after = partitionTowards(before, target, context)
+            const after = partitionAfterChange(before, target, context)
             yield { before, isr, lost, active, election, minInsyncReplicas, after }
           }
         }

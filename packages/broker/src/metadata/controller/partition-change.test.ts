@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { PartitionImage } from '../image/partition.ts'
 import { noLeader } from '../records/records.ts'
-import { type Election, partitionTowards } from './partition-change.ts'
+import { type Election, partitionAfterChange } from './partition-change.ts'
 
 function partition(given: Partial<PartitionImage> = {}): PartitionImage {
   return {
@@ -28,28 +28,28 @@ const leaderless = { isr: [], leader: noLeader }
 
 test('a last known leader that is a replica no more is forgotten', () => {
   const before = partition({ ...leaderless, replicas: [1, 2], lastKnownElr: [1] })
-  const moved = partitionTowards(before, { replicas: [2, 3] }, context([]))
+  const moved = partitionAfterChange(before, { replicas: [2, 3] }, context([]))
   expect(moved.lastKnownElr).toEqual([])
 })
 
 test('an unclean election asks the replicas that were there first, then those being added', () => {
   const before = partition({ ...leaderless, replicas: [3, 2, 1], addingReplicas: [3] })
-  expect(partitionTowards(before, {}, context([1, 3], 'unclean')).leader).toBe(1)
-  expect(partitionTowards(before, {}, context([3], 'unclean')).leader).toBe(3)
+  expect(partitionAfterChange(before, {}, context([1, 3], 'unclean')).leader).toBe(1)
+  expect(partitionAfterChange(before, {}, context([3], 'unclean')).leader).toBe(3)
 })
 
 test('min.insync.replicas counts no more replicas than there are', () => {
   const before = partition({ replicas: [1, 2], isr: [1, 2] })
-  const after = partitionTowards(before, {}, context([1, 2], 'online', 3))
+  const after = partitionAfterChange(before, {}, context([1, 2], 'online', 3))
   expect(after).toMatchObject({ isr: [1, 2], elr: [], leader: 1 })
 })
 
 test('an emptied replica is the last known leader only of what it alone holds', () => {
   const target = { isr: [], lost: 1, emptied: 1 }
   const shared = partition({ isr: [1] })
-  expect(partitionTowards(shared, target, context([])).lastKnownElr).toEqual([])
+  expect(partitionAfterChange(shared, target, context([])).lastKnownElr).toEqual([])
   const alone = partition({ replicas: [1], isr: [1] })
-  expect(partitionTowards(alone, target, context([])).lastKnownElr).toEqual([1])
+  expect(partitionAfterChange(alone, target, context([])).lastKnownElr).toEqual([1])
 })
 
 test('old replicas stay until every new one is in the ISR', () => {
@@ -60,12 +60,12 @@ test('old replicas stay until every new one is in the ISR', () => {
     removingReplicas: [1],
   })
   const all = context([1, 3, 4])
-  expect(partitionTowards(moving, { isr: [1, 3] }, all)).toMatchObject({
+  expect(partitionAfterChange(moving, { isr: [1, 3] }, all)).toMatchObject({
     replicas: [3, 4, 1],
     isr: [1, 3],
     leader: 1,
   })
-  expect(partitionTowards(moving, { isr: [1, 3, 4] }, all)).toMatchObject({
+  expect(partitionAfterChange(moving, { isr: [1, 3, 4] }, all)).toMatchObject({
     replicas: [3, 4],
     isr: [3, 4],
     leader: 3,
@@ -76,15 +76,15 @@ test('old replicas stay until every new one is in the ISR', () => {
 
 test('all lose power and the leader its disk: who left the ISR last leads', () => {
   const present = (...active: number[]) => context(active, 'online', 2)
-  const secondBack = partitionTowards(partition(), { isr: [1, 3], lost: 2 }, present(1, 3))
-  const thirdBack = partitionTowards(secondBack, { isr: [1], lost: 3 }, present(1, 2))
-  const fenced = partitionTowards(thirdBack, { isr: [] }, present(2, 3))
+  const secondBack = partitionAfterChange(partition(), { isr: [1, 3], lost: 2 }, present(1, 3))
+  const thirdBack = partitionAfterChange(secondBack, { isr: [1], lost: 3 }, present(1, 2))
+  const fenced = partitionAfterChange(thirdBack, { isr: [] }, present(2, 3))
   expect(fenced).toMatchObject({ leader: noLeader, elr: [1], lastKnownElr: [1, 3] })
-  const replaced = partitionTowards(fenced, { lost: 1, emptied: 1 }, present(2, 3))
+  const replaced = partitionAfterChange(fenced, { lost: 1, emptied: 1 }, present(2, 3))
   expect(replaced).toMatchObject({ leader: 3, isr: [3], lastKnownElr: [] })
 })
 
 test('an unclean election prefers who had everything to who may have nothing', () => {
   const before = partition({ ...leaderless, elr: [2], lastKnownElr: [2, 3], addingReplicas: [3] })
-  expect(partitionTowards(before, {}, context([1, 3], 'unclean')).leader).toBe(3)
+  expect(partitionAfterChange(before, {}, context([1, 3], 'unclean')).leader).toBe(3)
 })

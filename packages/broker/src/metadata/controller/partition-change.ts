@@ -59,7 +59,7 @@ export interface PartitionTarget {
 }
 
 /** The partition after the change. */
-export function partitionTowards(
+export function partitionAfterChange(
   before: PartitionImage,
   target: PartitionTarget,
   context: ElectionContext,
@@ -94,7 +94,7 @@ export function changePartition(
   target: PartitionTarget,
   context: ElectionContext,
 ): PartitionChangeRecord | undefined {
-  const after = partitionTowards(before, target, context)
+  const after = partitionAfterChange(before, target, context)
   const isRemoval = before.replicas.some(id => !after.replicas.includes(id))
   const isLoss = target.damaged !== undefined && after.leader !== noLeader
   const change: PartitionChangeRecord = {

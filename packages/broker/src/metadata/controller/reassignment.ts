@@ -66,10 +66,10 @@ function reassign(
   const problem = problemWithReplicas(state, replicas)
   if (problem !== undefined) return problem
   const target = targetFor(partition, replicas)
-  if (losesAll(partition, target.replicas)) return noSurvivor
+  if (removesAllCommittedReplicas(partition, target.replicas)) return noSurvivor
   const overfull = replicaBudget.take([replicas.filter(id => !partition.replicas.includes(id))])
   if (overfull !== undefined) return overfull
-  const record = changed(state, topic, partitionIndex, target, configs)
+  const record = reassignmentRecord(state, topic, partitionIndex, target, configs)
   if (record !== undefined) records.push(record)
   return noError
 }
@@ -106,10 +106,10 @@ function cancel(
   }
   const { addingReplicas } = partition
   const replicas = partition.replicas.filter(id => !addingReplicas.includes(id))
-  if (losesAll(partition, replicas)) return noSurvivor
+  if (removesAllCommittedReplicas(partition, replicas)) return noSurvivor
   const isr = partition.isr.filter(id => replicas.includes(id))
   const target = { replicas, isr, addingReplicas: [], removingReplicas: [] }
-  const record = changed(state, topic, partitionIndex, target, configs)
+  const record = reassignmentRecord(state, topic, partitionIndex, target, configs)
   if (record !== undefined) records.push(record)
   return noError
 }
@@ -118,7 +118,10 @@ function cancel(
  * Whether `replicas` contains none of the replicas that hold the committed records: the ISR and ELR
  * or, if both are empty, the last known ELR.
  */
-function losesAll(partition: PartitionImage, replicas: readonly number[]): boolean {
+function removesAllCommittedReplicas(
+  partition: PartitionImage,
+  replicas: readonly number[],
+): boolean {
   if (replicas.length === 0) return true
   const proven = [...partition.isr, ...partition.elr]
   const holders = proven.length > 0 ? proven : partition.lastKnownElr
@@ -142,7 +145,7 @@ function problemWithReplicas(
   return unknown === undefined ? undefined : invalid(`Broker ${unknown} is not registered.`)
 }
 
-function changed(
+function reassignmentRecord(
   { image }: ControllerState,
   topic: TopicImage,
   partitionIndex: number,

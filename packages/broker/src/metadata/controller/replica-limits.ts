@@ -29,7 +29,7 @@ export class ReplicaBudget {
     for (const [id, count] of added) {
       const most = this.#limitOf(id)
       if (most < 0) continue
-      const whole = count + (this.#known().get(id) ?? 0)
+      const whole = count + (this.#replicaCounts().get(id) ?? 0)
       if (whole <= most) continue
       const message = `Broker ${id} would have ${whole} replicas; its max.partitions is ${most}.`
       return refused('POLICY_VIOLATION', message)
@@ -44,7 +44,7 @@ export class ReplicaBudget {
     return numberOf(brokerValue('max.partitions', layers) ?? '')
   }
 
-  #known(): Map<number, number> {
+  #replicaCounts(): Map<number, number> {
     if (this.#counts !== undefined) return this.#counts
     const counts = new Map<number, number>()
     for (const { partitions } of this.#state.image.topics.values()) {

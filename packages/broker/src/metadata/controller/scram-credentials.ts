@@ -46,7 +46,7 @@ export function alterScramCredentials(
     }))
     return { records: [], reply }
   }
-  const problem = image.users.hasEverHadUsers ? undefined : problemOfFirst(state)
+  const problem = image.users.hasEverHadUsers ? undefined : problemWithFirstUser(state)
   if (problem !== undefined) {
     const refusal = refused('POLICY_VIOLATION', problem)
     return { records: [], reply: [...byUser.keys()].map(user => ({ user, ...refusal })) }
@@ -76,7 +76,7 @@ export function alterScramCredentials(
   }
 }
 
-function problemOfFirst(state: ControllerState): string | undefined {
+function problemWithFirstUser(state: ControllerState): string | undefined {
   if (superUsersIn(layersOf(state)).length === 0) return noSuperUser
   const endpoints = [...state.image.cluster.brokers.values()].flatMap(broker => broker.endpoints)
   const hasSasl = endpoints.some(({ securityProtocol }) => saslProtocols.includes(securityProtocol))

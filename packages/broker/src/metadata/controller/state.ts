@@ -30,7 +30,7 @@ export type Admit = (partitionCount: number) => boolean
 
 export const admitAll: Admit = () => true
 
-export const tooManyChanges = refused(
+export const mutationQuotaExceeded = refused(
   'THROTTLING_QUOTA_EXCEEDED',
   'The client has exceeded its controller_mutation_rate quota for partition creation and deletion.',
 )

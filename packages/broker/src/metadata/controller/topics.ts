@@ -5,17 +5,22 @@ import { brokerValue } from '../../config/effective.ts'
 import { isTrue } from '../../config/topic-config.ts'
 import type { TopicImage } from '../image/topics.ts'
 import type { MetadataRecord, TopicId } from '../records/records.ts'
-import { type Assignment, checked, newPartition, placed } from './assignments.ts'
+import {
+  type Assignment,
+  automaticAssignment,
+  newPartition,
+  validateManualAssignment,
+} from './assignments.ts'
 import { ReplicaBudget } from './replica-limits.ts'
 import {
   type Admit,
   admitAll,
   type ControllerState,
   layersOf,
+  mutationQuotaExceeded,
   noError,
   refused,
   repeated,
-  tooManyChanges,
 } from './state.ts'
 import { isInternalTopic } from './topic-names.ts'
 import type {
@@ -57,7 +62,7 @@ export function deleteTopics(
     if ((counts.get(topic.id) ?? 0) > 1) {
       return { ...named, ...refused('INVALID_REQUEST', 'Duplicate topic in request.') }
     }
-    if (!admit(topic.partitions.length)) return { ...named, ...tooManyChanges }
+    if (!admit(topic.partitions.length)) return { ...named, ...mutationQuotaExceeded }
     records.push({ kind: 'removeTopic', topicId: topic.id })
     return { ...named, ...noError }
   })
@@ -113,7 +118,7 @@ function addPartitions(
   }
   const overfull = replicaBudget.take(assignment.replicas)
   if (overfull !== undefined) return overfull
-  if (!admit(added)) return tooManyChanges
+  if (!admit(added)) return mutationQuotaExceeded
   const configs = state.image.configs.of('topic', topic.name)
   assignment.replicas.forEach((ids, index) => {
     records.push(newPartition(state, { id: topic.id, configs }, first + index, ids))
@@ -163,8 +168,9 @@ function assign(
     partition.replicas.filter(id => !partition.removingReplicas.includes(id)),
   )
   const replicationFactor = existing[0]?.length ?? 1
-  if (more.assignments !== undefined) return checked(state, more.assignments, replicationFactor)
-  return placed(state, { partitionCount: added, replicationFactor, existing }, random)
+  if (more.assignments !== undefined)
+    return validateManualAssignment(state, more.assignments, replicationFactor)
+  return automaticAssignment(state, { partitionCount: added, replicationFactor, existing }, random)
 }
 
 function find(state: ControllerState, reference: TopicReference): TopicImage | undefined {

@@ -78,7 +78,7 @@ export class ConfigsDelta {
   }
 
   /** Removes all configs of a deleted resource. */
-  forget(type: ConfigResourceType, name: string): void {
+  removeResource(type: ConfigResourceType, name: string): void {
     if (this.#image.of(type, name).size === 0 && !this.#changed.has(keyOf(type, name))) return
     this.#mutable(type, name).values.clear()
   }

@@ -53,7 +53,7 @@ export class MetadataDelta {
         this.#topics.replayTopic(record)
         break
       case 'removeTopic':
-        this.#configs.forget('topic', this.#topics.replayRemoveTopic(record))
+        this.#configs.removeResource('topic', this.#topics.replayRemoveTopic(record))
         break
       case 'partition':
         this.#topics.replayPartition(record)

@@ -35,7 +35,7 @@ export interface PartitionImage {
 }
 
 export function partitionFromRecord(record: PartitionRecord): PartitionImage {
-  return checked({
+  return assertInvariants({
     replicas: record.replicas,
     isr: record.isr,
     elr: record.elr,
@@ -53,7 +53,7 @@ export function partitionAfter(
   partition: PartitionImage,
   change: PartitionChangeRecord,
 ): PartitionImage {
-  return checked({
+  return assertInvariants({
     replicas: change.replicas ?? partition.replicas,
     isr: change.isr ?? partition.isr,
     elr: change.elr ?? partition.elr,
@@ -80,7 +80,7 @@ export function isReassigning(partition: PartitionImage): boolean {
   return partition.addingReplicas.length > 0 || partition.removingReplicas.length > 0
 }
 
-function checked(partition: PartitionImage): PartitionImage {
+function assertInvariants(partition: PartitionImage): PartitionImage {
   const { replicas, isr, elr, leader } = partition
   assert(replicas.length > 0, 'a partition must have at least one replica')
   assert(areDistinct(replicas), 'replicas must be distinct', () => `${replicas}`)

@@ -37,7 +37,7 @@ interface Candidate {
    * For each position in a replica list, the number of partitions that have this broker at that
    * position. Position 0 is the preferred leader.
    */
-  readonly atPlace: number[]
+  readonly countByPosition: number[]
   replicas: number
   /** Random tie-breaker, drawn again for every partition. */
   tieBreaker: number
@@ -78,8 +78,8 @@ function candidatesFor({
   for (const { id, zone, fenced } of brokers) {
     const index = zones.get(zone) ?? zones.size
     zones.set(zone, index)
-    const atPlace = new Array<number>(replicationFactor).fill(0)
-    byId.set(id, { id, zone: index, fenced, atPlace, replicas: 0, tieBreaker: 0 })
+    const countByPosition = new Array<number>(replicationFactor).fill(0)
+    byId.set(id, { id, zone: index, fenced, countByPosition, replicas: 0, tieBreaker: 0 })
   }
   for (const ids of existing) {
     ids.forEach((id, place) => {
@@ -122,7 +122,7 @@ function isBetter(
   if (a.fenced !== b.fenced) return !a.fenced
   const inZone = (usesOfZone.get(a.zone) ?? 0) - (usesOfZone.get(b.zone) ?? 0)
   if (inZone !== 0) return inZone < 0
-  const here = (a.atPlace[place] ?? 0) - (b.atPlace[place] ?? 0)
+  const here = (a.countByPosition[place] ?? 0) - (b.countByPosition[place] ?? 0)
   if (here !== 0) return here < 0
   if (a.replicas !== b.replicas) return a.replicas < b.replicas
   return a.tieBreaker < b.tieBreaker
@@ -130,5 +130,5 @@ function isBetter(
 
 function count(candidate: Candidate, place: number): void {
   candidate.replicas += 1
-  candidate.atPlace[place] = (candidate.atPlace[place] ?? 0) + 1
+  candidate.countByPosition[place] = (candidate.countByPosition[place] ?? 0) + 1
 }

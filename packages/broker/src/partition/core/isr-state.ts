@@ -47,7 +47,7 @@ const maxRetryDelayMs = 1000
  * on the controller's current partition state. Only after these errors may the leader drop the
  * members that the proposal would add from the maximal ISR.
  */
-const withdrawing: ReadonlySet<ProposalError> = new Set([
+const notAppliedErrors: ReadonlySet<ProposalError> = new Set([
   'INELIGIBLE_REPLICA',
   'OPERATION_NOT_ATTEMPTED',
 ])
@@ -57,7 +57,7 @@ const withdrawing: ReadonlySet<ProposalError> = new Set([
  * based on. The controller's state may be the result of this very proposal, committed by an attempt
  * whose response was lost. The next metadata update shows whether it was.
  */
-const superseding: ReadonlySet<ProposalError> = new Set([
+const staleStateErrors: ReadonlySet<ProposalError> = new Set([
   'UNKNOWN_TOPIC_OR_PARTITION',
   'UNKNOWN_TOPIC_ID',
   'FENCED_LEADER_EPOCH',
@@ -99,7 +99,7 @@ export class IsrState {
       'an ISR proposal must be based on the committed partition epoch',
     )
     this.#pending = proposal
-    this.#derive()
+    this.#updateMaximalIsr()
   }
 
   /**
@@ -113,7 +113,7 @@ export class IsrState {
     const { replicas } = this.#committed
     this.#committed = { ...answer, replicas }
     this.#pending = undefined
-    this.#derive()
+    this.#updateMaximalIsr()
     return true
   }
 
@@ -125,12 +125,12 @@ export class IsrState {
    */
   refused(error: ProposalError, proposal: IsrProposal): 'withdrawn' | 'waiting' | IsrProposal {
     if (proposal !== this.#pending) return 'waiting'
-    if (withdrawing.has(error)) {
+    if (notAppliedErrors.has(error)) {
       this.#pending = undefined
-      this.#derive()
+      this.#updateMaximalIsr()
       return 'withdrawn'
     }
-    if (superseding.has(error)) return 'waiting'
+    if (staleStateErrors.has(error)) return 'waiting'
     const delayMs = Math.min(Math.max(proposal.delayMs * 2, firstRetryDelayMs), maxRetryDelayMs)
     const retry: IsrProposal = { ...proposal, delayMs }
     this.#pending = retry
@@ -151,11 +151,11 @@ export class IsrState {
       this.#pending = undefined
     }
     this.#committed = partition
-    this.#derive()
+    this.#updateMaximalIsr()
     return true
   }
 
-  #derive(): void {
+  #updateMaximalIsr(): void {
     const maximal = [...this.#committed.isr]
     for (const { brokerId } of this.#pending?.isr ?? []) {
       if (!maximal.includes(brokerId)) maximal.push(brokerId)

@@ -175,7 +175,7 @@ export class PartitionFollower {
     if (answer.error === 'OFFSET_OUT_OF_RANGE') return this.#outOfRange(answer)
     if (answer.error !== 'NONE') return { kind: 'retry', error: answer.error }
     if (answer.divergingEpoch !== undefined) return this.#diverged(answer.divergingEpoch)
-    return this.#agreed(answer)
+    return this.#handleMatchingLog(answer)
   }
 
   /** Call after appending the batches of the last response. */
@@ -204,7 +204,7 @@ export class PartitionFollower {
     if (this.#state === 'appending' && durableEndOffset === this.#logEndOffset) {
       this.#state = 'fetching'
     }
-    this.#adopt()
+    this.#adoptLeaderOffsets()
   }
 
   /** Call once the log is durably truncated to `toOffset`. */
@@ -216,7 +216,7 @@ export class PartitionFollower {
       'committed records must not be truncated',
       () => `${toOffset} ${this.#highWatermark}`,
     )
-    this.#ends(toOffset)
+    this.#finishTruncation(toOffset)
   }
 
   /** Call once the log is empty and starts at `logStartOffset`. */
@@ -228,10 +228,10 @@ export class PartitionFollower {
     )
     this.#logStartOffset = logStartOffset
     this.#highWatermark = logStartOffset
-    this.#ends(logStartOffset)
+    this.#finishTruncation(logStartOffset)
   }
 
-  #ends(logEndOffset: number): void {
+  #finishTruncation(logEndOffset: number): void {
     const lastStart = this.#epochs.entries.at(-1)?.startOffset ?? -1
     assert(lastStart < logEndOffset, 'the epoch cache must be truncated with the log')
     this.#logEndOffset = logEndOffset
@@ -290,14 +290,14 @@ export class PartitionFollower {
     return (this.#firstOpenOffset?.() ?? this.#fetchedFrom) < this.#fetchedFrom
   }
 
-  #agreed(answer: FetchedPartition): FollowerAction {
+  #handleMatchingLog(answer: FetchedPartition): FollowerAction {
     const isGapNext = (answer.batches[0]?.baseOffset ?? -1) > this.#logEndOffset
     if (isGapNext && this.#mayMissMarker()) {
       return this.#restart(Math.max(this.#logStartOffset, answer.logStartOffset))
     }
     this.#leaderHighWatermark = answer.highWatermark
     this.#leaderLogStartOffset = answer.logStartOffset
-    this.#adopt()
+    this.#adoptLeaderOffsets()
     if (answer.batches.length === 0) return idle
     const batchCount = this.#appendableCount(answer.batches)
     if (batchCount === 0) return { kind: 'retry', error: 'CORRUPT_MESSAGE' }
@@ -344,7 +344,7 @@ export class PartitionFollower {
    * Adopts the leader's high watermark, up to the local durable end offset, and the leader's log
    * start offset, up to the local high watermark. This log must be a prefix of the leader's.
    */
-  #adopt(): void {
+  #adoptLeaderOffsets(): void {
     const highWatermark = Math.min(this.#leaderHighWatermark, this.#durableEndOffset)
     if (highWatermark > this.#highWatermark) {
       this.#highWatermark = highWatermark

@@ -201,7 +201,7 @@ export class PartitionLeader {
    */
   followerFetched(fetch: ReplicaFetch): ReplicaFetchResult {
     this.#observeTime(fetch.nowMs)
-    const error = this.#problemWithFetch(fetch)
+    const error = this.#validateFetch(fetch)
     if (error !== undefined) return { kind: 'error', error }
     const end = divergence(this.#leaderLog(), fetch.lastFetchedEpoch, fetch.fetchOffset)
     if (end === 'unknown') return { kind: 'error', error: 'OFFSET_OUT_OF_RANGE' }
@@ -375,7 +375,7 @@ export class PartitionLeader {
     this.#followers = followers
   }
 
-  #problemWithFetch(fetch: ReplicaFetch): ErrorName | undefined {
+  #validateFetch(fetch: ReplicaFetch): ErrorName | undefined {
     const { currentLeaderEpoch } = fetch
     if (currentLeaderEpoch >= 0 && currentLeaderEpoch < this.leaderEpoch) {
       return 'FENCED_LEADER_EPOCH'
@@ -411,7 +411,7 @@ export class PartitionLeader {
       follower.logEndOffset >= this.leaderEpochStartOffset &&
       follower.logStartOffset >= this.#logStartOffset &&
       this.#nowMs - follower.lastFetchMs <= this.#replicaLagTimeMaxMs &&
-      (follower.hasDiskSpace || this.#isMissed(follower)) &&
+      (follower.hasDiskSpace || this.#isNeededForMinIsr(follower)) &&
       this.#isEligible(follower)
     )
   }
@@ -420,7 +420,7 @@ export class PartitionLeader {
    * Whether the follower may join the ISR even though its disk is full. It may if the ISR is below
    * min.insync.replicas and the follower already has all records.
    */
-  #isMissed(follower: FollowerProgress): boolean {
+  #isNeededForMinIsr(follower: FollowerProgress): boolean {
     return !this.minIsrSatisfied && follower.logEndOffset >= this.#logEndOffset
   }
 

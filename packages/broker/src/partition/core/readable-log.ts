@@ -11,12 +11,12 @@ export interface ReadableLog {
 }
 
 /** A consumer is expected to fetch again within this time after its last response. */
-const consumerReturnsMs = 5_000
+const expectedRefetchMs = 5_000
 
 /**
  * Whether a consumer is likely to read the partition soon. `parkedFetches` is the number of
  * consumer fetches waiting for records, and `unreadMs` is the time since the last consumer fetch.
  */
 export function expectsConsumers(parkedFetches: number, unreadMs: number): boolean {
-  return parkedFetches > 0 || unreadMs < consumerReturnsMs
+  return parkedFetches > 0 || unreadMs < expectedRefetchMs
 }

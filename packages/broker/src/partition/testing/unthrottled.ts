@@ -3,4 +3,4 @@
 import type { ReplicationThrottle } from '../../fetch/fetch-reader.ts'
 
 /** Replicas catch up as fast as they can. */
-export const unthrottled: ReplicationThrottle = { waitMs: () => 0, copied() {} }
+export const unthrottled: ReplicationThrottle = { waitMs: () => 0, recordBytes() {} }

@@ -93,16 +93,16 @@ export function validateAppend(
     )
   }
   const problem =
-    problemWithShape(header) ??
-    problemWithOrigin(header, context) ??
-    problemWithCompression(header, context) ??
-    problemWithCount(header) ??
-    problemWithTimestampType(header, context)
+    checkHeaderFields(header) ??
+    checkClientBatch(header, context) ??
+    checkCompression(header, context) ??
+    checkRecordCount(header) ??
+    checkTimestampType(header, context)
   return problem ?? { kind: 'accepted', validation: recordValidation(header, context) }
 }
 
 /** Checks the header fields that must be valid regardless of the topic's config. */
-function problemWithShape(header: BatchHeader): RejectedAppend | undefined {
+function checkHeaderFields(header: BatchHeader): RejectedAppend | undefined {
   const { magic, recordCount, lastOffsetDelta } = header
   if (magic !== 2) return rejected('INVALID_RECORD', `batch format ${magic} is not supported`)
   if (recordCount <= 0)
@@ -118,14 +118,14 @@ function problemWithShape(header: BatchHeader): RejectedAppend | undefined {
  * Checks that the batch is large enough for its record count, even if validation is turned off.
  * Otherwise tiny batches that claim huge record counts could exhaust a partition's offsets.
  */
-function problemWithCount(header: BatchHeader): RejectedAppend | undefined {
+function checkRecordCount(header: BatchHeader): RejectedAppend | undefined {
   const { recordCount, sizeInBytes } = header
   if (recordCount <= maxRecordCountOf(header)) return undefined
   const message = `a batch of ${sizeInBytes} bytes is too small to hold ${recordCount} records`
   return rejected('INVALID_RECORD', message)
 }
 
-function problemWithOrigin(
+function checkClientBatch(
   header: BatchHeader,
   { origin, rules }: AppendContext,
 ): RejectedAppend | undefined {
@@ -153,7 +153,7 @@ function problemWithOrigin(
   return undefined
 }
 
-function problemWithCompression(
+function checkCompression(
   header: BatchHeader,
   { zstdIsAllowed }: AppendContext,
 ): RejectedAppend | undefined {
@@ -171,7 +171,7 @@ function problemWithCompression(
  * Rejects a client's batch that is flagged LogAppendTime, but only on a LogAppendTime topic. On a
  * CreateTime topic the flag is cleared instead, as in Kafka.
  */
-function problemWithTimestampType(
+function checkTimestampType(
   header: BatchHeader,
   { origin, rules }: AppendContext,
 ): RejectedAppend | undefined {

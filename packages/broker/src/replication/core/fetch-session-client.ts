@@ -90,7 +90,7 @@ export class FetchSessionClient {
   }
 
   request(): SessionFetchRequest {
-    if (this.#sessionEpoch === initialEpoch) this.#startOver()
+    if (this.#sessionEpoch === initialEpoch) this.#prepareFullRequest()
     const forgotten = [...this.#dropped.values()]
     for (const { key } of forgotten) this.#sent.delete(key)
     this.#dropped.clear()
@@ -136,7 +136,7 @@ export class FetchSessionClient {
     this.#sessionEpoch = initialEpoch
   }
 
-  #startOver(): void {
+  #prepareFullRequest(): void {
     for (const [key, planned] of this.#sent) {
       if (!this.#dropped.has(key) && !this.#changed.has(key)) this.#changed.set(key, planned)
     }

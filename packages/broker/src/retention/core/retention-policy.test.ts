@@ -1,7 +1,7 @@
 // What may go of a log, by age and by size.
 
 import { expect, test } from 'vitest'
-import { type AgingBatch, type RetentionLimits, retainedFrom } from './retention-policy.ts'
+import { type AgingBatch, firstRetainedOffset, type RetentionLimits } from './retention-policy.ts'
 
 const noLimits: RetentionLimits = { retentionMs: -1, retentionBytes: -1 }
 
@@ -21,7 +21,7 @@ function from(
   })
   const sizeBytes = batches.length * 100
   const log = { logStartOffset, lastStableOffset, sizeBytes, openedMs, batches }
-  return retainedFrom(log, { ...noLimits, ...limits }, wallMs)
+  return firstRetainedOffset(log, { ...noLimits, ...limits }, wallMs)
 }
 
 test('without limits everything stays, however old', () => {

@@ -37,7 +37,11 @@ export interface AgingBatch {
  * deleted together with the next expired batch, or once the log has been open for the retention
  * time.
  */
-export function retainedFrom(log: AgingLog, limits: RetentionLimits, wallMs: number): number {
+export function firstRetainedOffset(
+  log: AgingLog,
+  limits: RetentionLimits,
+  wallMs: number,
+): number {
   const { retentionMs, retentionBytes } = limits
   let offset = log.logStartOffset
   /**

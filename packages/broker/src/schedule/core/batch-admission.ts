@@ -4,7 +4,7 @@
 
 import { type Entry, isWaiting } from './schedule-index.ts'
 
-type IdState = Pick<Entry, 'kind' | 'dedupEndMs' | 'undecided'>
+type IdState = Pick<Entry, 'kind' | 'dedupEndMs' | 'openTransactionRecords'>
 
 /** Create one instance per batch: the decision on a record depends on the records before it. */
 export class BatchAdmission {
@@ -27,7 +27,7 @@ export class BatchAdmission {
       const state = this.#stateOf(id)
       if (isWaiting(state) || state.dedupEndMs > this.#wallMs) return false
     }
-    this.#changed.set(id, { kind: 'job', dedupEndMs: 0, undecided: 0 })
+    this.#changed.set(id, { kind: 'job', dedupEndMs: 0, openTransactionRecords: 0 })
     return true
   }
 
@@ -38,8 +38,8 @@ export class BatchAdmission {
    */
   cancel(id: string): 'job' | 'window' | 'nothing' {
     const state = this.#stateOf(id)
-    this.#changed.set(id, { kind: 'none', dedupEndMs: 0, undecided: 0 })
-    if (isWaiting(state) || state.undecided > 0) return 'job'
+    this.#changed.set(id, { kind: 'none', dedupEndMs: 0, openTransactionRecords: 0 })
+    if (isWaiting(state) || state.openTransactionRecords > 0) return 'job'
     return state.kind === 'dedup' ? 'window' : 'nothing'
   }
 

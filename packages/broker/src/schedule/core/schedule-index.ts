@@ -36,7 +36,7 @@ export interface Entry extends IndexedRecord {
    * The number of records with this key in open transactions. The entry does not become due until
    * those transactions end.
    */
-  readonly undecided: number
+  readonly openTransactionRecords: number
   /** Whether the target topic rejected the job. The flag is local to this replica. */
   readonly isBlocked: boolean
 }
@@ -77,7 +77,7 @@ const noEntry: Entry = {
   appendedMs: 0,
   dueMs: 0,
   dedupEndMs: 0,
-  undecided: 0,
+  openTransactionRecords: 0,
   isBlocked: false,
 }
 const entryLength = 1 + 5 * packedLength
@@ -114,18 +114,18 @@ export class ScheduleIndex {
   /** Applies the next record of the log. The record must not be transactional. */
   apply(id: string, record: IndexedRecord): void {
     const before = this.get(id)
-    this.#replace(id, before, entryOf(record, before.undecided, false))
+    this.#replace(id, before, entryOf(record, before.openTransactionRecords, false))
   }
 
   /**
    * Applies the next record of the log when it is transactional. The record takes effect only if
    * its transaction commits.
    */
-  applyUndecided(id: string, record: IndexedRecord, producerId: number): void {
+  applyTransactional(id: string, record: IndexedRecord, producerId: number): void {
     const value = encode(entryOf(record, 0, false)) + id
     this.#table.set(`t${pack(producerId, record.offset)}`, value, true)
     const before = this.get(id)
-    this.#replace(id, before, entryOf(before, before.undecided + 1, before.isBlocked))
+    this.#replace(id, before, entryOf(before, before.openTransactionRecords + 1, before.isBlocked))
   }
 
   /**
@@ -138,19 +138,23 @@ export class ScheduleIndex {
     for (const [key, value] of rows) {
       const [record, id] = [decode(value), value.slice(entryLength)]
       const before = this.get(id)
-      if (before.undecided === 0) {
+      if (before.openTransactionRecords === 0) {
         throw new IndexMismatchError('a record of an open transaction has no index entry')
       }
       const winner = isCommit && record.offset >= before.offset ? record : before
       this.#table.delete(key)
-      this.#replace(id, before, entryOf(winner, before.undecided - 1, winner.isBlocked))
+      this.#replace(
+        id,
+        before,
+        entryOf(winner, before.openTransactionRecords - 1, winner.isBlocked),
+      )
     }
     return rows.length
   }
 
   /** Moves a job between the lists `waiting` and `blocked`. */
   setBlocked(entry: ListedEntry, isBlocked: boolean): void {
-    this.#replace(entry.id, entry, entryOf(entry, entry.undecided, isBlocked))
+    this.#replace(entry.id, entry, entryOf(entry, entry.openTransactionRecords, isBlocked))
   }
 
   /**
@@ -174,7 +178,7 @@ export class ScheduleIndex {
     for (const key of listKeysOf(after)) table.set(key, id, true)
     // Keep a tombstone's entry while an open transaction has an earlier record with the same key,
     // because the tombstone must override that record.
-    if (after.kind !== 'none' || after.undecided > 0) {
+    if (after.kind !== 'none' || after.openTransactionRecords > 0) {
       table.set(`i${id}`, encode(after), before === noEntry)
     } else if (before !== noEntry) table.delete(`i${id}`)
     const counts = this.#counts
@@ -184,23 +188,24 @@ export class ScheduleIndex {
   }
 }
 
-function listKeysOf({ kind, dueMs, offset, undecided, isBlocked }: Entry): string[] {
+function listKeysOf({ kind, dueMs, offset, openTransactionRecords, isBlocked }: Entry): string[] {
   if (kind === 'none') return []
   const lists: ListName[] = kind === 'cron' ? ['cron'] : []
   if (isBlocked) lists.push('blocked')
-  else if (undecided === 0) lists.push(kind === 'job' || kind === 'cron' ? 'waiting' : kind)
+  else if (openTransactionRecords === 0)
+    lists.push(kind === 'job' || kind === 'cron' ? 'waiting' : kind)
   return lists.map(list => listKeys[list] + pack(dueMs, offset))
 }
 
-function entryOf(record: IndexedRecord, undecided: number, isBlocked: boolean): Entry {
+function entryOf(record: IndexedRecord, openTransactionRecords: number, isBlocked: boolean): Entry {
   const { kind, offset, appendedMs, dueMs, dedupEndMs } = record
-  return { kind, offset, appendedMs, dueMs, dedupEndMs, undecided, isBlocked }
+  return { kind, offset, appendedMs, dueMs, dedupEndMs, openTransactionRecords, isBlocked }
 }
 
 function encode(entry: Entry): string {
   const flags = String.fromCharCode(2 * kinds.indexOf(entry.kind) + Number(entry.isBlocked))
-  const { offset, appendedMs, dueMs, dedupEndMs, undecided } = entry
-  return flags + pack(offset, appendedMs, dueMs, dedupEndMs, undecided)
+  const { offset, appendedMs, dueMs, dedupEndMs, openTransactionRecords } = entry
+  return flags + pack(offset, appendedMs, dueMs, dedupEndMs, openTransactionRecords)
 }
 
 function decode(value: string): Entry {
@@ -211,7 +216,7 @@ function decode(value: string): Entry {
     appendedMs: unpack(value, 1, 1),
     dueMs: unpack(value, 2, 1),
     dedupEndMs: unpack(value, 3, 1),
-    undecided: unpack(value, 4, 1),
+    openTransactionRecords: unpack(value, 4, 1),
     isBlocked: (flags & 1) === 1,
   }
 }

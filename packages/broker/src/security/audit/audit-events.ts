@@ -52,7 +52,7 @@ export interface AuditEvent {
 /** Maximum items per event; a larger request produces several events. */
 const maxItems = 100
 /** Maximum failed items listed per request. The rest can be omitted: they changed nothing. */
-const maxRefusedItems = 10
+const maxFailedItems = 10
 /** Length limit for group, user and client names, which are otherwise unbounded. */
 const maxCharacters = 300
 
@@ -60,66 +60,73 @@ const maxCharacters = 300
  * The names of the resources in a request, in the order of their results in the response. Names in
  * a nested list share one result.
  */
-type Subjects = readonly (string | readonly string[])[]
+type AffectedResources = readonly (string | readonly string[])[]
 
-const subjects = new Map<string, (request: RequestOf<ApiSchema>) => Subjects>()
+const resourceListers = new Map<string, (request: RequestOf<ApiSchema>) => AffectedResources>()
 
-function changes<S extends ApiSchema>(
+function registerAuditedApi<S extends ApiSchema>(
   { name }: S,
-  about: (request: RequestOf<S>) => Subjects,
+  about: (request: RequestOf<S>) => AffectedResources,
 ): void {
   // The cast is safe because the entry is looked up by this schema's name.
-  subjects.set(name, request => about(request as RequestOf<S>))
+  resourceListers.set(name, request => about(request as RequestOf<S>))
 }
 
 // Deduplicate the names, because the response has only one result per name.
-changes(CreateTopics, ({ topics }) => [...new Set(topics.map(({ name }) => name))])
-changes(DeleteGroups, ({ groupsNames }) => [...new Set(groupsNames)])
-changes(DeleteTopics, ({ topics, topicNames }) =>
+registerAuditedApi(CreateTopics, ({ topics }) => [...new Set(topics.map(({ name }) => name))])
+registerAuditedApi(DeleteGroups, ({ groupsNames }) => [...new Set(groupsNames)])
+registerAuditedApi(DeleteTopics, ({ topics, topicNames }) =>
   topicNames.length > 0 ? topicNames : topics.map(({ name, topicId }) => name ?? topicId),
 )
-changes(CreatePartitions, ({ topics }) => topics.map(({ name, count }) => `${name}: ${count}`))
-changes(DeleteRecords, ({ topics }) => topics.map(({ name }) => name))
-changes(OffsetDelete, ({ groupId, topics }) => topics.map(({ name }) => `${groupId}: ${name}`))
+registerAuditedApi(CreatePartitions, ({ topics }) =>
+  topics.map(({ name, count }) => `${name}: ${count}`),
+)
+registerAuditedApi(DeleteRecords, ({ topics }) => topics.map(({ name }) => name))
+registerAuditedApi(OffsetDelete, ({ groupId, topics }) =>
+  topics.map(({ name }) => `${groupId}: ${name}`),
+)
 for (const schema of [AlterShareGroupOffsets, DeleteShareGroupOffsets]) {
-  changes(schema, ({ groupId, topics }) =>
+  registerAuditedApi(schema, ({ groupId, topics }) =>
     topics.map(({ topicName }) => `${groupId}: ${topicName}`),
   )
 }
-changes(AlterConfigs, ({ resources }) => resources.map(configured))
-changes(IncrementalAlterConfigs, ({ resources }) => resources.map(configured))
-changes(CreateAcls, ({ creations }) =>
+registerAuditedApi(AlterConfigs, ({ resources }) => resources.map(configNamesOf))
+registerAuditedApi(IncrementalAlterConfigs, ({ resources }) => resources.map(configNamesOf))
+registerAuditedApi(CreateAcls, ({ creations }) =>
   creations.map(acl => {
     const said = aclOf({ ...acl, patternType: acl.resourcePatternType }, acl)
     return said === undefined ? 'nothing known' : Object.values(said).join(' ')
   }),
 )
-changes(DeleteAcls, ({ filters }) =>
+registerAuditedApi(DeleteAcls, ({ filters }) =>
   filters.map(filter => `${filter.principalFilter ?? '*'} ${filter.resourceNameFilter ?? '*'}`),
 )
-changes(AlterUserScramCredentials, ({ upsertions, deletions }) => [
+registerAuditedApi(AlterUserScramCredentials, ({ upsertions, deletions }) => [
   ...new Set([...deletions, ...upsertions].map(({ name }) => name)),
 ])
-changes(AlterClientQuotas, ({ entries }) =>
+registerAuditedApi(AlterClientQuotas, ({ entries }) =>
   entries.map(({ entity }) =>
     entity.map(({ entityType, entityName }) => `${entityType}=${entityName ?? ''}`).join(' '),
   ),
 )
-changes(AlterPartitionReassignments, ({ topics }) => topics.map(({ name }) => name))
-changes(ElectLeaders, ({ topicPartitions }) => topicPartitions?.map(({ topic }) => topic) ?? ['*'])
-changes(UpdateFeatures, ({ featureUpdates }) =>
+registerAuditedApi(AlterPartitionReassignments, ({ topics }) => topics.map(({ name }) => name))
+registerAuditedApi(
+  ElectLeaders,
+  ({ topicPartitions }) => topicPartitions?.map(({ topic }) => topic) ?? ['*'],
+)
+registerAuditedApi(UpdateFeatures, ({ featureUpdates }) =>
   featureUpdates.map(({ feature, maxVersionLevel }) => `${feature}: ${maxVersionLevel}`),
 )
-changes(WriteTxnMarkers, ({ markers }) =>
+registerAuditedApi(WriteTxnMarkers, ({ markers }) =>
   markers.map(({ topics, transactionResult: isCommit, producerId }) =>
     topics.map(({ name }) => `${name}: ${isCommit ? 'commit' : 'abort'} producer ${producerId}`),
   ),
 )
-changes(UnregisterBroker, ({ brokerId }) => [`${brokerId}`])
-changes(AddRaftVoter, ({ voterId }) => [`${voterId}`])
-changes(RemoveRaftVoter, ({ voterId }) => [`${voterId}`])
+registerAuditedApi(UnregisterBroker, ({ brokerId }) => [`${brokerId}`])
+registerAuditedApi(AddRaftVoter, ({ voterId }) => [`${voterId}`])
+registerAuditedApi(RemoveRaftVoter, ({ voterId }) => [`${voterId}`])
 
-function configured(resource: {
+function configNamesOf(resource: {
   readonly resourceName: string
   readonly configs: readonly { readonly name: string }[]
 }): readonly string[] {
@@ -129,7 +136,7 @@ function configured(resource: {
 /** Whether the request is audited. A `validateOnly` request changes nothing, so it is not. */
 export function isAudited({ name }: ApiSchema, request: RequestOf<ApiSchema>): boolean {
   const isTrial = 'validateOnly' in request && request.validateOnly === true
-  return subjects.has(name) && !isTrial
+  return resourceListers.has(name) && !isTrial
 }
 
 /**
@@ -141,7 +148,7 @@ export function itemsOf(
   request: RequestOf<ApiSchema>,
   outcome: ResponseOf<ApiSchema> | ErrorName,
 ): AuditEvent['items'] {
-  const about = subjects.get(name)?.(request) ?? []
+  const about = resourceListers.get(name)?.(request) ?? []
   const errorOf = typeof outcome === 'string' ? () => outcome : errorsIn(outcome, about.length)
   return about.flatMap((each, i) => {
     const error = errorOf(i)
@@ -176,7 +183,7 @@ export function auditEvents(
   const client = context.clientId === null ? null : shortened(context.clientId)
   const event = { ...about, user: shortened(principal), host, client }
   const refused = items.filter(({ error }) => error !== 'NONE')
-  const leftOut = new Set(refused.slice(maxRefusedItems))
+  const leftOut = new Set(refused.slice(maxFailedItems))
   const told = items.filter(item => !leftOut.has(item))
   const events: AuditEvent[] = []
   for (let i = 0; i < told.length; i += maxItems) {

@@ -29,7 +29,7 @@ const maxBatchCharacters = 250_000
 /**
  * Maximum failed requests audited per user and minute, so unauthorized users cannot fill the disks.
  */
-const maxRefusedPerMinute = 100
+const maxFailedPerMinute = 100
 const minuteMs = 60_000
 const retryBackoff = { initialMs: 100, maxMs: 5_000 }
 
@@ -45,7 +45,7 @@ export class AuditLog implements AsyncDisposable {
   #waitingCharacters = 0
   #isWriting = false
   /** Number of entirely failed requests in the current minute, by user. */
-  readonly #refused = new Map<string, number>()
+  readonly #failureCounts = new Map<string, number>()
   #minute = 0
 
   constructor(options: AuditLogOptions) {
@@ -81,18 +81,18 @@ export class AuditLog implements AsyncDisposable {
 
   #isRateLimited({ user, time }: AuditEvent): boolean {
     const minute = Math.floor(time / minuteMs)
-    if (minute !== this.#minute) this.#refused.clear()
+    if (minute !== this.#minute) this.#failureCounts.clear()
     this.#minute = minute
-    const count = (this.#refused.get(user) ?? 0) + 1
-    this.#refused.set(user, count)
-    if (count === maxRefusedPerMinute + 1) {
+    const count = (this.#failureCounts.get(user) ?? 0) + 1
+    this.#failureCounts.set(user, count)
+    if (count === maxFailedPerMinute + 1) {
       this.#options.log.warn(
         'audit rate limit reached: further failed requests of this user are not audited ' +
           'until the next minute',
         { user },
       )
     }
-    return count > maxRefusedPerMinute
+    return count > maxFailedPerMinute
   }
 
   async #write(signal: AbortSignal): Promise<void> {
@@ -100,7 +100,7 @@ export class AuditLog implements AsyncDisposable {
     const backoff = new Backoff(retryBackoff, random)
     while (this.#waiting.length > 0) {
       const some = this.#nextBatch()
-      if (await this.#isStored(some, signal)) {
+      if (await this.#tryProduce(some, signal)) {
         this.#waiting.splice(0, some.length)
         for (const { json } of some) this.#waitingCharacters -= json.length
         backoff.succeeded()
@@ -120,7 +120,7 @@ export class AuditLog implements AsyncDisposable {
   }
 
   /** Produces one batch. If the response is lost, the retry may duplicate the events. */
-  async #isStored(events: readonly Waiting[], signal: AbortSignal): Promise<boolean> {
+  async #tryProduce(events: readonly Waiting[], signal: AbortSignal): Promise<boolean> {
     const { topicsOnDemand, produce } = this.#options
     const error = await produce(events.map(recordOf), signal)
     if (error === 'UNKNOWN_TOPIC_OR_PARTITION') topicsOnDemand.ensure(auditTopic)

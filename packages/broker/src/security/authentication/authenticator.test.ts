@@ -20,7 +20,7 @@ import {
   type UserCredential,
 } from '../../metadata/index.ts'
 import { settled } from '../../testing/turns.ts'
-import { Authenticator, type LoginsOptions } from './authenticator.ts'
+import { Authenticator, type AuthenticatorOptions } from './authenticator.ts'
 import { newUsers } from './new-users.ts'
 import type { SaslSession } from './sasl-session.ts'
 
@@ -32,7 +32,7 @@ const { signal } = new AbortController()
 function login(
   config: Readonly<Record<string, string>> = {},
   clock = new TestClock(),
-  needs: Partial<LoginsOptions> = {},
+  needs: Partial<AuthenticatorOptions> = {},
 ) {
   const authenticator = new Authenticator({
     config: new Map(
@@ -65,7 +65,7 @@ test.each(['SCRAM-SHA-256', 'SCRAM-SHA-512'] as const)(
   async m => {
     const session = login()
     const { answer } = await byScram(session, m, 'alice')
-    expect(session.hasOpened).toBe(false)
+    expect(session.hasAuthenticated).toBe(false)
     expect((await session.authenticate(answer, signal)).errorCode).toBe(errorCodes.NONE)
     expect(session.principal).toEqual({ type: 'User', name: 'alice' })
   },
@@ -85,7 +85,7 @@ test('who does not exist looks like anybody else, always the same, and is not le
   const other = await wrong.authenticate(plainMessage({ user: 'alice', password: 'x' }), signal)
   expect(refusal.errorCode).toBe(errorCodes.SASL_AUTHENTICATION_FAILED)
   expect(refusal.errorMessage).toBe(other.errorMessage?.replace('PLAIN', 'SCRAM-SHA-512'))
-  expect(session.isOver).toBe(true)
+  expect(session.hasFailed).toBe(true)
 })
 
 test('neither the iterations nor the time of a login tell who exists', async () => {
@@ -146,7 +146,7 @@ test('a listener has its own mechanisms, and tells them', () => {
     errorCode: errorCodes.UNSUPPORTED_SASL_MECHANISM,
     mechanisms: ['SCRAM-SHA-512'],
   })
-  expect(session.isOver).toBe(true)
+  expect(session.hasFailed).toBe(true)
 })
 
 test('nonsense is refused as a wrong password is, after a while', async () => {

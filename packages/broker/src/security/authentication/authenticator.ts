@@ -6,7 +6,7 @@ import { listenerValue } from '../../config/listeners.ts'
 import {
   bearerExchange,
   type Exchange,
-  type ExchangeNeeds,
+  type ExchangeDependencies,
   iamExchange,
   plainExchange,
   scramExchange,
@@ -14,7 +14,7 @@ import {
 } from './exchanges.ts'
 import { SaslSession, type SaslSessionOptions } from './sasl-session.ts'
 
-export interface LoginsOptions extends ExchangeNeeds {
+export interface AuthenticatorOptions extends ExchangeDependencies {
   /** The token validators of each listener, keyed by listener name. */
   readonly tokenChecks: ReadonlyMap<string, TokenChecks>
   /** The broker's static configs. */
@@ -23,9 +23,9 @@ export interface LoginsOptions extends ExchangeNeeds {
   readonly hasCurrentUsers?: SaslSessionOptions['hasCurrentUsers']
 }
 
-type Begin = (needs: ExchangeNeeds) => Exchange
+type Begin = (needs: ExchangeDependencies) => Exchange
 
-const known: ReadonlyMap<string, Begin> = new Map([
+const supportedMechanisms: ReadonlyMap<string, Begin> = new Map([
   ['SCRAM-SHA-512', needs => scramExchange('SCRAM-SHA-512', needs)],
   ['SCRAM-SHA-256', needs => scramExchange('SCRAM-SHA-256', needs)],
   ['PLAIN', plainExchange],
@@ -34,10 +34,10 @@ const known: ReadonlyMap<string, Begin> = new Map([
 ] satisfies [string, Begin][])
 
 export class Authenticator {
-  readonly #options: LoginsOptions
+  readonly #options: AuthenticatorOptions
   readonly #byListener = new Map<string, Omit<SaslSessionOptions, 'remoteAddress'>>()
 
-  constructor(options: LoginsOptions) {
+  constructor(options: AuthenticatorOptions) {
     this.#options = options
   }
 
@@ -57,7 +57,7 @@ export class Authenticator {
     const needs = { ...this.#options, checkToken, checkIamMessage }
     const mechanisms = new Map<string, () => Exchange>()
     for (const name of listOf(value('sasl.enabled.mechanisms'))) {
-      const begin = known.get(name)
+      const begin = supportedMechanisms.get(name)
       if (begin !== undefined) mechanisms.set(name, () => begin(needs))
     }
     return {

@@ -42,7 +42,7 @@ export interface TokenChecks {
   readonly checkIamMessage?: CheckToken | undefined
 }
 
-export interface ExchangeNeeds extends TokenChecks {
+export interface ExchangeDependencies extends TokenChecks {
   readonly clock: Clock
   /** The users in the current metadata. */
   readonly users: () => UsersImage
@@ -59,7 +59,7 @@ const noBytes = new Uint8Array()
 
 export function scramExchange(
   mechanism: ScramMechanism,
-  { users, secrets }: ExchangeNeeds,
+  { users, secrets }: ExchangeDependencies,
 ): Exchange {
   const nonce = Buffer.from(secrets.random(nonceBytes)).toString('base64url')
   const server = new ScramServer(mechanism, nonce)
@@ -74,7 +74,7 @@ export function scramExchange(
   }
 }
 
-export function plainExchange({ users, secrets }: ExchangeNeeds): Exchange {
+export function plainExchange({ users, secrets }: ExchangeDependencies): Exchange {
   return async (message, signal) => {
     const { user, password } = readPlainMessage(message)
     const mechanism = mechanismOf(users(), user)
@@ -89,7 +89,7 @@ export function plainExchange({ users, secrets }: ExchangeNeeds): Exchange {
  * The OAUTHBEARER exchange. An invalid token fails immediately, without the error challenge of RFC
  * 7628 section 3.2.3, because not all clients handle that challenge.
  */
-export function bearerExchange({ checkToken, clock }: ExchangeNeeds): Exchange {
+export function bearerExchange({ checkToken, clock }: ExchangeDependencies): Exchange {
   return async message => {
     const found = await checkToken?.(readBearerMessage(message), clock.wallMs())
     return found === undefined
@@ -102,7 +102,7 @@ export function bearerExchange({ checkToken, clock }: ExchangeNeeds): Exchange {
  * The exchange of Amazon MSK's AWS_MSK_IAM mechanism. The response must have exactly the fields
  * `version` and `request-id`: AWS's Java client fails if it is empty or has other fields.
  */
-export function iamExchange({ checkIamMessage, clock, secrets }: ExchangeNeeds): Exchange {
+export function iamExchange({ checkIamMessage, clock, secrets }: ExchangeDependencies): Exchange {
   return async message => {
     const found = await checkIamMessage?.(Buffer.from(message).toString(), clock.wallMs())
     if (found === undefined) return { kind: 'failed' }

@@ -18,7 +18,7 @@ interface Rule {
 }
 
 /** Matches one rule and its trailing comma. */
-const form = /\s*(?:DEFAULT|RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?))\s*(?:,|$)/y
+const ruleSyntax = /\s*(?:DEFAULT|RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?))\s*(?:,|$)/y
 
 /** One attribute of a subject in OpenSSL's form: its type with the equals sign, and its value. */
 const attribute = /([^=]*=)((?:\\.|[^\\,+])*)/gs
@@ -43,10 +43,10 @@ export class PrincipalRules {
   /** Returns the rules, or an error message. */
   static parse(text: string): PrincipalRules | string {
     const rules: (Rule | undefined)[] = []
-    form.lastIndex = 0
-    while (form.lastIndex < text.length) {
-      const from = form.lastIndex
-      const match = form.exec(text)
+    ruleSyntax.lastIndex = 0
+    while (ruleSyntax.lastIndex < text.length) {
+      const from = ruleSyntax.lastIndex
+      const match = ruleSyntax.exec(text)
       if (match === null)
         return `a rule must be DEFAULT or RULE:pattern/name/, got '${text.slice(from)}'`
       const [, pattern, replacement = '', letters = ''] = match
@@ -74,8 +74,8 @@ export class PrincipalRules {
     const masked = otherForm === undefined ? subject : maskValues(otherForm)
     let name: string | undefined
     for (const rule of this.#rules) {
-      name ??= mapped(rule, subject, 'unescaped')
-      const found = mapped(rule, masked, 'replacement')
+      name ??= applyRule(rule, subject, 'unescaped')
+      const found = applyRule(rule, masked, 'replacement')
       if (found === undefined) continue
       const alias = otherForm === undefined ? found : found.replaceAll(maskedEquals, '=')
       return name === undefined || name === alias ? { name: alias } : { name, alias }
@@ -96,7 +96,7 @@ function maskValues(subject: string): string {
   )
 }
 
-function mapped(
+function applyRule(
   rule: Rule | undefined,
   subject: string,
   template: 'replacement' | 'unescaped',

@@ -29,7 +29,7 @@ function after(sequence: readonly Event[], nowMs = 0): { machine: SaslMachine; i
   const machine = new SaslMachine()
   for (const [request, what] of sequence) {
     if (!machine.allows(keys[request], nowMs)) return { machine, isClosed: true }
-    if (request === 'handshake') machine.chose(what)
+    if (request === 'handshake') machine.selectMechanism(what)
     if (request !== 'authenticate' || what === 'more') continue
     if (what === 'refused') machine.refused()
     else machine.authenticated({ principal: what, validMs: 1_000 }, nowMs)
@@ -75,7 +75,7 @@ test('a proof that has expired lets nothing pass but the next one', () => {
   expect(machine.allows(keys.metadata, 999)).toBe(true)
   expect(machine.allows(keys.metadata, 1_000)).toBe(false)
   expect(machine.allows(keys.handshake, 1_000)).toBe(true)
-  machine.chose('PLAIN')
+  machine.selectMechanism('PLAIN')
   expect(machine.authenticated({ principal: { ...alice }, validMs: 1_000 }, 2_000)).toBe(true)
   expect(machine.allows(keys.metadata, 2_999)).toBe(true)
 })

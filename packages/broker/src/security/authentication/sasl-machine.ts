@@ -45,7 +45,7 @@ export class SaslMachine {
   }
 
   /** Whether the client has ever authenticated, even if the session has expired. */
-  get hasOpened(): boolean {
+  get hasAuthenticated(): boolean {
     return this.#principal !== undefined
   }
 
@@ -68,7 +68,7 @@ export class SaslMachine {
    * Call when the client has chosen a supported mechanism. Returns false if the client chose a
    * different mechanism earlier on this connection.
    */
-  chose(mechanism: string): boolean {
+  selectMechanism(mechanism: string): boolean {
     this.#enter('exchange')
     const isSame = this.#mechanism === undefined || this.#mechanism === mechanism
     if (!isSame) this.#enter('over')

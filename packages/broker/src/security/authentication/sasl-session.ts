@@ -42,7 +42,7 @@ export class SaslSession {
   }
 
   get maxRequestBytes(): number {
-    return this.hasOpened ? Number.POSITIVE_INFINITY : this.#options.maxRequestBytes
+    return this.hasAuthenticated ? Number.POSITIVE_INFINITY : this.#options.maxRequestBytes
   }
 
   get principal(): Principal {
@@ -50,8 +50,8 @@ export class SaslSession {
   }
 
   /** Whether the client has ever authenticated. */
-  get hasOpened(): boolean {
-    return this.#machine.hasOpened
+  get hasAuthenticated(): boolean {
+    return this.#machine.hasAuthenticated
   }
 
   /** Whether authentication is in progress. If so, requests must be handled one at a time. */
@@ -60,7 +60,7 @@ export class SaslSession {
   }
 
   /** Authentication failed: the connection closes after the response is sent. */
-  get isOver(): boolean {
+  get hasFailed(): boolean {
     return this.#machine.phase === 'over'
   }
 
@@ -70,7 +70,7 @@ export class SaslSession {
   }
 
   /** Whether the next frame and its response are raw SASL tokens. */
-  get expectsBareToken(): boolean {
+  get expectsRawToken(): boolean {
     return this.#hasBareTokens && this.#machine.phase === 'exchange'
   }
 
@@ -85,12 +85,12 @@ export class SaslSession {
     const begin = this.#options.mechanisms.get(mechanism)
     if (begin === undefined) {
       this.#machine.refused()
-      this.#logRefusal('unsupported SASL mechanism')
+      this.#logFailure('unsupported SASL mechanism')
       return { errorCode: errorCodes.UNSUPPORTED_SASL_MECHANISM, mechanisms }
     }
     this.#mechanism = mechanism
-    if (!this.#machine.chose(mechanism)) {
-      this.#logRefusal('the mechanism changed during reauthentication')
+    if (!this.#machine.selectMechanism(mechanism)) {
+      this.#logFailure('the mechanism changed during reauthentication')
       return { errorCode: errorCodes.ILLEGAL_SASL_STATE, mechanisms }
     }
     this.#hadCurrentUsers = this.#options.hasCurrentUsers?.() ?? true
@@ -109,11 +109,11 @@ export class SaslSession {
         const sessionLifetimeMs = Number.isSafeInteger(validMs) ? validMs : 0
         return answer({ authBytes: step.token, sessionLifetimeMs })
       }
-      this.#logRefusal('the principal changed during reauthentication')
+      this.#logFailure('the principal changed during reauthentication')
     } else {
       this.#machine.refused()
       const doubt = this.#hadCurrentUsers ? '' : ', or the broker has not loaded them yet'
-      this.#logRefusal(`invalid credentials${doubt}`)
+      this.#logFailure(`invalid credentials${doubt}`)
     }
     if (failureDelayMs > 0) await clock.sleep(failureDelayMs, signal)
     const errorMessage =
@@ -132,7 +132,7 @@ export class SaslSession {
   }
 
   /** Never logs client input: users sometimes type a password as the user name. */
-  #logRefusal(reason: string): void {
+  #logFailure(reason: string): void {
     const { log, remoteAddress } = this.#options
     log.warn('authentication failed', { remote: remoteAddress, reason, mechanism: this.#mechanism })
   }

@@ -46,7 +46,7 @@ export class AccessControl implements AccessSource {
       alias === undefined ? `${host} ${principal}` : JSON.stringify({ host, principal, alias })
     let access = this.#byRequester.get(key)
     if (access === undefined) {
-      if (this.#byRequester.size >= maxRequesters) this.#forget()
+      if (this.#byRequester.size >= maxRequesters) this.#clearCache()
       access = new Access({ principal, alias, host }, this)
       this.#byRequester.set(key, access)
     }
@@ -72,10 +72,10 @@ export class AccessControl implements AccessSource {
 
   onCached(): void {
     this.#decisionCount += 1
-    if (this.#decisionCount >= maxDecisions) this.#forget()
+    if (this.#decisionCount >= maxDecisions) this.#clearCache()
   }
 
-  #forget(): void {
+  #clearCache(): void {
     this.#byRequester.clear()
     this.#decisionCount = 0
   }

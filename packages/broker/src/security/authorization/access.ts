@@ -50,14 +50,14 @@ export class Access {
     if (rules === undefined) return true
     const decide = () => isAllowed(rules.acls, rules.policy, this.requester, operation, type, name)
     if (name.length > maxNameLength) return decide()
-    return this.#decided(rules, `${operation} ${type} ${name}`, decide)
+    return this.#cachedDecision(rules, `${operation} ${type} ${name}`, decide)
   }
 
   /** Whether the operation is allowed on at least one resource of this type. */
   mayAny(operation: AclOperation, type: AclResourceType): boolean {
     const { rules } = this.#source
     if (rules === undefined) return true
-    return this.#decided(rules, `${operation} any ${type}`, () =>
+    return this.#cachedDecision(rules, `${operation} any ${type}`, () =>
       isAnyAllowed(rules.acls, rules.policy, this.requester, operation, type),
     )
   }
@@ -67,7 +67,7 @@ export class Access {
     return this.#source.topicName(topicId)
   }
 
-  #decided(rules: AccessRules, question: string, decide: () => boolean): boolean {
+  #cachedDecision(rules: AccessRules, question: string, decide: () => boolean): boolean {
     if (rules !== this.#decidedBy || this.#decisions.size >= maxDecisions) {
       this.#decisions.clear()
       this.#decidedBy = rules

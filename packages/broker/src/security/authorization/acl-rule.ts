@@ -1,24 +1,24 @@
 // The type of a row in acl-table.ts: the permissions that one API requires.
 
 import type { ApiSchema, ItemOf, RequestOf, ResponseOf } from '@klamm/protocol'
-import type { AclContext, Need } from './required-acls.ts'
+import type { AclContext, RequiredAcl } from './required-acls.ts'
 
 /** An array field of a request, such as its topics, whose items are authorized individually. */
 export interface Items {
-  readonly asked: string
+  readonly requestField: string
   /** The name of the corresponding list in the response. */
-  readonly answered: string
-  readonly need: Need<unknown>
+  readonly responseField: string
+  readonly need: RequiredAcl<unknown>
 }
 
 export interface AccessRow<S extends ApiSchema = ApiSchema> {
   /** The permission required for the request as a whole. */
-  readonly whole?: Need<RequestOf<S>>
+  readonly whole?: RequiredAcl<RequestOf<S>>
   /**
    * Set if the response may take minutes. The permission in `whole` is then checked again before
    * the response is sent.
    */
-  readonly waits?: boolean
+  readonly isLongRunning?: boolean
   readonly items?: readonly Items[]
   /** Removes from the response any data that the client may not see. */
   filterResponse?(
@@ -27,7 +27,7 @@ export interface AccessRow<S extends ApiSchema = ApiSchema> {
     request: RequestOf<S>,
   ): ResponseOf<S>
   /** Describes further permissions that `filterResponse` or the handler itself checks. */
-  readonly inside?: string
+  readonly additionalChecks?: string
 }
 
 /**
@@ -36,9 +36,9 @@ export interface AccessRow<S extends ApiSchema = ApiSchema> {
  */
 type ItemsOf<S extends ApiSchema> = {
   [Asked in keyof RequestOf<S>]: {
-    readonly asked: Asked
-    readonly answered: keyof ResponseOf<S>
-    readonly need: Need<ItemOf<RequestOf<S>[Asked]>, RequestOf<S>>
+    readonly requestField: Asked
+    readonly responseField: keyof ResponseOf<S>
+    readonly need: RequiredAcl<ItemOf<RequestOf<S>[Asked]>, RequestOf<S>>
   }
 }[keyof RequestOf<S>]
 

@@ -47,7 +47,6 @@ import { type AccessRow, row } from './acl-rule.ts'
 import {
   addsPartitions,
   alteredConfigs,
-  changed,
   cluster,
   configs,
   coordinator,
@@ -59,6 +58,7 @@ import {
   topic,
   transactionalId,
   transactionalOffsets,
+  withAuditTopicCheck,
   withWrittenTopics,
 } from './required-acls.ts'
 import { filterCreated, filterGroups, filterOffsets } from './response-filters.ts'
@@ -78,38 +78,46 @@ const shareMember = need(
 export const accessTable = {
   Produce: row(Produce, {
     whole: need('write', 'transactionalId', ({ transactionalId }) => transactionalId ?? undefined),
-    items: [{ asked: 'topicData', answered: 'responses', need: topic('write') }],
+    items: [{ requestField: 'topicData', responseField: 'responses', need: topic('write') }],
   }),
-  Fetch: { inside: 'Read Topic' },
+  Fetch: { additionalChecks: 'Read Topic' },
   ListOffsets: row(ListOffsets, {
-    items: [{ asked: 'topics', answered: 'topics', need: topic('describe') }],
+    items: [{ requestField: 'topics', responseField: 'topics', need: topic('describe') }],
   }),
-  Metadata: { inside: 'Describe Topic; Create Cluster or Create Topic to auto-create a topic' },
+  Metadata: {
+    additionalChecks: 'Describe Topic; Create Cluster or Create Topic to auto-create a topic',
+  },
   OffsetCommit: row(OffsetCommit, {
     whole: group('read'),
-    items: [{ asked: 'topics', answered: 'topics', need: topic('read') }],
+    items: [{ requestField: 'topics', responseField: 'topics', need: topic('read') }],
   }),
   OffsetFetch: row(OffsetFetch, {
     whole: need('describe', 'group', ({ groupId }, { apiVersion }) => {
       return apiVersion < 8 ? groupId : undefined
     }),
-    items: [{ asked: 'groups', answered: 'groups', need: group('describe') }],
-    inside: 'Describe Topic',
+    items: [{ requestField: 'groups', responseField: 'groups', need: group('describe') }],
+    additionalChecks: 'Describe Topic',
     filterResponse: filterOffsets,
   }),
   FindCoordinator: row(FindCoordinator, {
     whole: coordinator(({ key }, { apiVersion }) => (apiVersion < 4 ? key : undefined)),
-    items: [{ asked: 'coordinatorKeys', answered: 'coordinators', need: coordinator(key => key) }],
+    items: [
+      {
+        requestField: 'coordinatorKeys',
+        responseField: 'coordinators',
+        need: coordinator(key => key),
+      },
+    ],
   }),
-  JoinGroup: row(JoinGroup, { whole: group('read'), waits: true }),
+  JoinGroup: row(JoinGroup, { whole: group('read'), isLongRunning: true }),
   Heartbeat: row(Heartbeat, { whole: group('read') }),
   LeaveGroup: row(LeaveGroup, { whole: group('read') }),
-  SyncGroup: row(SyncGroup, { whole: group('read'), waits: true }),
+  SyncGroup: row(SyncGroup, { whole: group('read'), isLongRunning: true }),
   DescribeGroups: row(DescribeGroups, {
-    items: [{ asked: 'groups', answered: 'groups', need: group('describe') }],
+    items: [{ requestField: 'groups', responseField: 'groups', need: group('describe') }],
   }),
   ListGroups: row(ListGroups, {
-    inside: 'Describe Cluster or Describe Group',
+    additionalChecks: 'Describe Cluster or Describe Group',
     filterResponse: filterGroups,
   }),
   SaslHandshake: unauthenticated,
@@ -117,75 +125,95 @@ export const accessTable = {
   CreateTopics: row(CreateTopics, {
     items: [
       {
-        asked: 'topics',
-        answered: 'topics',
-        need: withWrittenTopics(changed(either(cluster('create'), topic('create')))),
+        requestField: 'topics',
+        responseField: 'topics',
+        need: withWrittenTopics(withAuditTopicCheck(either(cluster('create'), topic('create')))),
       },
     ],
-    inside: 'DescribeConfigs Topic',
+    additionalChecks: 'DescribeConfigs Topic',
     filterResponse: filterCreated,
   }),
   DeleteTopics: row(DeleteTopics, {
     items: [
-      { asked: 'topicNames', answered: 'responses', need: changed(topic('delete')) },
-      { asked: 'topics', answered: 'responses', need: changed(topic('delete')) },
+      {
+        requestField: 'topicNames',
+        responseField: 'responses',
+        need: withAuditTopicCheck(topic('delete')),
+      },
+      {
+        requestField: 'topics',
+        responseField: 'responses',
+        need: withAuditTopicCheck(topic('delete')),
+      },
     ],
   }),
   DeleteRecords: row(DeleteRecords, {
-    items: [{ asked: 'topics', answered: 'topics', need: topic('delete') }],
+    items: [{ requestField: 'topics', responseField: 'topics', need: topic('delete') }],
   }),
   InitProducerId: row(InitProducerId, { whole: producerId }),
   OffsetForLeaderEpoch: row(OffsetForLeaderEpoch, {
-    items: [{ asked: 'topics', answered: 'topics', need: topic('describe') }],
+    items: [{ requestField: 'topics', responseField: 'topics', need: topic('describe') }],
   }),
   AddPartitionsToTxn: row(AddPartitionsToTxn, {
     whole: addsPartitions,
-    inside: 'Write Topic (up to v3)',
+    additionalChecks: 'Write Topic (up to v3)',
   }),
   AddOffsetsToTxn: row(AddOffsetsToTxn, { whole: transactionalOffsets }),
   EndTxn: row(EndTxn, { whole: transactionalId('write') }),
   WriteTxnMarkers: { whole: either(cluster('alter'), cluster('clusterAction')) },
   TxnOffsetCommit: row(TxnOffsetCommit, {
     whole: transactionalOffsets,
-    items: [{ asked: 'topics', answered: 'topics', need: topic('read') }],
+    items: [{ requestField: 'topics', responseField: 'topics', need: topic('read') }],
   }),
   DescribeAcls: { whole: cluster('describe') },
   CreateAcls: { whole: cluster('alter') },
   DeleteAcls: { whole: cluster('alter') },
   DescribeConfigs: row(DescribeConfigs, {
-    items: [{ asked: 'resources', answered: 'results', need: configs('describeConfigs') }],
+    items: [
+      { requestField: 'resources', responseField: 'results', need: configs('describeConfigs') },
+    ],
   }),
   AlterConfigs: row(AlterConfigs, {
     items: [
-      { asked: 'resources', answered: 'responses', need: withWrittenTopics(alteredConfigs('all')) },
+      {
+        requestField: 'resources',
+        responseField: 'responses',
+        need: withWrittenTopics(alteredConfigs('all')),
+      },
     ],
-    inside: 'Alter Cluster for broker configs',
+    additionalChecks: 'Alter Cluster for broker configs',
   }),
   AlterReplicaLogDirs: { whole: cluster('alter') },
   DescribeLogDirs: { whole: cluster('describe') },
   SaslAuthenticate: unauthenticated,
   CreatePartitions: row(CreatePartitions, {
-    items: [{ asked: 'topics', answered: 'results', need: changed(topic('alter')) }],
+    items: [
+      {
+        requestField: 'topics',
+        responseField: 'results',
+        need: withAuditTopicCheck(topic('alter')),
+      },
+    ],
   }),
   DeleteGroups: row(DeleteGroups, {
-    items: [{ asked: 'groupsNames', answered: 'results', need: group('delete') }],
+    items: [{ requestField: 'groupsNames', responseField: 'results', need: group('delete') }],
   }),
   ElectLeaders: { whole: cluster('alter') },
   IncrementalAlterConfigs: row(IncrementalAlterConfigs, {
     items: [
       {
-        asked: 'resources',
-        answered: 'responses',
+        requestField: 'resources',
+        responseField: 'responses',
         need: withWrittenTopics(alteredConfigs('some')),
       },
     ],
-    inside: 'Alter Cluster for access control configs',
+    additionalChecks: 'Alter Cluster for access control configs',
   }),
   AlterPartitionReassignments: { whole: cluster('alter') },
   ListPartitionReassignments: { whole: cluster('describe') },
   OffsetDelete: row(OffsetDelete, {
     whole: group('delete'),
-    items: [{ asked: 'topics', answered: 'topics', need: topic('read') }],
+    items: [{ requestField: 'topics', responseField: 'topics', need: topic('read') }],
   }),
   DescribeClientQuotas: { whole: cluster('describeConfigs') },
   AlterClientQuotas: { whole: cluster('alterConfigs') },
@@ -195,9 +223,9 @@ export const accessTable = {
   AlterPartition: brokers,
   UpdateFeatures: { whole: cluster('alter') },
   Envelope: brokers,
-  DescribeCluster: { inside: 'Describe Cluster to list the authorized operations' },
+  DescribeCluster: { additionalChecks: 'Describe Cluster to list the authorized operations' },
   DescribeProducers: row(DescribeProducers, {
-    items: [{ asked: 'topics', answered: 'topics', need: topic('read') }],
+    items: [{ requestField: 'topics', responseField: 'topics', need: topic('read') }],
   }),
   BrokerRegistration: brokers,
   BrokerHeartbeat: brokers,
@@ -205,43 +233,47 @@ export const accessTable = {
   DescribeTransactions: row(DescribeTransactions, {
     items: [
       {
-        asked: 'transactionalIds',
-        answered: 'transactionStates',
+        requestField: 'transactionalIds',
+        responseField: 'transactionStates',
         need: transactionalId('describe'),
       },
     ],
-    inside: 'Describe Topic',
+    additionalChecks: 'Describe Topic',
   }),
-  ListTransactions: { inside: 'Describe TransactionalId' },
+  ListTransactions: { additionalChecks: 'Describe TransactionalId' },
   AllocateProducerIds: brokers,
   ConsumerGroupHeartbeat: row(ConsumerGroupHeartbeat, { whole: subscription }),
   ConsumerGroupDescribe: row(ConsumerGroupDescribe, {
-    items: [{ asked: 'groupIds', answered: 'groups', need: group('describe') }],
-    inside: 'Describe Topic',
+    items: [{ requestField: 'groupIds', responseField: 'groups', need: group('describe') }],
+    additionalChecks: 'Describe Topic',
   }),
   AssignReplicasToDirs: brokers,
   ListConfigResources: { whole: cluster('describeConfigs') },
-  DescribeTopicPartitions: { inside: 'Describe Topic' },
+  DescribeTopicPartitions: { additionalChecks: 'Describe Topic' },
   ShareGroupHeartbeat: row(ShareGroupHeartbeat, { whole: subscription }),
   ShareGroupDescribe: row(ShareGroupDescribe, {
-    items: [{ asked: 'groupIds', answered: 'groups', need: group('describe') }],
-    inside: 'Describe Topic',
+    items: [{ requestField: 'groupIds', responseField: 'groups', need: group('describe') }],
+    additionalChecks: 'Describe Topic',
   }),
-  ShareFetch: row(ShareFetch, { whole: shareMember, waits: true, inside: 'Read Topic' }),
-  ShareAcknowledge: row(ShareAcknowledge, { whole: shareMember, inside: 'Read Topic' }),
+  ShareFetch: row(ShareFetch, {
+    whole: shareMember,
+    isLongRunning: true,
+    additionalChecks: 'Read Topic',
+  }),
+  ShareAcknowledge: row(ShareAcknowledge, { whole: shareMember, additionalChecks: 'Read Topic' }),
   AddRaftVoter: { whole: cluster('alter') },
   RemoveRaftVoter: { whole: cluster('alter') },
   DescribeShareGroupOffsets: row(DescribeShareGroupOffsets, {
-    items: [{ asked: 'groups', answered: 'groups', need: group('describe') }],
-    inside: 'Describe Topic',
+    items: [{ requestField: 'groups', responseField: 'groups', need: group('describe') }],
+    additionalChecks: 'Describe Topic',
   }),
   AlterShareGroupOffsets: row(AlterShareGroupOffsets, {
     whole: group('read'),
-    items: [{ asked: 'topics', answered: 'responses', need: topic('read') }],
+    items: [{ requestField: 'topics', responseField: 'responses', need: topic('read') }],
   }),
   DeleteShareGroupOffsets: row(DeleteShareGroupOffsets, {
     whole: group('delete'),
-    items: [{ asked: 'topics', answered: 'responses', need: topic('read') }],
+    items: [{ requestField: 'topics', responseField: 'responses', need: topic('read') }],
   }),
   DescribeSchedule: row(DescribeSchedule, {
     whole: {
@@ -254,7 +286,7 @@ export const accessTable = {
   }),
   DescribeSharePartitions: row(DescribeSharePartitions, {
     whole: group('describe'),
-    inside: 'Describe Topic',
+    additionalChecks: 'Describe Topic',
   }),
   ShareState: brokers,
 } as const satisfies { readonly [N in ApiName]?: AccessRow }

@@ -21,7 +21,7 @@ export interface AclContext {
   readonly apiVersion: number
 }
 
-export interface Need<T, Request = unknown> {
+export interface RequiredAcl<T, Request = unknown> {
   /** A human-readable description in Kafka's terms, such as `Read Topic`. */
   readonly text: string
   /**
@@ -30,7 +30,7 @@ export interface Need<T, Request = unknown> {
   refusal(asked: T, question: AclContext, request: Request): ErrorName | undefined
 }
 
-const refusals: Readonly<Record<AclResourceType, ErrorName>> = {
+const authorizationErrors: Readonly<Record<AclResourceType, ErrorName>> = {
   topic: 'TOPIC_AUTHORIZATION_FAILED',
   group: 'GROUP_AUTHORIZATION_FAILED',
   cluster: 'CLUSTER_AUTHORIZATION_FAILED',
@@ -47,25 +47,25 @@ export function need<T, Request = unknown>(
   operation: AclOperation,
   type: AclResourceType,
   nameOf: (asked: T, question: AclContext, request: Request) => string | undefined,
-): Need<T, Request> {
+): RequiredAcl<T, Request> {
   return {
     text: textOf(operation, type),
     refusal(asked, question, request) {
       const name = nameOf(asked, question, request)
       if (name === undefined || question.access.may(operation, type, name)) return undefined
-      return refusals[type]
+      return authorizationErrors[type]
     },
   }
 }
 
-export function cluster(operation: AclOperation): Need<unknown> {
+export function cluster(operation: AclOperation): RequiredAcl<unknown> {
   return need(operation, 'cluster', () => clusterResource)
 }
 
 /** The permission to manage ACLs. */
 const manageAcls = cluster('alter')
 
-interface AskedTopic {
+interface RequestedTopic {
   readonly name?: string | null
   /** Some APIs use this field for the topic name. */
   readonly topic?: string
@@ -74,11 +74,11 @@ interface AskedTopic {
 }
 
 /** Checks a topic given by name or id. An unknown id passes, and the handler reports it. */
-export function topic(operation: AclOperation): Need<string | AskedTopic> {
+export function topic(operation: AclOperation): RequiredAcl<string | RequestedTopic> {
   return need(operation, 'topic', nameOf)
 }
 
-function nameOf(asked: string | AskedTopic, { access }: AclContext): string | undefined {
+function nameOf(asked: string | RequestedTopic, { access }: AclContext): string | undefined {
   if (typeof asked === 'string') return asked
   const { name, topicName = '', topic = topicName, topicId = zeroUuid } = asked
   return topicId === zeroUuid ? (name ?? topic) : access.topicName(topicId)
@@ -88,7 +88,9 @@ function nameOf(asked: string | AskedTopic, { access }: AclContext): string | un
  * Requires the permission passed as `changing`. Changing the audit topic also requires Alter
  * Cluster, so that users cannot erase their audit trail.
  */
-export function changed(changing: Need<string | AskedTopic>): Need<string | AskedTopic> {
+export function withAuditTopicCheck(
+  changing: RequiredAcl<string | RequestedTopic>,
+): RequiredAcl<string | RequestedTopic> {
   return {
     text: changing.text,
     refusal(asked, question, request) {
@@ -99,7 +101,7 @@ export function changed(changing: Need<string | AskedTopic>): Need<string | Aske
   }
 }
 
-export function group(operation: AclOperation): Need<string | { readonly groupId: string }> {
+export function group(operation: AclOperation): RequiredAcl<string | { readonly groupId: string }> {
   return need(operation, 'group', asked => (typeof asked === 'string' ? asked : asked.groupId))
 }
 
@@ -110,7 +112,7 @@ const describeTopic = topic('describe')
  * Requires Read on the group and Describe on the subscribed topics. Without the topic check, a
  * group member could learn the ids and partition counts of any topic.
  */
-export const subscription: Need<{
+export const subscription: RequiredAcl<{
   readonly groupId: string
   readonly subscribedTopicNames: readonly string[] | null
 }> = {
@@ -124,14 +126,16 @@ export const subscription: Need<{
   },
 }
 
-export const transactionalOffsets: Need<{
+export const transactionalOffsets: RequiredAcl<{
   readonly transactionalId: string
   readonly groupId: string
 }> = {
   text: `Write TransactionalId; ${readGroup.text}`,
   refusal(asked, question, request) {
     const mayWrite = question.access.may('write', 'transactionalId', asked.transactionalId)
-    return mayWrite ? readGroup.refusal(asked, question, request) : refusals.transactionalId
+    return mayWrite
+      ? readGroup.refusal(asked, question, request)
+      : authorizationErrors.transactionalId
   },
 }
 
@@ -141,7 +145,7 @@ export const transactionalOffsets: Need<{
  */
 export function configs(
   operation: AclOperation,
-): Need<{ readonly resourceType: number; readonly resourceName: string }> {
+): RequiredAcl<{ readonly resourceType: number; readonly resourceName: string }> {
   const ofTopic = topic(operation)
   const ofGroup = group(operation)
   const others = cluster(operation)
@@ -173,9 +177,9 @@ interface AlteredResource {
  * Requires AlterConfigs, plus Alter Cluster for access control configs. `which` is `some` if only
  * the listed configs change, and `all` if the unlisted configs also revert to their defaults.
  */
-export function alteredConfigs(which: 'some' | 'all'): Need<AlteredResource> {
+export function alteredConfigs(which: 'some' | 'all'): RequiredAcl<AlteredResource> {
   const altering = configs('alterConfigs')
-  const ofTopic = changed(topic('alterConfigs'))
+  const ofTopic = withAuditTopicCheck(topic('alterConfigs'))
   return {
     text: altering.text,
     refusal(asked, question, request) {
@@ -204,7 +208,9 @@ const writeTopic = topic('write')
  * to because of the configs. Setting a schedule target also requires Read on the topic being
  * configured, because that topic's records then move to the target.
  */
-export function withWrittenTopics<T>(configuring: Need<T>): Need<T & ConfiguredResource> {
+export function withWrittenTopics<T>(
+  configuring: RequiredAcl<T>,
+): RequiredAcl<T & ConfiguredResource> {
   return {
     text: `${configuring.text}; ${writeTopic.text} for any topic named in a config`,
     refusal(asked, question, request) {
@@ -232,7 +238,7 @@ const shareKey = 2
 /** Requires Describe on the group or transactional id. Only brokers look up share coordinators. */
 export function coordinator<T>(
   keyOf: (asked: T, question: AclContext) => string | undefined,
-): Need<T, { readonly keyType: number }> {
+): RequiredAcl<T, { readonly keyType: number }> {
   const ofGroup = need<T>('describe', 'group', keyOf)
   const ofTransaction = need<T>('describe', 'transactionalId', keyOf)
   const ofShare = need<T>('clusterAction', 'cluster', (asked, question) =>
@@ -249,29 +255,29 @@ export function coordinator<T>(
 }
 
 /** Write access to any topic implies idempotent write (KIP-679). */
-export const producerId: Need<{ readonly transactionalId: string | null }> = {
+export const producerId: RequiredAcl<{ readonly transactionalId: string | null }> = {
   text: 'Write TransactionalId; if there is none, IdempotentWrite Cluster or Write on any Topic',
   refusal({ transactionalId }, { access }) {
     if (transactionalId !== null) {
       const isAllowed = access.may('write', 'transactionalId', transactionalId)
-      return isAllowed ? undefined : refusals.transactionalId
+      return isAllowed ? undefined : authorizationErrors.transactionalId
     }
     const isAllowed =
       access.may('idempotentWrite', 'cluster', clusterResource) || access.mayAny('write', 'topic')
-    return isAllowed ? undefined : refusals.cluster
+    return isAllowed ? undefined : authorizationErrors.cluster
   },
 }
 
 export function transactionalId(
   operation: AclOperation,
-): Need<string | { readonly transactionalId: string }> {
+): RequiredAcl<string | { readonly transactionalId: string }> {
   return need(operation, 'transactionalId', asked =>
     typeof asked === 'string' ? asked : asked.transactionalId,
   )
 }
 
 /** From v4 on, AddPartitionsToTxn is sent by brokers (KIP-890). */
-export const addsPartitions: Need<{ readonly v3AndBelowTransactionalId: string }> = {
+export const addsPartitions: RequiredAcl<{ readonly v3AndBelowTransactionalId: string }> = {
   text: 'Write TransactionalId (up to v3); ClusterAction Cluster (from v4)',
   refusal({ v3AndBelowTransactionalId }, question, request) {
     const { refusal } =
@@ -281,7 +287,7 @@ export const addsPartitions: Need<{ readonly v3AndBelowTransactionalId: string }
 }
 
 /** Requires either permission. If both are denied, the error of the second is reported. */
-export function either<T>(first: Need<T>, second: Need<T>): Need<T> {
+export function either<T>(first: RequiredAcl<T>, second: RequiredAcl<T>): RequiredAcl<T> {
   return {
     text: `${first.text} or ${second.text}`,
     refusal(asked, question, request) {

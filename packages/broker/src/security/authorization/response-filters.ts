@@ -78,12 +78,14 @@ function filterTopics<T extends CommittedTopic>(
 ): readonly T[] {
   const refused = (asked: T) => describing.refusal(asked, question, undefined) !== undefined
   if (isAll) return topics.filter(asked => !refused(asked))
-  return topics.map(asked => (refused(asked) ? { ...asked, partitions: hidden(asked) } : asked))
+  return topics.map(asked =>
+    refused(asked) ? { ...asked, partitions: deniedPartitions(asked) } : asked,
+  )
 }
 
 const describing = topic('describe')
 
-function hidden({ partitions }: CommittedTopic): CommittedTopic['partitions'] {
+function deniedPartitions({ partitions }: CommittedTopic): CommittedTopic['partitions'] {
   return partitions.map(partition => ({
     ...partition,
     committedOffset: -1,

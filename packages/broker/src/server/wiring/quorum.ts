@@ -25,7 +25,8 @@ export function createQuorum(
   const { contacts = voters.map(({ nodeId }) => nodeId) } = options
   const { id, store, state } = stores.raft
   const { clock, random, log } = env
-  const { sessionTimeoutMs, balanceIntervalMs, isBalancing, snapshotAfterBytes } = times
+  const { sessionTimeoutMs, balanceIntervalMs, isLeaderRebalanceEnabled, snapshotAfterBytes } =
+    times
   return new Quorum({
     id,
     contacts,
@@ -38,7 +39,7 @@ export function createQuorum(
     controller: { ...defaultControllerOptions, clusterId, sessionTimeoutMs, staticConfigs: config },
     firstRecords: firstRecords(firstUsers, decoyKey),
     balanceIntervalMs,
-    isBalancing,
+    isLeaderRebalanceEnabled,
     snapshotAfterBytes,
     publishers,
     onController: () => controllerChannel.controllerChanged(),

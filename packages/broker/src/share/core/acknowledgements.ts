@@ -40,7 +40,7 @@ export interface AcknowledgementLimits {
  * The maximum number of acknowledged ranges per partition in one request. The in-flight records of
  * a share partition never need this many, even with a gap after every record.
  */
-const maxRuns = 50_000
+const maxAcknowledgedRanges = 50_000
 
 export function parseAcknowledgements(
   batches: readonly AcknowledgementBatch[],
@@ -62,8 +62,8 @@ export function parseAcknowledgements(
         const text = `the acknowledge type must be ${allowed}, got ${types[from]}`
         return { error: 'INVALID_REQUEST', message: text }
       }
-      if (runs.length === maxRuns) {
-        const text = `a partition may have at most ${maxRuns} acknowledged ranges in one request`
+      if (runs.length === maxAcknowledgedRanges) {
+        const text = `a partition may have at most ${maxAcknowledgedRanges} acknowledged ranges in one request`
         return { error: 'INVALID_REQUEST', message: text }
       }
       const runEnd = types.length === 1 ? end : firstOffset + to

@@ -119,10 +119,10 @@ export class AcquisitionPlan {
       if (!this.#skip(at, batch.baseOffset)) return false
       const first = Math.max(at, batch.baseOffset)
       at = Math.min(end, batch.lastOffset + 1)
-      const goesOn = isDeliverable(batch, rules)
+      const shouldContinue = isDeliverable(batch, rules)
         ? this.#takeFrom(batch, { first, end: at })
         : this.#skip(first, at)
-      if (!goesOn) return false
+      if (!shouldContinue) return false
     }
     return this.#skip(at, end) && end === range.end
   }

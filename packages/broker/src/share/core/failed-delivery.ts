@@ -41,10 +41,10 @@ export function afterFailure(delivery: FailedDelivery, inputs: ShareInputs): Rec
   // Records that back off in this partition count against `maxRecordLocks`, so move them to the
   // back-off topic if the delay is long or many are backing off. If records are ordered per key,
   // the record must stay here to block later records with the same key.
-  const isInTheWay =
+  const shouldFreeLock =
     delayMs > longestBackoffInPlaceMs ||
     (delayMs > 0 && 2 * delivery.backingOff >= rules.maxRecordLocks)
-  const moves = isInTheWay && rules.backoff.topic !== undefined && !rules.isOrdered
+  const moves = shouldFreeLock && rules.backoff.topic !== undefined && !rules.isOrdered
   return recordRange(span, moves ? 'rescheduling' : 'available', {
     deliveryCount,
     dueMs: delayMs > 0 ? nowMs + delayMs : never,

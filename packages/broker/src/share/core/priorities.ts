@@ -6,7 +6,7 @@
  * A skipped topic is read first once higher-priority topics have delivered this many times a
  * fetch's `maxRecords`.
  */
-const patience = 10
+const maxSkippedFetches = 10
 
 export class Priorities {
   /**
@@ -27,12 +27,12 @@ export class Priorities {
   /** Returns the topic's sort key for a fetch. Topics with lower keys are read first. */
   position(topic: string, maxRecords: number): number {
     const rank = this.#rank(topic)
-    const isOverdue = (this.#passedOver[rank] ?? 0) >= patience * maxRecords
+    const isOverdue = (this.#passedOver[rank] ?? 0) >= maxSkippedFetches * maxRecords
     return isOverdue ? rank - this.#passedOver.length : rank
   }
 
   /** Call after a fetch has tried to acquire records from `topic`, even if it found none. */
-  considered(topic: string, recordCount: number): void {
+  recordFetch(topic: string, recordCount: number): void {
     const rank = this.#rank(topic)
     this.#passedOver[rank] = 0
     for (let lower = rank + 1; lower < this.#passedOver.length; lower++) {

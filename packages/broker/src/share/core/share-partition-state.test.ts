@@ -165,7 +165,7 @@ class Model {
   copyDeadLetters(): void {
     for (const range of [...this.#state.ranges]) {
       if (range.state !== 'deadLettering' || range.storage !== 'stored') continue
-      this.#state.copied(range)
+      this.#state.markCopied(range)
       for (let offset = range.first; offset < range.end; offset++) {
         expect(this.#records.get(offset)?.state).toBe('deadLettering')
         this.#change(offset, 'finished')

@@ -174,7 +174,7 @@ export class SharePartitionState {
       const error = this.#errorOf(member, acknowledgement, inputs)
       if (error !== undefined) return error
     }
-    const fail = this.#failing(inputs)
+    const fail = this.#failureHandler(inputs)
     for (const acknowledgement of acknowledgements) {
       const { type, error, isNotAttempted } = acknowledgement
       this.#ranges.update(acknowledgement, range => {
@@ -207,7 +207,7 @@ export class SharePartitionState {
    * Call when the copies of the records in `span` have been committed in the dead letter topic or
    * the back-off topic.
    */
-  copied(span: Span): void {
+  markCopied(span: Span): void {
     this.#ranges.update(span, range => {
       const isDeadLetter = range.state === 'deadLettering'
       if (!isDeadLetter && range.state !== 'rescheduling') return [range]
@@ -220,7 +220,7 @@ export class SharePartitionState {
    * Call when `span` will not be copied. Records bound for the back-off topic back off in this
    * partition instead. Those bound for a dead letter topic that is no longer set are discarded.
    */
-  notCopied(span: Span): void {
+  cancelCopy(span: Span): void {
     this.#ranges.update(span, range => {
       if (range.state === 'deadLettering') {
         this.#events.discarded += sizeOf(range)
@@ -285,7 +285,7 @@ export class SharePartitionState {
   }
 
   #failWhere(matches: (range: RecordRange) => boolean, failure: Failure, inputs: ShareInputs) {
-    const fail = this.#failing(inputs)
+    const fail = this.#failureHandler(inputs)
     return this.#ranges.updateWhere(matches, range => fail(range, failure, undefined))
   }
 
@@ -293,7 +293,7 @@ export class SharePartitionState {
    * Returns a function that applies a failed delivery to a range. The function caches the number of
    * records that are backing off.
    */
-  #failing(inputs: ShareInputs) {
+  #failureHandler(inputs: ShareInputs) {
     const isBackingOff = (range: RecordRange): boolean => {
       return range.state === 'available' && range.dueMs > inputs.nowMs
     }

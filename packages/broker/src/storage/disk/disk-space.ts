@@ -11,7 +11,11 @@ export type Appender = (typeof appenders)[number]
  * For each source of appends, the fraction of the reserved space that must still be free for its
  * appends to be accepted.
  */
-const shares: Readonly<Record<Appender, number>> = { client: 1, follower: 0.5, coordinator: 0.25 }
+const reserveFractions: Readonly<Record<Appender, number>> = {
+  client: 1,
+  follower: 0.5,
+  coordinator: 0.25,
+}
 
 /**
  * The disk must always have this much free space, even if the configured reserve is smaller,
@@ -23,8 +27,8 @@ const minFreeBytes = 16 * 1024 * 1024
  * Hysteresis: a rejected source is accepted again once free space exceeds its threshold by this
  * fraction.
  */
-const returnShare = 0.25
-const maxReturnBytes = 256 * 1024 * 1024
+const hysteresisFraction = 0.25
+const maxHysteresisBytes = 256 * 1024 * 1024
 
 /** Upper bound on the rate at which brokers sharing a disk can fill it, in bytes per ms. */
 const fillBytesPerMs = 2 * 1024 * 1024
@@ -44,11 +48,11 @@ export class DiskSpace {
     for (const appender of appenders) {
       const wasRefused = this.#refused.has(appender)
       const isTooLittle = (bytes: number, neededBytes: number): boolean => {
-        const returnBytes = Math.min(neededBytes * returnShare, maxReturnBytes)
+        const returnBytes = Math.min(neededBytes * hysteresisFraction, maxHysteresisBytes)
         return bytes < neededBytes + (wasRefused ? returnBytes : 0)
       }
       const isRefused =
-        isTooLittle(freeBytes, shares[appender] * reserveBytes) ||
+        isTooLittle(freeBytes, reserveFractions[appender] * reserveBytes) ||
         isTooLittle(diskFreeBytes, minFreeBytes)
       if (isRefused === wasRefused) continue
       if (isRefused) this.#refused.add(appender)

@@ -16,7 +16,7 @@ import { systemCode } from '@klamm/base/node'
 import { freeBytes, sync, syncFile } from '../disk/disk-files.ts'
 import { segmentIdOf } from '../segments/segments.ts'
 import { currentBootId, lock } from './directory-lock.ts'
-import { checkFile, damageOf, usedBytesOf } from './lmdb-file.ts'
+import { checkFile, corruptionReasonOf, usedBytesOf } from './lmdb-file.ts'
 import { LmdbPages } from './lmdb-pages.ts'
 import { salvage, unflushedAmong } from './salvage.ts'
 import { createdMarkerFile, SpareFiles, spareFile } from './spare-files.ts'
@@ -39,7 +39,7 @@ export class DataDirectory {
   readonly #lock: Disposable
   readonly #spares: SpareFiles
   #keepsSpares = true
-  readonly #use: UsageCache = new Map()
+  readonly #usageCache: UsageCache = new Map()
   #lastUsedBytes = 0
   /** The name of the segment that holds the last position recorded as flushed. */
   #flushedSegment = ''
@@ -118,7 +118,7 @@ export class DataDirectory {
   }
 
   /** Records the position up to which data is flushed. Resolves when that record is durable. */
-  flushedTo(flushed: FlushPoint): Promise<void> {
+  recordFlushPoint(flushed: FlushPoint): Promise<void> {
     if (flushed.segment < this.#flushedSegment) return Promise.resolve()
     this.#flushedSegment = flushed.segment
     const marker = { bootId: this.#bootId, flushed }
@@ -161,7 +161,7 @@ export class DataDirectory {
   }
 
   /** Creates a new environment from the files of a dropped one. False if none is available. */
-  makeOfSpare(name: string): boolean {
+  createFromSpare(name: string): boolean {
     return this.#keepsSpares && this.#spares.take(this.environmentPath(name))
   }
 
@@ -172,7 +172,7 @@ export class DataDirectory {
 
   /**
    * Throws StorageError `corrupt` if the environment's data file is so damaged that LMDB must not
-   * open it; see `damageOf`.
+   * open it; see `corruptionReasonOf`.
    */
   check(name: string, isAppendOnly: boolean): void {
     checkFile(name, this.#dataFile(name), isAppendOnly)
@@ -204,15 +204,15 @@ export class DataDirectory {
    */
   keepSpareFiles(keeps: boolean): void {
     this.#keepsSpares = keeps
-    if (!keeps) this.#dropping = this.#dropping.then(() => this.#spares.giveUp())
+    if (!keeps) this.#dropping = this.#dropping.then(() => this.#spares.removeAll())
   }
 
   usage(): { readonly freeBytes: number; readonly usedBytes: number } {
     if (this.#spares.isSpaceLow) {
-      this.#dropping = this.#dropping.then(() => this.#spares.giveUp())
+      this.#dropping = this.#dropping.then(() => this.#spares.removeAll())
     }
     try {
-      const usage = usageOf(this.path, this.names(), this.#use)
+      const usage = usageOf(this.path, this.names(), this.#usageCache)
       this.#lastUsedBytes = usage.usedBytes
       return usage
     } catch (error) {
@@ -233,7 +233,7 @@ export class DataDirectory {
   }
 
   async #drop(name: string, isReusable: boolean): Promise<void> {
-    this.#use.delete(name)
+    this.#usageCache.delete(name)
     if (existsSync(join(this.path, name))) {
       this.#dropCount += 1
       const renamed = join(this.path, `.dropped-${name}-${this.#dropCount}`)
@@ -268,7 +268,7 @@ function isIncomplete(directory: string): boolean {
   const file = join(directory, 'data.mdb')
   if (existsSync(join(directory, spareFile))) return true
   if (!existsSync(file) || existsSync(join(directory, createdMarkerFile))) return false
-  return damageOf(file, true) !== undefined
+  return corruptionReasonOf(file, true) !== undefined
 }
 
 /** Cached used bytes per environment, valid while the file's mtime is unchanged. */

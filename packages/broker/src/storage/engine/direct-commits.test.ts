@@ -52,7 +52,7 @@ test.each([
 ])('there is none while other work takes %d ms, nor for %d ms after', async (tookMs, pauseMs) => {
   const { clock, direct, attempt } = setUp()
   const work = Promise.withResolvers<void>()
-  direct.notBefore(work.promise)
+  direct.suspendUntil(work.promise)
   clock.nowMs += tookMs
   expect(attempt(small)).toBe(false)
   work.resolve()
@@ -65,7 +65,7 @@ test.each([
 test('there is none after work that has failed', async () => {
   const { clock, direct, attempt } = setUp()
   const work = Promise.reject(new Error('not durable'))
-  direct.notBefore(work)
+  direct.suspendUntil(work)
   await Promise.allSettled([work])
   clock.nowMs += 3_600_000
   expect(attempt(small)).toBe(false)

@@ -64,7 +64,7 @@ export class DirectCommits {
    * commit on the event loop must not overtake an earlier commit, and during a flush a write may
    * block on the file system journal.
    */
-  notBefore(work: Promise<unknown>): void {
+  suspendUntil(work: Promise<unknown>): void {
     const startMs = this.#clock.monotonicMs()
     this.#inFlight += 1
     const ended = (): void => {

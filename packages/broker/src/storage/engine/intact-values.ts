@@ -129,7 +129,7 @@ class Candidates {
       if (!seen.has(leaf.page)) this.#ahead.push(spanOf(leaf, rank))
       seen.add(leaf.page)
     }
-    for (const leaf of pages.leavesBehind(flushedEdge)) {
+    for (const leaf of pages.leavesOfSavedTree(flushedEdge)) {
       if (lastFlushed !== undefined) add(lastFlushed, 0)
       lastFlushed = leaf
     }

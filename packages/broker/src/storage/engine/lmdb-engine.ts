@@ -34,11 +34,11 @@ export interface LmdbEngineOptions {
 }
 
 /**
- * Free disk space is checked before every commit. A result of at least `plentyBytes` is cached for
- * `plentyLastsMs`, since no disk is fast enough to fill that much space in that time.
+ * Free disk space is checked before every commit. A result of at least `ampleFreeBytes` is cached
+ * for `freeBytesCacheMs`, since no disk is fast enough to fill that much space in that time.
  */
-const plentyBytes = 1024 ** 3
-const plentyLastsMs = 10
+const ampleFreeBytes = 1024 ** 3
+const freeBytesCacheMs = 10
 
 /** Opens a storage engine on a data directory. Only one engine at a time can use a directory. */
 export function openLmdbEngine(options: LmdbEngineOptions): StorageEngine {
@@ -90,7 +90,7 @@ class Engine implements StorageEngine {
     // Everything read from here on is treated as durable, so flush the file first.
     if (!isNew && isFlushing) this.#directory.syncData(name)
     const path = this.#directory.environmentPath(name)
-    const isReused = isNew && isAppendOnly && this.#directory.makeOfSpare(name)
+    const isReused = isNew && isAppendOnly && this.#directory.createFromSpare(name)
     const files = isAppendOnly ? this.#files : undefined
     const open = () => openDatabase(path, options, isFlushing ? 'flushed' : 'unflushed')
     files?.makeRoom()
@@ -142,7 +142,7 @@ class Engine implements StorageEngine {
   freeBytes(): number {
     const nowMs = this.#clock.monotonicMs()
     const { bytes, atMs } = this.#lastFree
-    if (bytes >= plentyBytes && nowMs - atMs < plentyLastsMs) return bytes
+    if (bytes >= ampleFreeBytes && nowMs - atMs < freeBytesCacheMs) return bytes
     this.#lastFree = { bytes: freeBytes(this.#directory.path), atMs: nowMs }
     return this.#lastFree.bytes
   }
@@ -171,7 +171,9 @@ class Engine implements StorageEngine {
     return async () => {
       const earlier = [...this.#open.values()].filter(environment => environment.name < name)
       if (point === undefined || earlier.some(each => each.hasUnflushedCommits)) return
-      await this.#directory.flushedTo(point).catch((error: unknown) => this.#skipFlushPoint(error))
+      await this.#directory
+        .recordFlushPoint(point)
+        .catch((error: unknown) => this.#skipFlushPoint(error))
     }
   }
 

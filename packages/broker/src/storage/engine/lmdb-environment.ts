@@ -88,7 +88,7 @@ export function writeDatabase(
   } finally {
     // There are no asynchronous writes, so this closes synchronously.
     void database.close()
-    forget(database)
+    unregisterDatabase(database)
   }
 }
 
@@ -154,7 +154,7 @@ export class LmdbEnvironment implements Environment {
     this.#opened = options.database
     options.files?.used(this)
     if (options.created === undefined) return
-    options.direct?.notBefore(options.created)
+    options.direct?.suspendUntil(options.created)
     // If `created` rejects, the commits report the error, since they all wait for it.
     this.#settled = this.#busyUntil(options.created)
   }
@@ -170,7 +170,7 @@ export class LmdbEnvironment implements Environment {
   commit(puts: readonly Put[]): Promise<void> {
     this.#commitCount += 1
     const outcome = this.#commit(puts)
-    this.#options.direct?.notBefore(outcome)
+    this.#options.direct?.suspendUntil(outcome)
     this.#settled = this.#busyUntil(outcome)
     return outcome
   }
@@ -180,7 +180,7 @@ export class LmdbEnvironment implements Environment {
     const isBusy = this.#busyCount > 0 || this.hasUnflushedCommits || this.#closing !== undefined
     if (database === undefined || isBusy || this.hasFailed) return false
     this.#opened = undefined
-    forget(database)
+    unregisterDatabase(database)
     // If the database was written to, closing it takes a few microtasks. lmdb-js allows the file to
     // be reopened in the meantime.
     this.#suspended = Promise.allSettled([this.#suspended, database.close()]).then(() => {})
@@ -221,7 +221,7 @@ export class LmdbEnvironment implements Environment {
     }
     const paused = this.#paused
     if (paused !== undefined) {
-      await this.#outcome(
+      await this.#awaitCommit(
         new Promise(resolve =>
           paused.push(() => resolve(Promise.try(() => database.batch(write)))),
         ),
@@ -230,7 +230,7 @@ export class LmdbEnvironment implements Environment {
     }
     if (this.#tryDirectCommit(puts, write)) return
     // A batch is atomic; LMDB's writer may combine several batches into one transaction.
-    await this.#outcome(database.batch(write))
+    await this.#awaitCommit(database.batch(write))
   }
 
   #tryDirectCommit(puts: readonly Put[], write: () => void): boolean {
@@ -336,7 +336,7 @@ export class LmdbEnvironment implements Environment {
     await this.#flush()
     this.#flushedCount = count
     const recorded = afterFlush?.().catch((error: unknown) => Promise.reject(this.#fail(error)))
-    if (recorded !== undefined) this.#options.direct?.notBefore(recorded)
+    if (recorded !== undefined) this.#options.direct?.suspendUntil(recorded)
     await recorded
   }
 
@@ -362,7 +362,7 @@ export class LmdbEnvironment implements Environment {
         if (!this.#options.isFlushing) await this.#flush()
         await database.close()
       } finally {
-        forget(database)
+        unregisterDatabase(database)
       }
     }
     await this.#suspended
@@ -370,7 +370,7 @@ export class LmdbEnvironment implements Environment {
     this.#options.onClosed()
   }
 
-  async #outcome(written: Promise<unknown>): Promise<void> {
+  async #awaitCommit(written: Promise<unknown>): Promise<void> {
     try {
       await written
       await this.#options.created
@@ -404,7 +404,7 @@ export class LmdbEnvironment implements Environment {
   async #flush(): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     nativeOf(this.#use()).sync(error => (error ? reject(error) : resolve()))
-    this.#options.direct?.notBefore(promise)
+    this.#options.direct?.suspendUntil(promise)
     try {
       await promise
     } catch (error) {
@@ -452,7 +452,7 @@ function isNative(value: unknown): value is NativeEnvironment {
 interface Addon {
   setGlobalBuffer(target: Uint8Array): void
 }
-interface Growing {
+interface ReadBufferAllocator {
   _allocateGetBuffer(bytes: number): void
 }
 
@@ -479,7 +479,7 @@ function copyWhole(database: Database, key: Uint8Array, target: Uint8Array): boo
     return own?.length === target.length
   } finally {
     if (own !== undefined && 'isGlobal' in own) addon.setGlobalBuffer(own)
-    else (database as Database & Growing)._allocateGetBuffer(maxDirectBytes)
+    else (database as Database & ReadBufferAllocator)._allocateGetBuffer(maxDirectBytes)
     pinnedBuffers.pop()
   }
 }
@@ -491,7 +491,7 @@ function copyWhole(database: Database, key: Uint8Array, target: Uint8Array): boo
 const maxDirectBytes = 8 * 1024 * 1024
 
 /** Removes a database from lmdb-js's map, which retains 64 KiB for each database ever opened. */
-function forget(database: Database): void {
+function unregisterDatabase(database: Database): void {
   const all: unknown = Reflect.get(lmdb, 'allDbs')
   assert(all instanceof Map, 'lmdb-js must list its databases in `allDbs`')
   for (const [key, value] of all) if (value === database) all.delete(key)

@@ -9,7 +9,7 @@ import { StorageError } from '@klamm/base/env'
  * used in the error message.
  */
 export function checkFile(name: string, file: string, isAppendOnly: boolean): void {
-  const damage = existsSync(file) ? damageOf(file, isAppendOnly) : 'is missing'
+  const damage = existsSync(file) ? corruptionReasonOf(file, isAppendOnly) : 'is missing'
   if (damage !== undefined) throw new StorageError('corrupt', `${name} ${damage}`)
 }
 
@@ -18,7 +18,7 @@ export function checkFile(name: string, file: string, isAppendOnly: boolean): vo
  * `isAppendOnly` no page is ever freed, so the file must be long enough to contain the last page
  * that its header records.
  */
-export function damageOf(file: string, isAppendOnly: boolean): string | undefined {
+export function corruptionReasonOf(file: string, isAppendOnly: boolean): string | undefined {
   const { size } = statSync(file)
   if (size === 0) return undefined
   const descriptor = openSync(file, 'r')

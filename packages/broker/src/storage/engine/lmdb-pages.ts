@@ -73,7 +73,7 @@ export class LmdbPages implements Disposable {
    * Yields the readable leaves, in key order, of the tree as it was when `edge` was saved. `edge`
    * is the result of `rightEdge`: the pages from the tree's root to its last leaf.
    */
-  leavesBehind(edge: readonly Buffer[]): Generator<Leaf> {
+  leavesOfSavedTree(edge: readonly Buffer[]): Generator<Leaf> {
     const saved = edge.filter(page => page.length === this.pageBytes)
     const root = saved[0] === undefined ? -1 : numberOf(saved[0])
     return this.leavesBelow(root, new Map(saved.map(page => [numberOf(page), page])))

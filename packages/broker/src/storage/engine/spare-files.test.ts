@@ -67,7 +67,7 @@ test('they go when the disk has other use for their room', async () => {
   freeBytes -= 1
   expect(spares.isSpaceLow).toBe(true)
   expect(await spares.keep(dropped('c'))).toBe(false)
-  await spares.giveUp()
+  await spares.removeAll()
   expect(kept()).toEqual(['c'])
   expect(spares.isSpaceLow).toBe(false)
 })

@@ -34,7 +34,7 @@ const dataFile = 'data.mdb'
  */
 const maxSpares = 4
 /** A spare file is kept only while the free disk space is at least this multiple of its size. */
-const leastFreeFiles = 20
+const minFreeSpaceFactor = 20
 /** An empty LMDB file consists of two meta pages. */
 const maxEmptyBytes = 2 * 65_536
 
@@ -66,7 +66,7 @@ export class SpareFiles {
   }
 
   /** Removes all spare files. */
-  async giveUp(): Promise<void> {
+  async removeAll(): Promise<void> {
     const names = this.#names.splice(0)
     // Ignore failures: the next startup finds any leftovers.
     await Promise.allSettled(
@@ -117,7 +117,7 @@ export class SpareFiles {
 
   #hasSpaceToKeep(directory: string): boolean {
     const { size } = statSync(join(directory, dataFile))
-    return this.#freeBytes() >= leastFreeFiles * size
+    return this.#freeBytes() >= minFreeSpaceFactor * size
   }
 }
 

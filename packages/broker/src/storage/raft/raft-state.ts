@@ -28,8 +28,8 @@ export interface RaftState {
 }
 
 /** Meta store keys: how often the Raft state was lost, and the current replica's directory id. */
-const lossCount = 'raftLossCount'
-const replicaDirectoryId = 'raftDirectoryId'
+const lossCountKey = 'raftLossCount'
+const replicaDirectoryIdKey = 'raftDirectoryId'
 
 /**
  * Opens this node's Raft state. Rejects with StorageError `corrupt` if the state is lost and there
@@ -56,8 +56,8 @@ async function rejoinWithNewIdentity(
   // Store the new identity before the new loss count. If the broker crashes between the two writes,
   // then at worst the old state is used under the new identity, which is only an observer and
   // cannot vote.
-  await meta.set(replicaDirectoryId, uuidFrom(random))
-  await meta.set(lossCount, lossesOf(meta) + 1)
+  await meta.set(replicaDirectoryIdKey, uuidFrom(random))
+  await meta.set(lossCountKey, lossesOf(meta) + 1)
   return await open(options)
 }
 
@@ -66,13 +66,13 @@ async function open(options: RaftStateOptions): Promise<RaftState> {
   const losses = lossesOf(meta)
   const store = openRaftStore(storage, raftEnvironment(meta))
   try {
-    const state = store.load() ?? (await formatted(options, store, losses))
+    const state = store.load() ?? (await formatStore(options, store, losses))
     // Check the "formatted" flag on every open: the broker may have crashed after formatting but
     // before setting the flag, and without the flag a later loss would go undetected.
-    const isFormatted = formattedFact(losses)
+    const isFormatted = formattedFlagKey(losses)
     if (meta.get(isFormatted) !== true) await meta.set(isFormatted, true)
     store.reserve()
-    const stored = meta.get(replicaDirectoryId)
+    const stored = meta.get(replicaDirectoryIdKey)
     const directoryId = typeof stored === 'string' ? stored : meta.directoryId
     return { id: { nodeId: brokerId, directoryId }, store, state }
   } catch (error) {
@@ -81,13 +81,13 @@ async function open(options: RaftStateOptions): Promise<RaftState> {
   }
 }
 
-async function formatted(
+async function formatStore(
   options: RaftStateOptions,
   store: RaftStore,
   losses: number,
 ): Promise<PersistedState> {
   const { meta, voters, directoryId, brokerId, log } = options
-  if (meta.get(formattedFact(losses)) === true) {
+  if (meta.get(formattedFlagKey(losses)) === true) {
     throw new StorageError('corrupt', 'the Raft state is missing')
   }
   const isReplaced = meta.directoryId !== directoryId
@@ -107,7 +107,7 @@ async function formatted(
 }
 
 /** The meta store key that records that the Raft state was formatted. */
-function formattedFact(losses: number): string {
+function formattedFlagKey(losses: number): string {
   return losses === 0 ? 'raftFormatted' : `raftFormatted-${losses}`
 }
 
@@ -122,7 +122,7 @@ interface Facts {
 }
 
 function lossesOf(meta: Facts): number {
-  const count = meta.get(lossCount)
+  const count = meta.get(lossCountKey)
   return typeof count === 'number' ? count : 0
 }
 

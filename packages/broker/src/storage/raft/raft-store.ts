@@ -19,7 +19,7 @@ import type {
   VoterId,
   Write,
 } from '@klamm/raft'
-import { damaged, seal, unseal } from '../sealed-value.ts'
+import { corruptionError, seal, unseal } from '../sealed-value.ts'
 
 const headKey = Uint8Array.of(0x68)
 const snapshotKey = Uint8Array.of(0x73)
@@ -110,7 +110,8 @@ export class RaftStore {
     if (stored === undefined) throw new StorageError('corrupt', 'the Raft snapshot is missing')
     const snapshot = readSnapshot(unseal(snapshotKey, stored, 'the Raft snapshot'))
     const { index, term } = head.snapshot
-    if (snapshot.index !== index || snapshot.term !== term) throw damaged('the Raft snapshot')
+    if (snapshot.index !== index || snapshot.term !== term)
+      throw corruptionError('the Raft snapshot')
     return snapshot
   }
 
@@ -237,22 +238,22 @@ function voterToPlain({ nodeId, directoryId }: VoterId): unknown {
 
 function readVoter(plain: unknown): VoterId {
   const [nodeId, directoryId] = arrayOf(plain)
-  if (typeof directoryId !== 'string') throw damaged('the Raft log')
+  if (typeof directoryId !== 'string') throw corruptionError('the Raft log')
   return { nodeId: numberOf(nodeId), directoryId }
 }
 
 function arrayOf(plain: unknown): readonly unknown[] {
-  if (!Array.isArray(plain)) throw damaged('the Raft log')
+  if (!Array.isArray(plain)) throw corruptionError('the Raft log')
   return plain
 }
 
 function numberOf(plain: unknown): number {
-  if (typeof plain !== 'number') throw damaged('the Raft log')
+  if (typeof plain !== 'number') throw corruptionError('the Raft log')
   return plain
 }
 
 /** msgpackr returns a Buffer, which compares unequal to the original Uint8Array. */
 function bytesOf(plain: unknown): Uint8Array {
-  if (!(plain instanceof Uint8Array)) throw damaged('the Raft log')
+  if (!(plain instanceof Uint8Array)) throw corruptionError('the Raft log')
   return new Uint8Array(plain.buffer, plain.byteOffset, plain.byteLength)
 }

@@ -95,7 +95,7 @@ export class BatchChunk {
       for (const appended of chunk.appendedFrom(chunk.#first)) {
         appended.chunk = merged
         appended.row += shift
-        merged.remember(appended.row, appended)
+        merged.attachBatch(appended.row, appended)
       }
     }
     return merged
@@ -212,14 +212,14 @@ export class BatchChunk {
   }
 
   /** Attaches the in-memory batch to a row that has none. */
-  remember(row: number, appended: Appended): void {
+  attachBatch(row: number, appended: Appended): void {
     this.#appended ??= []
     this.#appended[row] = appended
     this.#appendedCount += 1
   }
 
   /** Detaches the in-memory batch, unless the row now belongs to another batch. */
-  forget(row: number, appended: Appended): void {
+  detachBatch(row: number, appended: Appended): void {
     if (this.appended(row) === appended) this.#detach(row, row + 1)
   }
 
@@ -267,7 +267,7 @@ export class BatchChunk {
   }
 
   /** Returns the first row whose batch ends at or after `offset`, or `end` if there is none. */
-  holding(offset: number): number {
+  findRow(offset: number): number {
     let low = this.#first
     let high = this.#end
     if (this.isEvicted && this.summary.firstLastOffset >= offset) return low

@@ -30,7 +30,7 @@ test('the end can go, and its place is used again', () => {
   for (let n = 2047; n < 2600; n++) add(index, n, { maxTimestamp: 7 })
   expect(index.info(2500).maxTimestamp).toBe(7)
   // What was there before leaves memory without taking along what is there now.
-  gone?.chunk.forget(gone.row, gone)
+  gone?.chunk.detachBatch(gone.row, gone)
   expect(index.appended(2500)).toBeDefined()
   index.removeFrom(0)
   expect(index.end).toBe(0)
@@ -66,7 +66,7 @@ test('whatever is replaced by whatever, the index is as a plain list is', () => 
       expected = [...expected.slice(0, from), ...kept, ...expected.slice(to)]
       expect(offsetsOf(index), `round ${round}`).toEqual(expected)
       const offset = random.below(8002)
-      const n = index.holding(offset)
+      const n = index.findPosition(offset)
       const holding = expected.find(base => base + 1 >= offset)
       expect(n === index.end ? undefined : index.baseOffset(n)).toBe(holding)
     }
@@ -102,12 +102,12 @@ test('the sum of fingerprints tells any two sets of batches apart', () => {
 test('the batch that holds an offset is found at both of its ends', () => {
   const index = filled(3000)
   for (const n of [0, 1, 1023, 1024, 2999]) {
-    expect(index.holding(n * 2)).toBe(n)
-    expect(index.holding(n * 2 + 1)).toBe(n)
+    expect(index.findPosition(n * 2)).toBe(n)
+    expect(index.findPosition(n * 2 + 1)).toBe(n)
   }
-  expect(index.holding(6000)).toBe(index.end)
+  expect(index.findPosition(6000)).toBe(index.end)
   index.removeBefore(1500)
-  expect(index.baseOffset(index.holding(0))).toBe(3000)
+  expect(index.baseOffset(index.findPosition(0))).toBe(3000)
 })
 
 test('the first batch with a timestamp is found past chunks that are all older', () => {
@@ -130,7 +130,7 @@ test('the greatest timestamp is found as by looking at every batch', () => {
     const [from, end] = [random.below(2500), random.below(5001)]
     const among = timestamps.slice(from, Math.max(from, Math.ceil(end / 2)))
     const expected = among.length === 0 ? undefined : from + among.indexOf(Math.max(...among))
-    expect(index.ofMaxTimestamp(from, end), `round ${round}`).toBe(expected)
+    expect(index.findMaxTimestamp(from, end), `round ${round}`).toBe(expected)
   }
 })
 

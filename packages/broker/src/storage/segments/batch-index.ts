@@ -179,9 +179,9 @@ export class BatchIndex {
   }
 
   /** The position of the first batch that ends at or after `offset`, or `end` if there is none. */
-  holding(offset: number): number {
+  findPosition(offset: number): number {
     const at = this.#chunkHolding(offset)
-    return at * chunkRows + (this.#chunks[at]?.holding(offset) ?? 0)
+    return at * chunkRows + (this.#chunks[at]?.findRow(offset) ?? 0)
   }
 
   /**
@@ -218,8 +218,8 @@ export class BatchIndex {
    * the batches at or after position `from` whose base offset is below `endOffset`. Undefined if
    * there is none.
    */
-  ofMaxTimestamp(from: number, endOffset: number): number | undefined {
-    let to = this.holding(endOffset)
+  findMaxTimestamp(from: number, endOffset: number): number | undefined {
+    let to = this.findPosition(endOffset)
     if (to < this.end && this.baseOffset(to) < endOffset) to = this.next(to)
     if (to <= from) return undefined
     let maxMs = Number.NEGATIVE_INFINITY

@@ -115,7 +115,7 @@ export function checkedPart(
   const isSame =
     at + size <= bytes.length &&
     size >= batchHeaderBytes &&
-    carries(bytes, expected, at) &&
+    hasOffsetAndCrc(bytes, expected, at) &&
     int32At(bytes, at + batchField.batchLength) === size - batchField.partitionLeaderEpoch &&
     int32At(bytes, at + batchField.partitionLeaderEpoch) === leaderEpoch &&
     bytes[at + batchField.magic] === currentMagic
@@ -124,7 +124,7 @@ export function checkedPart(
 }
 
 /** Whether the header of the batch at `at` has this offset and this checksum. */
-export function carries(
+export function hasOffsetAndCrc(
   bytes: Uint8Array,
   { baseOffset, crc }: Pick<ExpectedBatch, 'baseOffset' | 'crc'>,
   at = 0,

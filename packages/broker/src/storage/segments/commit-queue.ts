@@ -25,7 +25,7 @@ const maxCommitsInFlight = 2
 const maxCommitItems = 16_384
 
 /** The next segment is opened once the active one is this full, as opening takes a few ms. */
-const openAheadShare = 0.75
+const preopenThreshold = 0.75
 
 /**
  * A commit needs free disk space of twice its size (its pages may occupy that much), plus this
@@ -137,7 +137,7 @@ export class CommitQueue {
   }
 
   append(item: Appended): void {
-    this.#waiting(item.bytes.length)
+    this.#addQueuedBytes(item.bytes.length)
     this.#push(item)
   }
 
@@ -157,7 +157,7 @@ export class CommitQueue {
   /** Queues a replacement of batches. The returned promise behaves like that of `change`. */
   replace(replacement: Omit<Replacement, 'kind' | 'done'>): Promise<void> {
     const done = newDone()
-    this.#waiting(bytesOf(replacement.batches))
+    this.#addQueuedBytes(bytesOf(replacement.batches))
     this.#push({ kind: 'replace', ...replacement, done })
     return done.promise
   }
@@ -220,7 +220,7 @@ export class CommitQueue {
     await this.#flusher?.flush()
   }
 
-  #waiting(bytes: number): void {
+  #addQueuedBytes(bytes: number): void {
     this.#waitingBytes += bytes
     this.#queuedBytes += bytes
     this.#appendedBytes += bytes
@@ -376,7 +376,7 @@ export class CommitQueue {
       notify(commit.queued)
       this.#options.onCommitted()
       this.#dropWhenFlushed(commit.isCheckpoint, segment)
-      this.#openAhead(segment)
+      this.#preopenNextSegment(segment)
       this.#pump()
     } catch (error) {
       this.fail(error)
@@ -397,8 +397,8 @@ export class CommitQueue {
     }
   }
 
-  #openAhead({ bytes }: Segment): void {
-    if (this.#ahead !== undefined || bytes < this.#options.segmentBytes * openAheadShare) return
+  #preopenNextSegment({ bytes }: Segment): void {
+    if (this.#ahead !== undefined || bytes < this.#options.segmentBytes * preopenThreshold) return
     if (this.#options.freeBytes() < 2 * spareBytes) return
     this.#ahead = this.#openNext()
   }
@@ -489,7 +489,7 @@ function notify(queued: readonly Queued[]): void {
 function replaced({ state, batches }: Replacement): void {
   for (const batch of batches) {
     batch.isDurable = true
-    batch.leaveMemory()
+    batch.evict()
   }
   state.trim()
 }

@@ -23,7 +23,7 @@ const checkpointBytes = 256 * 1024 * 1024
  * If there is no index on disk yet, closing the store creates one only if the unsaved rows reach
  * this fraction of the row count that triggers a checkpoint.
  */
-const closingShare = 1 / 16
+const minRowsFractionAtClose = 1 / 16
 /**
  * The number of index pages of deleted batches that one call of `#releaseStep` processes. Each call
  * blocks the event loop for a few ms.
@@ -68,7 +68,7 @@ export class IndexCheckpointer implements PagesListener {
     this.#options = options
     this.#hasLoss = lossOf(store.recovered) !== undefined
     this.#rows = store.recovered.replayedBytes / rowBytes
-    this.#isForced = store.isRebuilt && this.#rows >= this.#maxRows * closingShare
+    this.#isForced = store.isRebuilt && this.#rows >= this.#maxRows * minRowsFractionAtClose
   }
 
   start(): void {
@@ -133,7 +133,7 @@ export class IndexCheckpointer implements PagesListener {
     await this.#options.queue.idle()
     await this.#running
     const hasChanges = recovered.table.changed.size > 0 || this.#rows > 0
-    if (file.isInUse ? hasChanges : this.#rows >= this.#maxRows * closingShare) {
+    if (file.isInUse ? hasChanges : this.#rows >= this.#maxRows * minRowsFractionAtClose) {
       await this.#unlessFailed(() => {
         pages.releaseDiscarded()
         return this.#checkpoint()

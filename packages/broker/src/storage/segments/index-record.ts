@@ -232,7 +232,7 @@ export class IndexRecord {
    * message.
    */
   constructor(stored: Uint8Array, where: string) {
-    if (stored.length < headerBytes || stored.length % 8 !== 0) throw damaged(where)
+    if (stored.length < headerBytes || stored.length % 8 !== 0) throw corruptRecordError(where)
     // Typed array views require 8-byte alignment.
     this.#bytes = stored.byteOffset % 8 === 0 ? stored : stored.slice()
     const { buffer, byteOffset, length } = this.#bytes
@@ -240,10 +240,10 @@ export class IndexRecord {
     this.#words = new Uint32Array(buffer, byteOffset, length / 4)
     const words = this.#words
     if (words[0] !== magic || words[1] !== crc32c(this.#bytes.subarray(checkedFrom))) {
-      throw damaged(where)
+      throw corruptRecordError(where)
     }
     this.rowCount = words[9] ?? 0
-    if (length !== headerBytes + this.rowCount * rowBytes) throw damaged(where)
+    if (length !== headerBytes + this.rowCount * rowBytes) throw corruptRecordError(where)
     this.header = {
       segmentId: words[2] ?? 0,
       isCheckpoint: words[3] === checkpointFlag,
@@ -342,6 +342,6 @@ export class IndexRecord {
   }
 }
 
-function damaged(where: string): StorageError {
+function corruptRecordError(where: string): StorageError {
   return new StorageError('corrupt', `an index record of ${where} is corrupt`)
 }

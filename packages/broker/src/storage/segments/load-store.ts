@@ -19,7 +19,7 @@ import type { SegmentStoreOptions, StoreSizes } from './store-api.ts'
  * The minimum number of index rows between two checkpoints. These rows take 4.5 MiB of memory, and
  * must be replayed after a crash.
  */
-const leastCheckpointRows = 65_536
+const minCheckpointRows = 65_536
 /**
  * The cost of a checkpoint grows with the number of changed logs, so a checkpoint is delayed until
  * there are this many new index rows per log.
@@ -55,7 +55,7 @@ export interface LoadedStore extends Parts {
 }
 
 export function checkpointRowsOf({ checkpointRows }: StoreSizes, logCount: number): number {
-  return checkpointRows ?? Math.max(leastCheckpointRows, checkpointRowsPerLog * logCount)
+  return checkpointRows ?? Math.max(minCheckpointRows, checkpointRowsPerLog * logCount)
 }
 
 /** Whether the index may grow by `bytes`. A write to a full disk would stop the broker. */

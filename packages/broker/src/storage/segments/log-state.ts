@@ -98,7 +98,7 @@ export class LogState {
 
   /** Position of the first batch of the log. */
   get first(): number {
-    return this.index.holding(this.#startOffset)
+    return this.index.findPosition(this.#startOffset)
   }
 
   /** Retained headers of batches below the log start offset. */
@@ -144,7 +144,7 @@ export class LogState {
   truncate(n: number, endOffset: number, change: number): void {
     assert(endOffset >= this.#startOffset, 'truncation must not go below the log start offset')
     this.#sizeBytes -= this.index.bytesIn(n, this.index.end)
-    this.#cutOff(n, change)
+    this.#removeBatchesFrom(n, change)
     this.#endOffset = endOffset
     this.#durableEndOffset = Math.min(this.#durableEndOffset, endOffset)
     this.#highWatermark = Math.min(this.#highWatermark, endOffset)
@@ -164,7 +164,7 @@ export class LogState {
       offset >= this.#startOffset && offset <= this.#endOffset,
       'the new log start offset is outside the log',
     )
-    this.#sizeBytes -= this.index.bytesIn(this.first, this.index.holding(offset))
+    this.#sizeBytes -= this.index.bytesIn(this.first, this.index.findPosition(offset))
     this.#startOffset = offset
     this.#retainedHeaders = retainedHeaders
     this.trim()
@@ -176,7 +176,7 @@ export class LogState {
    */
   find(batches: readonly BatchInfo[]): Range | undefined {
     const { index } = this
-    const from = index.holding(batches[0]?.baseOffset ?? this.#endOffset)
+    const from = index.findPosition(batches[0]?.baseOffset ?? this.#endOffset)
     let to = from
     for (const { baseOffset, crc } of batches) {
       if (to === index.end) return undefined
@@ -203,7 +203,7 @@ export class LogState {
   }
 
   /** Sets the checkpointed high watermark. */
-  committedTo(highWatermark: number): void {
+  setHighWatermark(highWatermark: number): void {
     assert(
       highWatermark <= this.#durableEndOffset,
       'the high watermark exceeds the durable end offset',
@@ -212,7 +212,7 @@ export class LogState {
   }
 
   /** Sets the offset up to which the log is compacted. */
-  compactedTo(cleanEndOffset: number): void {
+  setCleanEndOffset(cleanEndOffset: number): void {
     assert(
       cleanEndOffset <= this.#durableEndOffset,
       'compaction must not pass the durable end offset',
@@ -223,12 +223,16 @@ export class LogState {
   /** Evicts durable batches that end at or before `offset` from memory. */
   uncache(offset: number): void {
     const { index } = this
-    for (let n = index.previous(index.holding(offset)); n !== undefined; n = index.previous(n)) {
+    for (
+      let n = index.previous(index.findPosition(offset));
+      n !== undefined;
+      n = index.previous(n)
+    ) {
       const appended = index.appended(n)
       // Batches are evicted oldest first, so stop at the first one that is not in memory.
       // Compaction can leave earlier batches in memory; the tail cache evicts those later.
       if (appended === undefined) return
-      if (appended.isDurable) appended.leaveMemory()
+      if (appended.isDurable) appended.evict()
     }
   }
 
@@ -242,7 +246,7 @@ export class LogState {
     this.#deletedBy = change
     // Commits still in flight must not notify the listener, which may now belong to a new log.
     this.onDurable = undefined
-    this.#cutOff(this.index.first, change)
+    this.#removeBatchesFrom(this.index.first, change)
     this.#sizeBytes = 0
     this.#rejectWaiters(-1)
   }
@@ -290,7 +294,7 @@ export class LogState {
     for (const { reject } of this.#waiters.splice(0)) reject(error)
   }
 
-  #cutOff(from: number, change: number): void {
+  #removeBatchesFrom(from: number, change: number): void {
     for (const appended of this.index.appendedFrom(from)) appended.undoneBy = change
     this.index.removeFrom(from)
   }

@@ -8,7 +8,7 @@ test('a batch that has left memory keeps none of it, and still knows its size', 
   const { bytes, header } = makeBatch({ baseOffset: 0, sizeBytes: 1_000 })
   const index = new BatchIndex()
   const appended = new Appended({} as LogState, index.append(header), bytes)
-  appended.leaveMemory()
+  appended.evict()
   expect(index.appended(index.first)).toBeUndefined()
   expect([appended.bytes.buffer.byteLength, appended.sizeInBytes]).toEqual([0, 1_000])
 })

@@ -41,7 +41,7 @@ export class Appended {
     this.endOffset = chunk.lastOffset(this.row) + 1
     this.bytes = bytes
     this.sizeInBytes = bytes.length
-    chunk.remember(this.row, this)
+    chunk.attachBatch(this.row, this)
   }
 
   get isDead(): boolean {
@@ -53,8 +53,8 @@ export class Appended {
    * queue's array grows, the old backing array still refers to this object, and V8 treats that old
    * array as live until a full GC.
    */
-  leaveMemory(): void {
-    this.chunk.forget(this.row, this)
+  evict(): void {
+    this.chunk.detachBatch(this.row, this)
     this.bytes = noBytes
   }
 }

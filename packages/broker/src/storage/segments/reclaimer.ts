@@ -89,7 +89,7 @@ export class Reclaimer {
   readonly #options: ReclaimerOptions
   #victim: Victim | undefined
   /** Segments with batches that cannot be moved. */
-  readonly #givenUp = new Set<Segment>()
+  readonly #unreclaimable = new Set<Segment>()
 
   constructor(options: ReclaimerOptions) {
     this.#options = options
@@ -112,7 +112,7 @@ export class Reclaimer {
     if (victim.segment.liveBytes > (availableBytes ?? Number.POSITIVE_INFINITY)) return false
     try {
       const moves = findMoves(victim, this.#options)
-      if (moves === undefined) this.#ended(victim)
+      if (moves === undefined) this.#restartScan(victim)
       else await Promise.all([...moves].map(([log, batches]) => log.move(batches)))
     } catch (error) {
       // Just skip the segment: the corruption is reported when a regular read encounters it.
@@ -124,7 +124,7 @@ export class Reclaimer {
 
   #victimOf(segments: readonly Segment[], availableBytes: number | undefined, isQuiet: boolean) {
     if (this.#victim !== undefined && segments.includes(this.#victim.segment)) return this.#victim
-    const candidates = segments.filter(each => !this.#givenUp.has(each))
+    const candidates = segments.filter(each => !this.#unreclaimable.has(each))
     const segment =
       worstSegment(candidates, availableBytes) ??
       (isQuiet ? candidates.find(isMostlyDead) : undefined)
@@ -136,7 +136,7 @@ export class Reclaimer {
    * Called when a scan reaches the end of the segment. Restarts the scan, because logs may have
    * changed meanwhile and live batches may remain. Abandons the segment if the scan moved nothing.
    */
-  #ended(victim: Victim): void {
+  #restartScan(victim: Victim): void {
     if (!victim.hasMoved) this.#giveUp(victim, undefined)
     victim.sequence = victim.segment.firstSequence
     victim.hasMoved = false
@@ -147,7 +147,7 @@ export class Reclaimer {
       name: segmentName(segment.id),
       error,
     })
-    this.#givenUp.add(segment)
+    this.#unreclaimable.add(segment)
     this.#victim = undefined
   }
 }
@@ -192,11 +192,11 @@ function addMoves(
     const log = logOf(record.logNumber(row))
     if (log === undefined || record.endOffset(row) <= log.logStartOffset) continue
     const baseOffset = record.baseOffset(row)
-    if (!log.isAt(baseOffset, segmentId, record.valueSequence(row))) continue
+    if (!log.isStoredAt(baseOffset, segmentId, record.valueSequence(row))) continue
     const moving = moves.get(log)
     if (moving?.some(batch => batch.baseOffset === baseOffset) === true) continue
     if (moving !== undefined || leftBytes <= 0) return row
-    const batches = log.runFrom(baseOffset, leftBytes)
+    const batches = log.consecutiveBatchesFrom(baseOffset, leftBytes)
     moves.set(log, batches)
     leftBytes -= bytesOf(batches)
   }

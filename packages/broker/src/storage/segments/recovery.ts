@@ -151,7 +151,7 @@ class Recovery {
     // invalid.
     const isGap = mayJump && this.#options.restored !== undefined
     if (first === undefined || first < this.#nextSequence || isGap) {
-      throw damaged(id, `does not start at the expected key ${this.#nextSequence}`)
+      throw corruptSegmentError(id, `does not start at the expected key ${this.#nextSequence}`)
     }
     this.#nextSequence = first
     await this.#readRecords(segment, mayJump)
@@ -163,15 +163,18 @@ class Recovery {
     const stored = this.#segments.environment(segmentId).get(sequenceKey(sequence))
     const record = stored && new IndexRecord(stored, segmentName(segmentId))
     if (record?.position.crc !== crc) {
-      throw damaged(segmentId, `lacks the record at the index checkpoint (key ${sequence})`)
+      throw corruptSegmentError(
+        segmentId,
+        `lacks the record at the index checkpoint (key ${sequence})`,
+      )
     }
-    this.#passed(record)
+    this.#advancePast(record)
     const segment = this.#segments.get(segmentId)
     await this.#readRecords(segment, false)
     this.#active = segment
   }
 
-  #passed(record: IndexRecord): void {
+  #advancePast(record: IndexRecord): void {
     const { sequence, valueCount, commitNumber } = record.header
     this.#lastRecord = record
     this.#nextSequence = sequence + 1 + valueCount
@@ -227,7 +230,7 @@ class Recovery {
       if (stored === undefined) {
         const next = firstSequence(environment, key)
         if (next !== undefined) {
-          throw damaged(id, `has no index record at key ${this.#nextSequence}`)
+          throw corruptSegmentError(id, `has no index record at key ${this.#nextSequence}`)
         }
         return
       }
@@ -242,12 +245,12 @@ class Recovery {
           ? header.commitNumber < this.#nextCommitNumber
           : header.commitNumber !== this.#nextCommitNumber)
       ) {
-        throw damaged(id, `has an unexpected index record at key ${this.#nextSequence}`)
+        throw corruptSegmentError(id, `has an unexpected index record at key ${this.#nextSequence}`)
       }
       this.#apply(record)
       this.#lostTail = undefined
       segment.bytes += record.bytes + header.valueBytes
-      this.#passed(record)
+      this.#advancePast(record)
       this.#replayedBytes += record.bytes
       if (this.#replayedBytes - this.#spilledBytes < spillBytes) continue
       this.#spilledBytes = this.#replayedBytes
@@ -271,7 +274,7 @@ class Recovery {
       const recorded = this.#table.forUpdate(number)
       const state = this.#states.get(number)
       if (recorded === undefined || state === undefined) {
-        throw damaged(segmentId, `refers to log ${number}, which does not exist`)
+        throw corruptSegmentError(segmentId, `refers to log ${number}, which does not exist`)
       }
       if (record.kind(row) === rowKind.delete) this.#delete(number)
       else if (record.kind(row) !== rowKind.replace)
@@ -318,7 +321,10 @@ class Recovery {
     const number = record.logNumber(row)
     const id = record.id(row)
     if (this.#table.get(number) !== undefined) {
-      throw damaged(record.header.segmentId, `creates log ${number}, which already exists`)
+      throw corruptSegmentError(
+        record.header.segmentId,
+        `creates log ${number}, which already exists`,
+      )
     }
     const recorded = this.#table.create(number, id, record.number(row, 0))
     this.#states.set(number, new LogState(number, id, 0, this.#options.pages))
@@ -351,9 +357,12 @@ function applyRow(
   switch (record.kind(row)) {
     case rowKind.batch:
       if (record.baseOffset(row) < recorded.endOffset) {
-        throw damaged(segmentId, `has a batch of ${recorded.id} that overlaps the previous batch`)
+        throw corruptSegmentError(
+          segmentId,
+          `has a batch of ${recorded.id} that overlaps the previous batch`,
+        )
       }
-      index.removeFrom(index.holding(recorded.endOffset))
+      index.removeFrom(index.findPosition(recorded.endOffset))
       index.appendStored(record.batchRow(row), segmentId, record.valueSequence(row))
       segments.retain(segmentId, record.sizeOf(row))
       recorded.endOffset = record.endOffset(row)
@@ -366,14 +375,14 @@ function applyRow(
       Object.assign(recorded, record.state(row))
       recorded.retainedHeaders = new BatchIndex()
       // Batches that an earlier recovery discarded must not reappear if they become readable.
-      index.removeFrom(index.holding(recorded.endOffset))
+      index.removeFrom(index.findPosition(recorded.endOffset))
       break
     case rowKind.truncate:
       recorded.endOffset = record.number(row, 0)
       recorded.highWatermark = Math.min(recorded.highWatermark, recorded.endOffset)
       recorded.cleanEndOffset = Math.min(recorded.cleanEndOffset, recorded.endOffset)
       recorded.fingerprint = record.number(row, 1)
-      index.removeFrom(index.holding(recorded.endOffset))
+      index.removeFrom(index.findPosition(recorded.endOffset))
       state.dropSnapshotAfter(recorded.endOffset)
       break
     case rowKind.start:
@@ -389,7 +398,7 @@ function applyRow(
       recorded.isDamaged = true
       break
     default:
-      throw damaged(segmentId, `has a row of unknown kind ${record.kind(row)}`)
+      throw corruptSegmentError(segmentId, `has a row of unknown kind ${record.kind(row)}`)
   }
 }
 
@@ -404,7 +413,7 @@ function replace(
   { index }: LogState,
   segments: Segments,
 ): number {
-  const from = index.holding(record.number(row, 0))
+  const from = index.findPosition(record.number(row, 0))
   let to = from
   while (to < index.end && index.baseOffset(to) < record.number(row, 1)) to = index.next(to)
   const replacement = new BatchIndex()
@@ -439,6 +448,6 @@ function firstSequence(environment: Environment, from: Uint8Array | undefined): 
   return first
 }
 
-function damaged(segmentId: number, what: string): StorageError {
+function corruptSegmentError(segmentId: number, what: string): StorageError {
   return new StorageError('corrupt', `${segmentName(segmentId)} ${what}`)
 }

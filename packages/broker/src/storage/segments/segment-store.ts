@@ -140,7 +140,7 @@ class Store implements SegmentStore {
       queue: this.#queue,
       segments,
       cache,
-      refuse: () => this.#ensureOpen(),
+      ensureStoreOpen: () => this.#ensureOpen(),
       onSnapshot: (number, batchCount) => this.#checkpointer.snapshotSaved(number, batchCount),
       create: (id, startOffset) => this.#newState(id, startOffset),
     }
@@ -197,7 +197,7 @@ class Store implements SegmentStore {
     const log = this.#logs.get(id)
     if (log === undefined || this.#corrupt.has(id)) return
     this.#corrupt.set(id, error)
-    log.damaged()
+    log.markCorrupt()
   }
 
   async deleteLog(id: string): Promise<void> {

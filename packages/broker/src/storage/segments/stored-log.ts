@@ -5,7 +5,7 @@ import { assert } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
 import { batchHeaderBytes, isTransactionalBatch, splitBatches } from '@klamm/protocol'
 import { BatchIndex } from './batch-index.ts'
-import { carries } from './batch-row.ts'
+import { hasOffsetAndCrc } from './batch-row.ts'
 import type { CommitQueue } from './commit-queue.ts'
 import type { LogState, Range } from './log-state.ts'
 import { Appended } from './queue-entries.ts'
@@ -26,7 +26,7 @@ export interface StoredLogContext {
   readonly segments: Segments
   readonly cache: TailCache
   /** Throws when the store is closed or has failed. */
-  readonly refuse: () => void
+  readonly ensureStoreOpen: () => void
   readonly onSnapshot: (logNumber: number, batchCount: number) => void
   /** Creates a new incarnation of a log. */
   readonly create: (id: string, startOffset: number) => LogState
@@ -123,7 +123,7 @@ export class StoredLog implements PartitionLog {
     const rows: number[] = []
     let sizeBytes = 0
     let nextOffset = fromOffset
-    for (let n = index.holding(fromOffset); n < index.end; n = index.next(n)) {
+    for (let n = index.findPosition(fromOffset); n < index.end; n = index.next(n)) {
       const lastOffset = index.lastOffset(n)
       if (lastOffset >= upToOffset) break
       const size = index.sizeOf(n)
@@ -145,7 +145,7 @@ export class StoredLog implements PartitionLog {
     if (toOffset >= state.endOffset) return this.#changed
     if (toOffset < state.startOffset) return this.restart(toOffset)
     const { index } = state
-    const n = index.holding(toOffset)
+    const n = index.findPosition(toOffset)
     // If truncation removes the batch that contains the log start offset, truncate the log fully
     // and start it at that batch's base offset.
     const isHeld = n < index.end && index.baseOffset(n) < state.startOffset
@@ -178,7 +178,7 @@ export class StoredLog implements PartitionLog {
     const state = this.#state
     if (offset <= state.startOffset) return this.#changed
     assert(offset <= state.endOffset, 'the log start offset must not exceed the log end offset')
-    const removed = state.index.fingerprint(state.first, state.index.holding(offset))
+    const removed = state.index.fingerprint(state.first, state.index.findPosition(offset))
     const retainedHeaders = headersOf(state, remember)
     this.#changed = this.#context.queue.change('start', state, offset, { removed, retainedHeaders })
     state.startAt(offset, retainedHeaders)
@@ -189,7 +189,7 @@ export class StoredLog implements PartitionLog {
     while (this.#replacing !== undefined) await this.#replacing
     // Check only that the store is open, not that the log exists. If the log was deleted meanwhile,
     // `find` returns undefined and this method returns false.
-    this.#context.refuse()
+    this.#context.ensureStoreOpen()
     const range = this.#state.find(replaced)
     if (range === undefined || range.from === range.to) return false
     this.#replacing = this.#replace(range, batches)
@@ -202,18 +202,18 @@ export class StoredLog implements PartitionLog {
   }
 
   /** Whether the batch with this base offset is stored in this segment under this key. */
-  isAt(baseOffset: number, segmentId: number, sequence: number): boolean {
+  isStoredAt(baseOffset: number, segmentId: number, sequence: number): boolean {
     const { index, first } = this.#state
-    const n = index.holding(baseOffset)
+    const n = index.findPosition(baseOffset)
     if (n < first || n >= index.end || index.baseOffset(n) !== baseOffset) return false
     return index.segmentId(n) === segmentId && index.sequence(n) === sequence
   }
 
   /** Consecutive batches in one segment, starting at `baseOffset`, until `maxBytes` is reached. */
-  runFrom(baseOffset: number, maxBytes: number): BatchInfo[] {
+  consecutiveBatchesFrom(baseOffset: number, maxBytes: number): BatchInfo[] {
     const { index } = this.#state
     const run: BatchInfo[] = []
-    let n = index.holding(baseOffset)
+    let n = index.findPosition(baseOffset)
     const segmentId = index.segmentId(n)
     for (let bytes = 0; n < index.end && bytes < maxBytes; n = index.next(n)) {
       if (index.segmentId(n) !== segmentId || index.sequence(n) < 0) break
@@ -226,7 +226,7 @@ export class StoredLog implements PartitionLog {
   /** Rewrites these batches to the newest segment. */
   move(batches: readonly BatchInfo[]): Promise<boolean> {
     const { index } = this.#state
-    const rows = batches.map(({ baseOffset }) => index.holding(baseOffset))
+    const rows = batches.map(({ baseOffset }) => index.findPosition(baseOffset))
     const read = this.#batchesAt(rows).flatMap(splitBatches)
     const stored = batches.map((header, i) => ({ header, bytes: read[i] as Uint8Array }))
     return this.replace(batches, stored)
@@ -236,14 +236,14 @@ export class StoredLog implements PartitionLog {
     this.#ensureOpen()
     const state = this.#state
     if (highWatermark === state.highWatermark) return
-    state.committedTo(highWatermark)
-    this.#noteMarks()
+    state.setHighWatermark(highWatermark)
+    this.#queueWatermarks()
   }
 
   compactedTo(cleanEndOffset: number): void {
     this.#ensureOpen()
-    this.#state.compactedTo(cleanEndOffset)
-    this.#noteMarks()
+    this.#state.setCleanEndOffset(cleanEndOffset)
+    this.#queueWatermarks()
   }
 
   saveSnapshot(snapshot: LogSnapshot, batchCount: number): void {
@@ -255,25 +255,25 @@ export class StoredLog implements PartitionLog {
 
   setAborted(baseOffset: number, isAborted: boolean): void {
     const { index } = this.#state
-    const n = index.holding(baseOffset)
+    const n = index.findPosition(baseOffset)
     if (n < index.end && index.baseOffset(n) === baseOffset) index.setAborted(n, isAborted)
   }
 
   batchAt(offset: number): BatchInfo | undefined {
     const { index, startOffset } = this.#state
-    const n = index.holding(offset)
+    const n = index.findPosition(offset)
     const isThere = offset >= startOffset && n < index.end && index.baseOffset(n) <= offset
     return isThere ? index.info(n) : undefined
   }
 
   bytesBefore(offset: number): number {
     const { index, first } = this.#state
-    return index.bytesIn(first, index.holding(offset))
+    return index.bytesIn(first, index.findPosition(offset))
   }
 
   *batches(from: number, to: number): Generator<BatchInfo> {
     const { index, startOffset } = this.#state
-    let n = index.holding(Math.max(from, startOffset))
+    let n = index.findPosition(Math.max(from, startOffset))
     for (; n < index.end && index.baseOffset(n) < to; n = index.next(n)) yield index.info(n)
   }
 
@@ -297,7 +297,7 @@ export class StoredLog implements PartitionLog {
 
   batchWithMaxTimestamp(endOffset: number): BatchInfo | undefined {
     const { index, first } = this.#state
-    const n = index.ofMaxTimestamp(first, endOffset)
+    const n = index.findMaxTimestamp(first, endOffset)
     return n === undefined ? undefined : index.info(n)
   }
 
@@ -310,7 +310,7 @@ export class StoredLog implements PartitionLog {
   }
 
   /** Records that the log is corrupt. It must no longer be read. */
-  damaged(): void {
+  markCorrupt(): void {
     void this.#context.queue.change('damage', this.#state, 0)
   }
 
@@ -319,7 +319,7 @@ export class StoredLog implements PartitionLog {
     this.#state.fail(error)
   }
 
-  #noteMarks(): void {
+  #queueWatermarks(): void {
     const { highWatermark, cleanEndOffset } = this.#state
     const { queue } = this.#context
     void queue.change('watermark', this.#state, highWatermark, { cleanEndOffset })
@@ -338,7 +338,7 @@ export class StoredLog implements PartitionLog {
     const replacement = new BatchIndex()
     const appended = batches.map(({ bytes, header }) => {
       checkBatch(bytes, header)
-      return new Appended(state, replacement.append(withOutcome(header, index)), bytes)
+      return new Appended(state, replacement.append(withTransactionFlags(header, index)), bytes)
     })
     checkWithin(appended, fromOffset, toOffset)
     const { queue } = this.#context
@@ -353,7 +353,7 @@ export class StoredLog implements PartitionLog {
   }
 
   #ensureOpen(): void {
-    this.#context.refuse()
+    this.#context.ensureStoreOpen()
     if (this.#state.deletedBy > 0) throw new StorageError('closed', `log ${this.id} was deleted`)
   }
 }
@@ -362,16 +362,19 @@ function checkBatch(batch: Uint8Array, header: StoredBatchHeader): void {
   assert(batch.length >= batchHeaderBytes, 'the batch is shorter than a batch header')
   assert(header.lastOffsetDelta >= 0, 'lastOffsetDelta must not be negative')
   assert(header.sizeInBytes === batch.length, 'the bytes must be exactly one whole batch')
-  assert(carries(batch, header), 'the base offset or CRC in the batch differs from its header')
+  assert(
+    hasOffsetAndCrc(batch, header),
+    'the base offset or CRC in the batch differs from its header',
+  )
 }
 
 /**
  * Copies the transaction flags from the index, because a transaction marker may have arrived since
  * the caller read the header.
  */
-function withOutcome(header: StoredBatchHeader, index: BatchIndex): StoredBatchHeader {
+function withTransactionFlags(header: StoredBatchHeader, index: BatchIndex): StoredBatchHeader {
   if (!isTransactionalBatch(header)) return header
-  const { marker, isAborted } = index.info(index.holding(header.baseOffset))
+  const { marker, isAborted } = index.info(index.findPosition(header.baseOffset))
   return { ...header, marker, isAborted }
 }
 
@@ -397,11 +400,11 @@ function headersOf(
   const headers = new BatchIndex()
   for (const offset of [...new Set(baseOffsets)].sort((a, b) => a - b)) {
     const source = [index, retainedHeaders].find(rows => {
-      const n = rows.holding(offset)
+      const n = rows.findPosition(offset)
       return n < rows.end && rows.baseOffset(n) === offset
     })
     assert(source !== undefined, 'no batch header to retain at this offset', () => `${offset}`)
-    headers.appendCopy(source, source.holding(offset))
+    headers.appendCopy(source, source.findPosition(offset))
   }
   return headers
 }

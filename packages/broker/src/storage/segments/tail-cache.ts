@@ -33,7 +33,7 @@ export class TailCache {
       if (oldest === undefined || !oldest.isDurable) return
       this.#items.shift()
       this.#bytes -= oldest.sizeInBytes
-      oldest.leaveMemory()
+      oldest.evict()
     }
   }
 }

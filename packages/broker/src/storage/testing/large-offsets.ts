@@ -38,5 +38,6 @@ function readAllOf(index: BatchIndex): void {
 }
 
 function lookIn(index: BatchIndex): void {
-  for (let n = index.first; n < index.end; n = index.next(n)) index.holding(index.lastOffset(n))
+  for (let n = index.first; n < index.end; n = index.next(n))
+    index.findPosition(index.lastOffset(n))
 }

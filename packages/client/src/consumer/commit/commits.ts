@@ -34,7 +34,7 @@ export interface CommitOwner extends TopicPartition {
 }
 
 /** A requested commit for one partition, and the promise that its callers await. */
-interface Pending {
+interface PendingCommit {
   /** The most recently requested offset. */
   at: TopicOffset
   readonly owner: CommitOwner | undefined
@@ -60,9 +60,9 @@ interface CommitsOptions {
 
 export class Commits {
   readonly #options: CommitsOptions
-  #waiting = new Map<string, Pending>()
+  #waiting = new Map<string, PendingCommit>()
   /** The commits in the in-flight request. */
-  #sending: ReadonlyMap<string, Pending> | undefined
+  #sending: ReadonlyMap<string, PendingCommit> | undefined
   #failures = 0
   #retryAtMs = 0
   #timer: Timer | undefined
@@ -97,7 +97,7 @@ export class Commits {
     if (this.#isClosed) return Promise.reject(closedError())
     const { key, topic, partition } = owner
     const { seekEpoch, topicId } = owner.fetch
-    const covers = (pending: Pending | undefined): pending is Pending =>
+    const covers = (pending: PendingCommit | undefined): pending is PendingCommit =>
       pending?.owner === owner && pending.seekEpoch === seekEpoch && pending.at.offset >= offset
     const waiting = this.#waiting.get(key)
     if (covers(waiting)) return waiting.done.promise
@@ -169,7 +169,7 @@ export class Commits {
     return this.#options.core.env.clock.monotonicMs()
   }
 
-  #enqueue(at: TopicOffset, owner: CommitOwner | undefined): Pending {
+  #enqueue(at: TopicOffset, owner: CommitOwner | undefined): PendingCommit {
     const key = `${at.topic}-${at.partition}`
     const seekEpoch = owner?.fetch.seekEpoch ?? -1
     const known = this.#waiting.get(key)
@@ -207,7 +207,7 @@ export class Commits {
   }
 
   /** Whether the commit's topic has been deleted and re-created. */
-  #isObsolete({ at }: Pending): boolean {
+  #isObsolete({ at }: PendingCommit): boolean {
     return isOtherTopic(at.topicId, this.#options.core.metadata.cached(at.topic)?.topicId)
   }
 
@@ -234,7 +234,7 @@ export class Commits {
   }
 
   #onResponse(
-    batch: ReadonlyMap<string, Pending>,
+    batch: ReadonlyMap<string, PendingCommit>,
     identity: MemberIdentity,
     errors: ReadonlyMap<string, ErrorName>,
   ): void {
@@ -272,11 +272,11 @@ export class Commits {
    * Whether to treat the topic as deleted: it has been unknown for longer than a coordinator needs
    * to learn of a new topic.
    */
-  #isTopicDeleted(error: ErrorName, { requestedAtMs }: Pending): boolean {
+  #isTopicDeleted(error: ErrorName, { requestedAtMs }: PendingCommit): boolean {
     return error === 'UNKNOWN_TOPIC_OR_PARTITION' && this.#nowMs - requestedAtMs >= unknownTopicMs
   }
 
-  #onNoResponse(batch: ReadonlyMap<string, Pending>, thrown: KafkaError): void {
+  #onNoResponse(batch: ReadonlyMap<string, PendingCommit>, thrown: KafkaError): void {
     const error = this.#isClosed ? closedError() : thrown
     this.#report(batch, error)
     const { core, groupId } = this.#options
@@ -293,7 +293,7 @@ export class Commits {
    * Requeues a commit if it can still succeed. If a newer commit for the partition is already
    * queued, the older commit settles with the newer one instead.
    */
-  #requeue(key: string, pending: Pending): void {
+  #requeue(key: string, pending: PendingCommit): void {
     const newer = this.#waiting.get(key)
     if (this.#isClosed) pending.done.reject(pending.error)
     else if (pending.owner?.state === 'removed') pending.done.reject(revokedError(pending.at))
@@ -307,7 +307,7 @@ export class Commits {
     this.#retryAtMs = this.#nowMs + backoffMs(options.retry, this.#failures, env.random)
   }
 
-  #report(batch: ReadonlyMap<string, Pending>, error: unknown): void {
+  #report(batch: ReadonlyMap<string, PendingCommit>, error: unknown): void {
     const { core, events, groupId } = this.#options
     const offsets = [...batch.values()]
       .filter(pending => !this.#isObsolete(pending))
@@ -325,12 +325,12 @@ export class Commits {
  * commit is resent in that generation as long as the partition stays assigned. If the member was
  * removed from the group instead, the member loses the partition, and the queued commit is dropped.
  */
-function shouldResend(action: GroupAction, { owner }: Pending): boolean {
+function shouldResend(action: GroupAction, { owner }: PendingCommit): boolean {
   if (action === 'resetGeneration') return owner !== undefined
   return action === 'retry' || action === 'findCoordinator' || action === 'rejoin'
 }
 
-function succeed({ owner, at, seekEpoch, done }: Pending): void {
+function succeed({ owner, at, seekEpoch, done }: PendingCommit): void {
   if (owner !== undefined && !isOtherTopic(at.topicId, owner.fetch.topicId)) {
     owner.committed = at.offset
     owner.committedSeekEpoch = seekEpoch

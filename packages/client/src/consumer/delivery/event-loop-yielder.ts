@@ -7,7 +7,7 @@ import type { Clock } from '@klamm/base/env'
 const sliceMs = 15
 
 /** The maximum number of `isDue` calls between two reads of the clock. */
-const maxStride = 256
+const maxCallsPerClockRead = 256
 
 export class EventLoopYielder {
   readonly #clock: Clock
@@ -43,7 +43,7 @@ export class EventLoopYielder {
     // read the clock about once per ms.
     const tookMs = nowMs - this.#clockReadAtMs
     if (tookMs > 2) this.#stride = Math.max(1, this.#stride >> 1)
-    else if (tookMs < 1) this.#stride = Math.min(maxStride, this.#stride * 2)
+    else if (tookMs < 1) this.#stride = Math.min(maxCallsPerClockRead, this.#stride * 2)
     this.#clockReadAtMs = nowMs
     return nowMs - this.#startedAtMs >= sliceMs
   }

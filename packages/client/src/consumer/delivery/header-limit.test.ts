@@ -66,7 +66,7 @@ test('a KafkaJS message with more than a million headers decodes them when they 
   using iterate = vi.spyOn(headers, Symbol.iterator as never)
   const [message] = kafkaBatch({ messages: [{ headers }] } as never).messages
   expect(iterate).not.toHaveBeenCalled()
-  expect((message!.headers!['a'] as unknown[]).length).toBe(list.length)
+  expect((message!.headers!.a as unknown[]).length).toBe(list.length)
 })
 
 test('eachBatch gets a batch with too many headers in parts', async () => {

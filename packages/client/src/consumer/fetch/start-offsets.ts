@@ -112,7 +112,7 @@ export class StartOffsets {
     try {
       const { offsets, isByTopicId } = await committedOffsets(core, groupId, partitions, signal)
       partitions.forEach((fetch, index) => {
-        this.#found(
+        this.#applyCommittedOffset(
           fetch,
           versions[index] ?? -1,
           offsets.get(fetch.key) ?? missingOffset,
@@ -122,7 +122,7 @@ export class StartOffsets {
     } catch (error) {
       if (signal.aborted) return
       if (!KafkaError.is(error)) throw error
-      if (isFinal(error, partitions[0]?.failures ?? 0)) this.#options.onFailed(error)
+      if (isFatalLookupError(error, partitions[0]?.failures ?? 0)) this.#options.onFailed(error)
       partitions.forEach((fetch, index) => {
         this.#retryLookup(fetch, versions[index] ?? -1)
       })
@@ -131,7 +131,7 @@ export class StartOffsets {
     onDone()
   }
 
-  #found(
+  #applyCommittedOffset(
     fetch: FetchPartition,
     version: number,
     committed: CommittedOffset,
@@ -174,7 +174,7 @@ const missingOffset: CommittedOffset = {
   leaderEpoch: -1,
 }
 
-function isFinal(error: KafkaError, failures: number): boolean {
+function isFatalLookupError(error: KafkaError, failures: number): boolean {
   // Errors raised by the client have no `errno`; the others come from the coordinator.
   if (error.errno === undefined) return !shouldRetry(error, failures)
   return actionFor('fetchOffsets', error.code as GroupError) === 'fail'

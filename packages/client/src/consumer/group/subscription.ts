@@ -10,7 +10,7 @@ import { NewPartitions } from '../fetch/new-partitions.ts'
  * ms. If the topic is re-created after that, it is found like any new topic, within
  * `metadataMaxAgeMs`.
  */
-const recreationMs = 60_000
+const deletedTopicWatchMs = 60_000
 
 export class TopicSubscription implements Disposable {
   readonly newPartitions = new NewPartitions()
@@ -34,8 +34,9 @@ export class TopicSubscription implements Disposable {
     this.#watch = core.metadata.watch([])
     this.#deletedWatch = core.metadata.watch([])
     this.#watch.onChange(change => {
-      for (const { name, isInternal } of change.changed) this.#consider(name, isInternal)
-      this.#pollFor(change.gone.filter(name => this.#matched.delete(name)))
+      for (const { name, isInternal } of change.changed)
+        this.#matchAgainstPatterns(name, isInternal)
+      this.#watchForRecreation(change.gone.filter(name => this.#matched.delete(name)))
       onChange(change)
     })
   }
@@ -56,7 +57,7 @@ export class TopicSubscription implements Disposable {
     const topics = await metadata.topics(hasPattern ? 'all' : names, options)
     this.newPartitions.subscribed(wanted, topics)
     this.#matched.clear()
-    for (const { name, isInternal } of topics) this.#consider(name, isInternal)
+    for (const { name, isInternal } of topics) this.#matchAgainstPatterns(name, isInternal)
     this.#watch.update(hasPattern ? 'all' : names)
   }
 
@@ -75,18 +76,18 @@ export class TopicSubscription implements Disposable {
     this.#deletedTimer?.cancel()
   }
 
-  #pollFor(deleted: readonly string[]): void {
+  #watchForRecreation(deleted: readonly string[]): void {
     if (deleted.length === 0) return
     const { clock } = this.#core.env
     const nowMs = clock.monotonicMs()
-    const recent = this.#deleted.filter(([, atMs]) => nowMs - atMs < recreationMs)
+    const recent = this.#deleted.filter(([, atMs]) => nowMs - atMs < deletedTopicWatchMs)
     this.#deleted = [...recent, ...deleted.map(name => [name, nowMs] as const)]
     this.#deletedWatch.update(this.#deleted.map(([name]) => name))
     this.#deletedTimer?.cancel()
-    this.#deletedTimer = clock.setTimer(recreationMs, () => this.#deletedWatch.update([]))
+    this.#deletedTimer = clock.setTimer(deletedTopicWatchMs, () => this.#deletedWatch.update([]))
   }
 
-  #consider(name: string, isInternal: boolean): void {
+  #matchAgainstPatterns(name: string, isInternal: boolean): void {
     // Patterns never match internal topics such as `__consumer_offsets`.
     if (isInternal) return
     for (const pattern of this.#subscribed) {

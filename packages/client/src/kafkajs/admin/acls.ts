@@ -1,8 +1,8 @@
 // KafkaJS's ACL API, which uses the protocol's numeric codes.
 
 import { CreateAcls, DeleteAcls, DescribeAcls } from '@klamm/protocol'
-import { settleOne } from '../../admin/call.ts'
 import { errorOf } from '../../admin/results.ts'
+import { settleOne } from '../../admin/retry-loop.ts'
 import type { ClientCore } from '../../core.ts'
 import type {
   AclOperationTypes,

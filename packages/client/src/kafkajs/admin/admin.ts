@@ -4,10 +4,10 @@
 
 import { Admin as OurAdmin } from '../../admin/admin.ts'
 import type { ClientCore } from '../../core.ts'
+import { ClientHolder } from '../client-holder.ts'
 import { type DeleteGroupsResult, KafkaJSError } from '../errors.ts'
 import { type AdminPayloads, adminEvents, type InstrumentationEvent } from '../event-payloads.ts'
 import { Events, type RemoveInstrumentationEventListener } from '../events.ts'
-import { Link } from '../link.ts'
 import type { Logger } from '../logger.ts'
 import { NetworkEvents } from '../network-events.ts'
 import { brokersOf, openClient, type Shared } from '../options.ts'
@@ -36,7 +36,7 @@ export class Admin {
   readonly #logger: Logger
   readonly #events: Events<AdminPayloads>
   readonly #network: NetworkEvents
-  readonly #link = new Link(() => this.#open())
+  readonly #clientHolder = new ClientHolder(() => this.#open())
 
   constructor(shared: Shared, config: AdminConfig) {
     this.#shared = shared
@@ -55,12 +55,12 @@ export class Admin {
   }
 
   async connect(): Promise<void> {
-    await this.#link.connect()
+    await this.#clientHolder.connect()
     this.#events.emit('admin.connect', null)
   }
 
   async disconnect(): Promise<void> {
-    await this.#link.disconnect()?.admin.close()
+    await this.#clientHolder.disconnect()?.admin.close()
     this.#events.emit('admin.disconnect', null)
   }
 
@@ -80,7 +80,7 @@ export class Admin {
 
   /** Lists all topics, including internal ones. */
   listTopics(): Promise<string[]> {
-    return this.#ask(({ admin }) => admin.listTopics({ includeInternal: true }))
+    return this.#callConnected(({ admin }) => admin.listTopics({ includeInternal: true }))
   }
 
   /**
@@ -88,28 +88,30 @@ export class Admin {
    * KafkaJSAggregateError if a topic cannot be created for any other reason.
    */
   createTopics(request: topics.CreateTopicsRequest): Promise<boolean> {
-    return this.#ask(({ admin }) => topics.createTopics(admin, request))
+    return this.#callConnected(({ admin }) => topics.createTopics(admin, request))
   }
 
   deleteTopics(request: topics.DeleteTopicsRequest): Promise<void> {
-    return this.#ask(({ admin }) => topics.deleteTopics(admin, request))
+    return this.#callConnected(({ admin }) => topics.deleteTopics(admin, request))
   }
 
   createPartitions(request: topics.CreatePartitionsRequest): Promise<boolean> {
-    return this.#ask(({ admin }) => topics.createPartitions(admin, request))
+    return this.#callConnected(({ admin }) => topics.createPartitions(admin, request))
   }
 
   fetchTopicMetadata(query?: { topics?: string[] }): Promise<{ topics: topics.ITopicMetadata[] }> {
-    return this.#ask(({ admin }) => topics.fetchTopicMetadata(admin, query))
+    return this.#callConnected(({ admin }) => topics.fetchTopicMetadata(admin, query))
   }
 
   fetchTopicOffsets(topic: string): Promise<topics.TopicPartitionEnds[]> {
-    return this.#ask(({ admin }) => topics.fetchTopicOffsets(admin, topic))
+    return this.#callConnected(({ admin }) => topics.fetchTopicOffsets(admin, topic))
   }
 
   /** Returns the end offsets if `timestamp` is omitted. */
   fetchTopicOffsetsByTimestamp(topic: string, timestamp?: number): Promise<topics.SeekEntry[]> {
-    return this.#ask(({ admin }) => topics.fetchTopicOffsetsByTimestamp(admin, topic, timestamp))
+    return this.#callConnected(({ admin }) =>
+      topics.fetchTopicOffsetsByTimestamp(admin, topic, timestamp),
+    )
   }
 
   // Partitions
@@ -119,69 +121,71 @@ export class Admin {
    * Rejects with KafkaJSDeleteTopicRecordsError if that fails for any partition.
    */
   deleteTopicRecords(request: partitions.DeleteTopicRecordsRequest): Promise<void> {
-    return this.#ask(({ admin }) => partitions.deleteTopicRecords(admin, request))
+    return this.#callConnected(({ admin }) => partitions.deleteTopicRecords(admin, request))
   }
 
   /** Resolves once the reassignments have started. Rejects with KafkaJSAggregateError. */
   alterPartitionReassignments(request: partitions.AlterReassignmentsRequest): Promise<void> {
-    return this.#ask(({ admin }) => partitions.alterPartitionReassignments(admin, request))
+    return this.#callConnected(({ admin }) =>
+      partitions.alterPartitionReassignments(admin, request),
+    )
   }
 
   listPartitionReassignments(
     query?: partitions.ListReassignmentsQuery,
   ): Promise<partitions.ListPartitionReassignmentsResponse> {
-    return this.#ask(({ admin }) => partitions.listPartitionReassignments(admin, query))
+    return this.#callConnected(({ admin }) => partitions.listPartitionReassignments(admin, query))
   }
 
   // Groups and their offsets
 
   /** Returns a group's committed offsets. The offset is -1 for a partition that has none. */
   fetchOffsets(query: groups.FetchOffsetsQuery): Promise<groups.FetchedOffsets[]> {
-    return this.#ask(({ admin }) => groups.fetchOffsets(admin, query))
+    return this.#callConnected(({ admin }) => groups.fetchOffsets(admin, query))
   }
 
   setOffsets(request: groups.SetOffsetsRequest): Promise<void> {
-    return this.#ask(({ admin }) => groups.setOffsets(admin, request))
+    return this.#callConnected(({ admin }) => groups.setOffsets(admin, request))
   }
 
   resetOffsets(request: groups.ResetOffsetsRequest): Promise<void> {
-    return this.#ask(({ admin }) => groups.resetOffsets(admin, request))
+    return this.#callConnected(({ admin }) => groups.resetOffsets(admin, request))
   }
 
   listGroups(): Promise<{ groups: groups.GroupOverview[] }> {
-    return this.#ask(({ admin }) => groups.listGroups(admin))
+    return this.#callConnected(({ admin }) => groups.listGroups(admin))
   }
 
   describeGroups(groupIds: string[]): Promise<groups.GroupDescriptions> {
-    return this.#ask(({ admin }) => groups.describeGroups(admin, groupIds))
+    return this.#callConnected(({ admin }) => groups.describeGroups(admin, groupIds))
   }
 
   /** Rejects with KafkaJSDeleteGroupsError, which lists the groups that were not deleted. */
   deleteGroups(groupIds: string[]): Promise<DeleteGroupsResult[]> {
-    return this.#ask(({ admin }) => groups.deleteGroups(admin, groupIds))
+    return this.#callConnected(({ admin }) => groups.deleteGroups(admin, groupIds))
   }
 
   // Configs, ACLs and the cluster
 
   describeConfigs(query: configs.DescribeConfigsQuery): Promise<configs.DescribeConfigResponse> {
-    return this.#ask(({ admin }) => configs.describeConfigs(admin, query))
+    return this.#callConnected(({ admin }) => configs.describeConfigs(admin, query))
   }
 
   /** Configs that are not listed are unchanged. */
   alterConfigs(request: configs.AlterConfigsRequest): Promise<configs.AlterConfigsResponse> {
-    return this.#ask(({ admin }) => configs.alterConfigs(admin, request))
+    return this.#callConnected(({ admin }) => configs.alterConfigs(admin, request))
   }
 
   createAcls(request: { acl: acls.AclEntry[] }): Promise<boolean> {
-    return this.#ask(({ core }) => acls.createAcls(core, request))
+    return this.#callConnected(({ core }) => acls.createAcls(core, request))
   }
 
   describeAcls(filter: acls.AclFilter): Promise<acls.DescribeAclResponse> {
-    return this.#ask(({ core }) => acls.describeAcls(core, filter))
+    return this.#callConnected(({ core }) => acls.describeAcls(core, filter))
   }
 
   deleteAcls(request: { filters: acls.AclFilter[] }): Promise<acls.DeleteAclResponse> {
-    return this.#ask(({ core }) => acls.deleteAcls(core, request))
+    return this.#callConnected(({ core }) => acls.deleteAcls(core, request))
   }
 
   async describeCluster(): Promise<{
@@ -189,7 +193,7 @@ export class Admin {
     controller: number | null
     clusterId: string
   }> {
-    const found = await this.#ask(({ admin }) => admin.describeCluster())
+    const found = await this.#callConnected(({ admin }) => admin.describeCluster())
     return {
       brokers: found.brokers.map(({ brokerId, host, port }) => ({ nodeId: brokerId, host, port })),
       controller: found.controllerId ?? null,
@@ -213,9 +217,9 @@ export class Admin {
     return { core, admin }
   }
 
-  #ask<T>(call: (connected: Connected) => Promise<T>): Promise<T> {
+  #callConnected<T>(call: (connected: Connected) => Promise<T>): Promise<T> {
     return translated(async () => {
-      const { client } = this.#link
+      const { client } = this.#clientHolder
       if (client !== undefined) return call(client)
       throw new KafkaJSError('the admin is not connected')
     })

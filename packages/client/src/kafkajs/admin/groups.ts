@@ -2,8 +2,8 @@
 
 import { Buffer } from 'node:buffer'
 import type { Admin as OurAdmin } from '../../admin/admin.ts'
-import type { Outcome } from '../../admin/call.ts'
 import type { GroupDescription as Described } from '../../admin/groups.ts'
+import type { Outcome } from '../../admin/retry-loop.ts'
 import { KafkaError } from '../../errors.ts'
 import type { PartitionOffset } from '../consumer/run-config.ts'
 import {
@@ -98,10 +98,10 @@ export async function fetchOffsets(
     }),
   }))
   if (!resolveOffsets) return fetched
-  return Promise.all(fetched.map(each => resolved(admin, groupId, each)))
+  return Promise.all(fetched.map(each => resolvePlaceholderOffsets(admin, groupId, each)))
 }
 
-async function resolved(
+async function resolvePlaceholderOffsets(
   admin: OurAdmin,
   groupId: string,
   { topic, partitions }: FetchedOffsets,
@@ -130,7 +130,9 @@ export async function setOffsets(
 ): Promise<void> {
   requireArray('partitions', partitions)
   const ours = partitions.map(({ partition, offset }) => ({ partition, offset: Number(offset) }))
-  await ofIdleGroup(groupId, () => admin.setOffsets({ groupId, topic, partitions: ours }))
+  await explainIfGroupHasMembers(groupId, () =>
+    admin.setOffsets({ groupId, topic, partitions: ours }),
+  )
 }
 
 export async function resetOffsets(
@@ -138,14 +140,17 @@ export async function resetOffsets(
   { groupId, topic, earliest = false }: ResetOffsetsRequest,
 ): Promise<void> {
   const to = earliest ? 'earliest' : 'latest'
-  await ofIdleGroup(groupId, () => admin.resetOffsets({ groupId, topic, to }))
+  await explainIfGroupHasMembers(groupId, () => admin.resetOffsets({ groupId, topic, to }))
 }
 
 /**
  * Runs `set`. If it fails with UNKNOWN_MEMBER_ID, which means that the group still has members,
  * throws an error that explains this.
  */
-async function ofIdleGroup(groupId: string, set: () => Promise<unknown>): Promise<void> {
+async function explainIfGroupHasMembers(
+  groupId: string,
+  set: () => Promise<unknown>,
+): Promise<void> {
   try {
     await set()
   } catch (error) {

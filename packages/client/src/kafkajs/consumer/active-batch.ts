@@ -52,7 +52,7 @@ export class ActiveBatch {
     return !this.#context.signal.aborted
   }
 
-  mayGoOn(): boolean {
+  canContinue(): boolean {
     return this.isRunning() && !this.isStale() && !this.#isPausedNow()
   }
 

@@ -100,11 +100,11 @@ export function assignorOf(
     userData: (_owned, _generationId, topics) => {
       return MemberMetadata.decode(assigner.protocol({ topics: [...topics] }).metadata).userData
     },
-    assign: input => assignedBy(assigner, input),
+    assign: input => runAssigner(assigner, input),
   }
 }
 
-async function assignedBy(
+async function runAssigner(
   assigner: Assigner,
   { members, partitionCounts }: AssignorInput,
 ): Promise<GroupAssignment> {

@@ -45,7 +45,7 @@ export interface Cluster {
 }
 
 /** `coreOf` returns the connected client core, or undefined while disconnected. */
-export function clusterOn(coreOf: () => ClientCore | undefined): Cluster {
+export function createCluster(coreOf: () => ClientCore | undefined): Cluster {
   const demand = (): ClientCore => {
     const core = coreOf()
     if (core !== undefined) return core

@@ -17,10 +17,10 @@ import { Events, type RemoveInstrumentationEventListener } from '../events.ts'
 import type { Logger } from '../logger.ts'
 import { NetworkEvents } from '../network-events.ts'
 import { brokersOf, openClient, type Shared } from '../options.ts'
-import { foreverMs, type RetryOptions, retried, waitsOf } from '../retries.ts'
+import { foreverMs, type RetryOptions, retried, totalBackoffMs } from '../retries.ts'
 import { asKafkaJsError, translated } from '../translation.ts'
 import { assignorOf, PartitionAssigners } from './assigners.ts'
-import { clusterOn } from './cluster.ts'
+import { createCluster } from './cluster.ts'
 import { fetchObserver } from './consumer-events.ts'
 import type {
   ConsumerConfig,
@@ -92,7 +92,7 @@ export class Consumer {
       () => clock.wallMs(),
     )
     const { partitionAssigners = [PartitionAssigners.roundRobin] } = config
-    const cluster = clusterOn(() => this.#core)
+    const cluster = createCluster(() => this.#core)
     const context = { cluster, groupId, logger: this.#logger }
     this.#assignors = partitionAssigners.map(create => assignorOf(create, context))
   }
@@ -135,8 +135,8 @@ export class Consumer {
     this.#subscriptions.push(...topics.map(topic => ({ topic, fromBeginning })))
     const core = await this.#open()
     const { requestTimeout = 30_000 } = this.#shared.config
-    const timeoutMs = waitsOf(this.#retry) + requestTimeout
-    const options = { allowAutoTopicCreation: this.#mayCreate, timeoutMs }
+    const timeoutMs = totalBackoffMs(this.#retry) + requestTimeout
+    const options = { allowAutoTopicCreation: this.#allowsAutoTopicCreation, timeoutMs }
     const named = topics.filter(topic => typeof topic === 'string')
     await translated(() => Promise.all(named.map(name => core.metadata.topic(name, options))))
   }
@@ -160,7 +160,7 @@ export class Consumer {
       this.#logger.warn('run was called while the consumer is already running')
       return
     }
-    await this.#begin(core, config).start()
+    await this.#createSession(core, config).start()
   }
 
   /**
@@ -261,7 +261,7 @@ export class Consumer {
     return this.#core
   }
 
-  #begin(core: ClientCore, run: ConsumerRunConfig): Session {
+  #createSession(core: ClientCore, run: ConsumerRunConfig): Session {
     try {
       const session: Session = new Session({
         core,
@@ -300,13 +300,13 @@ export class Consumer {
       maxWaitMs: config.maxWaitTimeInMs ?? 5_000,
       isolationLevel: config.readUncommitted === true ? 'read_uncommitted' : 'read_committed',
       rackId: config.rackId,
-      allowAutoTopicCreation: this.#mayCreate,
+      allowAutoTopicCreation: this.#allowsAutoTopicCreation,
       autoCommit: run.autoCommit,
       autoCommitIntervalMs: run.autoCommitInterval ?? commitIntervalMs,
     }
   }
 
-  get #mayCreate(): boolean {
+  get #allowsAutoTopicCreation(): boolean {
     return this.#config.allowAutoTopicCreation ?? true
   }
 

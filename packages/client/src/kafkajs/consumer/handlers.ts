@@ -13,7 +13,8 @@ type Handle = (batch: OurBatch, work: ActiveBatch, given: Batch) => Promise<void
 
 export function runOptions(deps: WorkDependencies): RunOptions<Buffer, Buffer> {
   const { eachMessage, eachBatch, partitionsConsumedConcurrently: concurrency } = deps.config
-  const handle = eachMessage === undefined ? byBatch(deps, eachBatch) : byMessage(eachMessage)
+  const handle =
+    eachMessage === undefined ? eachBatchRunner(deps, eachBatch) : eachMessageRunner(eachMessage)
   return {
     concurrency,
     eachBatchAutoResolve: false,
@@ -47,11 +48,11 @@ async function onBatch(
  * Returns a function that calls `eachMessage` for each message of a batch. That function stops
  * early if the partition is paused or revoked, or after a seek.
  */
-function byMessage(eachMessage: EachMessageHandler): Handle {
+function eachMessageRunner(eachMessage: EachMessageHandler): Handle {
   return async (ours, work, { topic, partition, messages }) => {
     const { heartbeat, pause } = work
     for (const [index, message] of messages.entries()) {
-      if (!work.mayGoOn()) return
+      if (!work.canContinue()) return
       await eachMessage({ topic, partition, message, heartbeat, pause })
       work.resolve(ours.messages[index]?.offset ?? ours.lastOffset)
       await work.messageDone()
@@ -59,7 +60,10 @@ function byMessage(eachMessage: EachMessageHandler): Handle {
   }
 }
 
-function byBatch({ config, progress }: WorkDependencies, eachBatch?: EachBatchHandler): Handle {
+function eachBatchRunner(
+  { config, progress }: WorkDependencies,
+  eachBatch?: EachBatchHandler,
+): Handle {
   const { eachBatchAutoResolve = true } = config
   return async (ours, work, batch) => {
     await eachBatch?.({

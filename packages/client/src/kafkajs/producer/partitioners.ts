@@ -35,13 +35,13 @@ export type LegacyPartitioner = ICustomPartitioner
 type Hash = (key: Uint8Array) => number
 
 /** Hashes the key, and uses round robin for keyless messages. */
-function placingBy(hash: Hash): Partitioner {
+function keyedPartitioner(hash: Hash): Partitioner {
   return new KeyedPartitioner(hash, new RoundRobinPartitioner(systemRandom()))
 }
 
 function callable(hash: Hash): ICustomPartitioner {
   return () => {
-    const partitioner = placingBy(hash)
+    const partitioner = keyedPartitioner(hash)
     return ({ topic, partitionMetadata, message }) => {
       const { partition, key } = message
       if (partition !== undefined && partition !== null) return partition
@@ -71,15 +71,15 @@ export const Partitioners = {
 
 /**
  * Returns the Klamm producer's equivalent of a built-in KafkaJS partitioner. Returns undefined for
- * a custom partitioner, which is applied by `placed()` instead.
+ * a custom partitioner, which is applied by `applyCustomPartitioner()` instead.
  */
 export function ownPartitioner(create: ICustomPartitioner | undefined): Partitioner | undefined {
-  if (create === undefined || create === defaultPartitioner) return placingBy(murmur2)
-  return create === legacyPartitioner ? placingBy(legacyMurmur2) : undefined
+  if (create === undefined || create === defaultPartitioner) return keyedPartitioner(murmur2)
+  return create === legacyPartitioner ? keyedPartitioner(legacyMurmur2) : undefined
 }
 
 /** Returns the messages with the partitions chosen by a custom partitioner. */
-export async function placed(
+export async function applyCustomPartitioner(
   core: ClientCore,
   partition: ReturnType<ICustomPartitioner>,
   { topic, messages }: { readonly topic: string; readonly messages: readonly Message[] },

@@ -5,6 +5,7 @@ import type { ClientCore } from '../../core.ts'
 import type { RecordMetadata as OurMetadata } from '../../producer/messages.ts'
 import { Producer as OurProducer } from '../../producer/producer.ts'
 import type { TransactionScope } from '../../transaction/transaction.ts'
+import { ClientHolder } from '../client-holder.ts'
 import type { CompressionTypes } from '../constants.ts'
 import { KafkaJSError, KafkaJSNonRetriableError } from '../errors.ts'
 import {
@@ -13,15 +14,14 @@ import {
   producerEvents,
 } from '../event-payloads.ts'
 import { Events, type RemoveInstrumentationEventListener } from '../events.ts'
-import { Link } from '../link.ts'
 import type { Logger } from '../logger.ts'
 import type { Message } from '../messages.ts'
 import { NetworkEvents } from '../network-events.ts'
 import { brokersOf, openClient, type Shared } from '../options.ts'
-import { type RetryOptions, retried, waitsOf } from '../retries.ts'
+import { type RetryOptions, retried, totalBackoffMs } from '../retries.ts'
 import { translated } from '../translation.ts'
-import { type ICustomPartitioner, ownPartitioner, placed } from './partitioners.ts'
-import { kafkaJsTransaction, reported, type Transaction } from './transaction.ts'
+import { applyCustomPartitioner, type ICustomPartitioner, ownPartitioner } from './partitioners.ts'
+import { kafkaJsTransaction, type Transaction, withKafkaJsErrors } from './transaction.ts'
 
 export interface ProducerConfig {
   /** Default: `Partitioners.DefaultPartitioner`. */
@@ -96,12 +96,12 @@ export class Producer implements Sender {
   readonly #network: NetworkEvents
   /** The custom partitioner; undefined if a built-in one is used. */
   readonly #partition: ReturnType<ICustomPartitioner> | undefined
-  readonly #link = new Link(() => this.#open(undefined))
+  readonly #link = new ClientHolder(() => this.#open(undefined))
   /**
    * Transactions use a second underlying Klamm producer, because a transactional KafkaJS producer
    * can also send outside transactions.
    */
-  readonly #transactional = new Link(() => this.#open(this.#config.transactionalId))
+  readonly #transactional = new ClientHolder(() => this.#open(this.#config.transactionalId))
 
   constructor(shared: Shared, config: ProducerConfig) {
     const { createPartitioner } = config
@@ -153,7 +153,7 @@ export class Producer implements Sender {
     if (this.#link.client !== undefined) await this.#transactional.connect()
     const connected = this.#transactional.client
     if (connected === undefined) throw new KafkaJSError('the producer is not connected')
-    const ours = await reported(() => connected.producer.beginTransaction())
+    const ours = await withKafkaJsErrors(() => connected.producer.beginTransaction())
     return kafkaJsTransaction(ours, batch => this.#send(batch, ours))
   }
 
@@ -185,7 +185,7 @@ export class Producer implements Sender {
       throw invalid(`compression must be one of CompressionTypes, got ${compression}`)
     const connected = this.#link.client
     if (connected === undefined) throw new KafkaJSError('the producer is not connected')
-    const stored = await reported(async () => {
+    const stored = await withKafkaJsErrors(async () => {
       const partition = this.#partition
       const inPlace =
         partition === undefined
@@ -219,7 +219,7 @@ export class Producer implements Sender {
       partitioner: ownPartitioner(createPartitioner),
       maxInFlight: Math.min(maxInFlightRequests || maxInFlight, maxInFlight),
       allowAutoTopicCreation: this.#mayCreate,
-      deliveryTimeoutMs: waitsOf(this.#retry) + requestTimeout,
+      deliveryTimeoutMs: totalBackoffMs(this.#retry) + requestTimeout,
     })
     try {
       await retried(core, this.#retry, () => producer.connect())
@@ -235,7 +235,7 @@ export class Producer implements Sender {
     partition: ReturnType<ICustomPartitioner>,
     given: TopicMessages,
   ): Promise<TopicMessages> {
-    const messages = await placed(core, partition, given, this.#mayCreate)
+    const messages = await applyCustomPartitioner(core, partition, given, this.#mayCreate)
     return { topic: given.topic, messages }
   }
 

@@ -30,7 +30,7 @@ export function kafkaJsTransaction(
    */
   const sending = new Set<Promise<unknown>>()
   const whileActive = async <T>(use: () => Promise<T>): Promise<T> => {
-    if (state === 'active') return await reported(use)
+    if (state === 'active') return await withKafkaJsErrors(use)
     throw new KafkaJSNonRetriableError('the transaction has ended; begin a new one')
   }
   const sendBatch = (batch: ProducerBatch): Promise<RecordMetadata[]> =>
@@ -85,7 +85,7 @@ export function kafkaJsTransaction(
  * Runs `use` and converts its error to a KafkaJS error. PRODUCER_FENCED is reported as
  * INVALID_PRODUCER_EPOCH, which applications expect because KafkaJS predates the newer code.
  */
-export function reported<T>(use: () => Promise<T>): Promise<T> {
+export function withKafkaJsErrors<T>(use: () => Promise<T>): Promise<T> {
   return translatedAfterRetries(async () => {
     try {
       return await use()

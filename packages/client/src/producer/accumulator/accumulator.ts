@@ -9,9 +9,9 @@ import { PartitionQueue, type SendRules } from './partition-queue.ts'
 import { halvesOf, othersOf, partOf, type Sinks } from './parts.ts'
 import {
   type BatchAnswer,
-  callsForMetadata,
   type Failure,
   isBeforeAppend,
+  needsMetadataRefresh,
   reactionTo,
   transactionBackoff,
 } from './reactions.ts'
@@ -115,7 +115,7 @@ export class Accumulator<S extends RecordSink, T> {
     if (!this.#memory.hasCapacity(growthBytes)) return undefined
     if (open !== undefined) return open
     const likelyBytes = Math.min(queue.lastBatchBytes, queue.maxBatchBytes)
-    const sink = this.#options.sinks.open(this.#memory.toBeginWith(likelyBytes, recordBytes))
+    const sink = this.#options.sinks.open(this.#memory.initialCapacity(likelyBytes, recordBytes))
     const batch = new Batch<S, T>(sink, {
       settings: record.settings,
       isIdempotent: record.isIdempotent,
@@ -200,7 +200,7 @@ export class Accumulator<S extends RecordSink, T> {
     } else if (answer.recordErrors.length > 0 && !batch.mayBeStored) {
       this.#reject(queue, batch, answer)
     } else this.#fail(queue, batch, failure)
-    return callsForMetadata(error)
+    return needsMetadataRefresh(error)
   }
 
   /**
@@ -261,7 +261,7 @@ export class Accumulator<S extends RecordSink, T> {
       for (const batch of queue.unsent()) {
         if (!batch.owners.every(isGone)) continue
         queue.drop(batch)
-        this.#left(queue, batch)
+        this.#releaseBatch(queue, batch)
       }
     }
   }
@@ -317,7 +317,7 @@ export class Accumulator<S extends RecordSink, T> {
   }
 
   #noteIdentity(queue: PartitionQueue<S, T>): void {
-    if (queue.hasUsedUp(this.#identity)) this.#identity = undefined
+    if (queue.hasExhaustedEpochs(this.#identity)) this.#identity = undefined
     if (this.#identity === undefined && queue.waitsForIdentity) this.#wantsIdentity = true
   }
 
@@ -382,7 +382,7 @@ export class Accumulator<S extends RecordSink, T> {
     const parts = indexes.map(some => partOf(batch, some, this.#options.sinks))
     for (const part of parts) this.#memory.count(part)
     queue.replace(batch, parts, isComplete)
-    this.#left(queue, batch)
+    this.#releaseBatch(queue, batch)
   }
 
   #settle(
@@ -391,10 +391,10 @@ export class Accumulator<S extends RecordSink, T> {
     outcome: Settlement<S, T>['outcome'],
   ): void {
     if (!batch.isAbandoned) this.#settlements.push({ queue, batch, outcome })
-    this.#left(queue, batch)
+    this.#releaseBatch(queue, batch)
   }
 
-  #left(queue: PartitionQueue<S, T>, batch: Batch<S, T>): void {
+  #releaseBatch(queue: PartitionQueue<S, T>, batch: Batch<S, T>): void {
     this.#memory.release(batch)
     if (queue.isEmpty) this.#active.delete(queue)
   }

@@ -7,7 +7,7 @@ import type { Batch, RecordSink } from './batch.ts'
  * While memory usage is below this fraction of the limit, a new batch preallocates as many bytes as
  * its partition's previous batch had. The rest of the limit is reserved for actual records.
  */
-const shareToExpect = 0.5
+const preallocationFraction = 0.5
 
 /** Invariant: `usedBytes` is the memory held by the batches that are queued or in flight. */
 export class Memory {
@@ -28,8 +28,8 @@ export class Memory {
   }
 
   /** The initial capacity of a batch: `likelyBytes` if memory allows, and at least `leastBytes`. */
-  toBeginWith(likelyBytes: number, leastBytes: number): number {
-    const freeBytes = Math.floor(shareToExpect * this.#limitBytes) - this.#usedBytes
+  initialCapacity(likelyBytes: number, leastBytes: number): number {
+    const freeBytes = Math.floor(preallocationFraction * this.#limitBytes) - this.#usedBytes
     return Math.max(leastBytes, Math.min(likelyBytes, freeBytes))
   }
 

@@ -101,7 +101,7 @@ export class PartitionQueue<S extends RecordSink, T> {
   }
 
   /** Whether the epoch must be raised but is at its maximum, so a new producer id is needed. */
-  hasUsedUp(current: ProducerIdentity | undefined): boolean {
+  hasExhaustedEpochs(current: ProducerIdentity | undefined): boolean {
     const own = this.#identity
     if (own === undefined || own.producerId !== current?.producerId) return false
     return own.producerEpoch === maxProducerEpoch && this.#needsNumbers
@@ -143,7 +143,8 @@ export class PartitionQueue<S extends RecordSink, T> {
   next(nowMs: number, rules: SendRules, leaderEpoch: number): Batch<S, T> | undefined {
     const head = this.#started[0]
     if (head === undefined) return this.#firstFresh(nowMs, rules)
-    if (this.#started.length > this.#inFlight) return this.#repeat(head, nowMs, rules, leaderEpoch)
+    if (this.#started.length > this.#inFlight)
+      return this.#nextToRetry(head, nowMs, rules, leaderEpoch)
     return this.#nextFresh(head, nowMs, rules, leaderEpoch)
   }
 
@@ -210,7 +211,7 @@ export class PartitionQueue<S extends RecordSink, T> {
   /**
    * Called when the topic was re-created, which means that its log has no state for this producer.
    */
-  renewed(): void {
+  onTopicRecreated(): void {
     this.#proof = unproven
     if (this.#identity !== undefined && this.#started.length === 0) this.#nextFollowsGap = true
   }
@@ -343,7 +344,7 @@ export class PartitionQueue<S extends RecordSink, T> {
    * Returns the batch to retry now, if any. Retries are sent one at a time, because a broker would
    * reject the batches that follow a missing batch.
    */
-  #repeat(
+  #nextToRetry(
     head: Batch<S, T>,
     nowMs: number,
     rules: SendRules,

@@ -70,7 +70,7 @@ export function transactionBackoff(retry: BackoffOptions): BackoffOptions {
 }
 
 /** Whether to refresh metadata before the next attempt. */
-export function callsForMetadata(error: ErrorName): boolean {
+export function needsMetadataRefresh(error: ErrorName): boolean {
   return isInvalidMetadata(error)
 }
 

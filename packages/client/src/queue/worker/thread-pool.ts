@@ -9,7 +9,7 @@ import { type Clock, Deadline, type Timer } from '@klamm/base/env'
 import { launchOptions, siblingUrl } from '@klamm/base/node'
 import type { Piscina } from 'piscina'
 import { invalid, KafkaError } from '../../errors.ts'
-import { asError, shown } from '../errors.ts'
+import { asError, formatValue } from '../errors.ts'
 import { maxThreads, threadGraceMs, threadStartMs } from '../limits.ts'
 import type { JobRun } from './job-run.ts'
 import {
@@ -152,5 +152,5 @@ function urlOf(module: unknown): string {
   if (typeof url === 'string' && url.startsWith('file:')) return url
   const forms =
     "a function, an absolute path, or a URL such as new URL('./job.js', import.meta.url)"
-  throw invalid(`the handler of a worker must be ${forms}, got ${shown(module)}`)
+  throw invalid(`the handler of a worker must be ${forms}, got ${formatValue(module)}`)
 }

@@ -12,7 +12,7 @@ export interface Acknowledgement {
 }
 
 /** Why a lock was lost or an acknowledgement failed: the broker's error, or a local reason. */
-export type Loss = Exclude<ErrorName, 'NONE'> | 'DISCONNECTED' | 'EXPIRED' | 'CLOSED'
+export type LossReason = Exclude<ErrorName, 'NONE'> | 'DISCONNECTED' | 'EXPIRED' | 'CLOSED'
 
 export interface SharePartitionId {
   readonly topic: string
@@ -39,7 +39,7 @@ export class Acquisition<M> {
   isQueued = false
   /** True once the acknowledgement was confirmed or `loss` is set. */
   isFinished = false
-  loss: Loss | undefined
+  loss: LossReason | undefined
   /** The acknowledgement failed, but may have taken effect. */
   mayBeStored = false
   /**

@@ -7,7 +7,7 @@ import {
   type Acknowledgement,
   Acquisition,
   type AcquisitionOwner,
-  type Loss,
+  type LossReason,
   type SharePartitionId,
 } from './acquisition.ts'
 import { renewalFraction, renewalSlackFraction } from './limits.ts'
@@ -22,7 +22,7 @@ export interface AcknowledgedRange {
 /**
  * The lock duration and whether locks can be renewed, according to the broker's latest response.
  */
-export interface LockTerms {
+export interface LockSettings {
   readonly nowMs: number
   readonly durationMs: number
   readonly canRenew: boolean
@@ -70,7 +70,7 @@ export class PartitionLocks<M> implements AcquisitionOwner<M> {
     return this.#checkAtMs
   }
 
-  acquire(offset: number, lastOffset: number, terms: LockTerms): Acquisition<M> {
+  acquire(offset: number, lastOffset: number, terms: LockSettings): Acquisition<M> {
     const previous = this.#held.get(offset)
     // The broker delivers an offset again only after the earlier lock has ended.
     if (previous !== undefined && !isDecisionInFlight(previous)) this.#finish(previous, 'EXPIRED')
@@ -130,7 +130,7 @@ export class PartitionLocks<M> implements AcquisitionOwner<M> {
   }
 
   /** Applies the broker's result for the request in flight. */
-  onResult(error: ErrorName, terms: LockTerms): void {
+  onResult(error: ErrorName, terms: LockSettings): void {
     // If one lock was lost, the broker rejects all of the request's acknowledgements for the
     // partition. Resending them in halves isolates the lost locks, so that the other
     // acknowledgements still succeed.
@@ -174,7 +174,7 @@ export class PartitionLocks<M> implements AcquisitionOwner<M> {
   }
 
   /** Marks the lock as lost for each record that the application has not acknowledged. */
-  loseUndecided(loss: Loss): void {
+  loseUndecided(loss: LossReason): void {
     for (const acquisition of this.#held.values()) {
       if (acquisition.acknowledgement === undefined) this.#finish(acquisition, loss)
     }
@@ -184,7 +184,7 @@ export class PartitionLocks<M> implements AcquisitionOwner<M> {
    * Marks all locks as lost, except those whose acknowledgement is in flight: the broker's response
    * determines what happens to them.
    */
-  loseAll(loss: Loss): void {
+  loseAll(loss: LossReason): void {
     for (const acquisition of this.#held.values()) {
       if (!isDecisionInFlight(acquisition)) this.#finish(acquisition, loss)
     }
@@ -195,7 +195,7 @@ export class PartitionLocks<M> implements AcquisitionOwner<M> {
    * Marks all locks as lost because the share session has ended. This includes the locks of the
    * request in flight, whose response will not be applied.
    */
-  onSessionLost(loss: Loss): void {
+  onSessionLost(loss: LossReason): void {
     this.loseAll(loss)
     for (const acquisition of this.#inFlight) {
       if (acquisition.isFinished) continue
@@ -213,14 +213,14 @@ export class PartitionLocks<M> implements AcquisitionOwner<M> {
     if (current !== undefined && current !== acquisition) this.#finish(current, 'EXPIRED')
   }
 
-  #startLock(acquisition: Acquisition<M>, terms: LockTerms): void {
+  #startLock(acquisition: Acquisition<M>, terms: LockSettings): void {
     this.#durationMs = terms.durationMs
     acquisition.expiresAtMs = terms.nowMs + terms.durationMs
     acquisition.maxPerRequest = Number.POSITIVE_INFINITY
     this.#renewAt(acquisition, terms, renewalFraction)
   }
 
-  #renewAt(acquisition: Acquisition<M>, terms: LockTerms, fraction: number): void {
+  #renewAt(acquisition: Acquisition<M>, terms: LockSettings, fraction: number): void {
     if (terms.canRenew) acquisition.renewAtMs = terms.nowMs + terms.durationMs * fraction
     this.#checkAtMs = Math.min(this.#checkAtMs, acquisition.renewAtMs, acquisition.expiresAtMs)
   }
@@ -231,7 +231,7 @@ export class PartitionLocks<M> implements AcquisitionOwner<M> {
     this.#queue.push(acquisition)
   }
 
-  #finish(acquisition: Acquisition<M>, loss: Loss | undefined): void {
+  #finish(acquisition: Acquisition<M>, loss: LossReason | undefined): void {
     acquisition.isFinished = true
     acquisition.loss = loss
     if (this.#held.get(acquisition.offset) === acquisition) this.#held.delete(acquisition.offset)

@@ -1,7 +1,7 @@
 // Decides which requests a share consumer sends to which partition leader, and divides the
 // consumer's free handler slots among the leaders.
 
-import type { Acquisition, Loss, SharePartitionId } from './acquisition.ts'
+import type { Acquisition, LossReason, SharePartitionId } from './acquisition.ts'
 import { type SessionOptions, type SharePlan, ShareSession } from './share-session.ts'
 
 export interface ShareFetcherOptions<M> extends Omit<SessionOptions<M>, 'onFinished'> {
@@ -109,7 +109,7 @@ export class ShareFetcher<M> {
    * Abandons the locks of records that are still being processed. The broker releases those records
    * when the session closes.
    */
-  loseUndecided(loss: Loss): void {
+  loseUndecided(loss: LossReason): void {
     for (const session of this.#sessions) {
       for (const locks of session.allLocks()) locks.loseUndecided(loss)
     }

@@ -4,9 +4,9 @@
 
 import { Backoff, type BackoffOptions, backoffMs, type Random } from '@klamm/base'
 import { type ErrorName, isInvalidMetadata } from '@klamm/protocol/errors'
-import type { Acquisition, Loss, SharePartitionId } from './acquisition.ts'
+import type { Acquisition, LossReason, SharePartitionId } from './acquisition.ts'
 import { reservationMs, waitWithLocksMs } from './limits.ts'
-import { type AcknowledgedRange, type LockTerms, PartitionLocks } from './partition-locks.ts'
+import { type AcknowledgedRange, type LockSettings, PartitionLocks } from './partition-locks.ts'
 
 export interface FetchPlan<M> {
   readonly kind: 'fetch'
@@ -216,7 +216,7 @@ export class ShareSession<M> {
    * Applies a ShareAcknowledge response. `errorOf` returns the response's error for a given
    * partition.
    */
-  onAcknowledged(errorOf: (id: SharePartitionId) => ErrorName, terms: LockTerms): void {
+  onAcknowledged(errorOf: (id: SharePartitionId) => ErrorName, terms: LockSettings): void {
     const plan = this.#acknowledge
     this.#acknowledge = undefined
     if (plan?.epoch === -1) this.end('CLOSED')
@@ -228,13 +228,13 @@ export class ShareSession<M> {
   }
 
   /** Called when a request failed with a top-level error or received no response. */
-  onFailed(loss: Loss, nowMs: number): void {
+  onFailed(loss: LossReason, nowMs: number): void {
     this.end(loss)
     this.#notBeforeMs = nowMs + this.#backoff.failed()
   }
 
   /** Discards the session and marks its locks as lost. The next fetch opens a new session. */
-  end(loss: Loss): void {
+  end(loss: LossReason): void {
     this.#epoch = 0
     this.#fetch = undefined
     this.#acknowledge = undefined

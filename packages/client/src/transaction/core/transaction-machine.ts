@@ -38,7 +38,7 @@ export type Outcome<P> =
   | { readonly kind: 'unknown'; readonly cause: P }
 
 /** After these errors the producer's epoch can never be used again. */
-const fencing: ReadonlySet<string> = new Set([
+const fencingErrors: ReadonlySet<string> = new Set([
   'PRODUCER_FENCED',
   'INVALID_PRODUCER_EPOCH',
   'INVALID_PRODUCER_ID_MAPPING',
@@ -48,8 +48,8 @@ const fencing: ReadonlySet<string> = new Set([
  * Errors that the coordinator returns before writing to the transaction log, so the request had no
  * effect. After any other error, the request may have taken effect.
  */
-const withoutEffect: ReadonlySet<string> = new Set([
-  ...fencing,
+const errorsWithoutEffect: ReadonlySet<string> = new Set([
+  ...fencingErrors,
   'CONCURRENT_TRANSACTIONS',
   'COORDINATOR_LOAD_IN_PROGRESS',
   'INVALID_TXN_STATE',
@@ -58,7 +58,7 @@ const withoutEffect: ReadonlySet<string> = new Set([
 ])
 
 export function isFencing({ code }: Problem): boolean {
-  return fencing.has(code)
+  return fencingErrors.has(code)
 }
 
 export class TransactionMachine<P extends Problem> {
@@ -233,12 +233,12 @@ export class TransactionMachine<P extends Problem> {
   rejected(problem: P): void {
     const request = this.#completed()
     if (request === undefined) return
-    if (request.kind === 'commit' && !withoutEffect.has(problem.code)) this.#isInDoubt = true
+    if (request.kind === 'commit' && !errorsWithoutEffect.has(problem.code)) this.#isInDoubt = true
     // Under transaction version 1, the coordinator rejects an abort with INVALID_TXN_STATE if no
     // partition was added. There is then nothing to abort, so treat the abort as successful.
     const isEmpty = this.#version === 1 && problem.code === 'INVALID_TXN_STATE' && !this.#isInDoubt
     if (request.kind === 'abort' && isEmpty) this.#ended('abort', undefined)
-    else if (!problem.retriable) this.#gaveUp(request, problem)
+    else if (!problem.retriable) this.#onPermanentError(request, problem)
   }
 
   /**
@@ -251,7 +251,8 @@ export class TransactionMachine<P extends Problem> {
     this.#hasLostRequest ||= wasSent
     this.#isInDoubt ||= wasSent && request.kind === 'commit'
     // A malformed response may be transient corruption, so retry.
-    if (!problem.retriable && problem.code !== 'ERR_PROTOCOL') this.#gaveUp(request, problem)
+    if (!problem.retriable && problem.code !== 'ERR_PROTOCOL')
+      this.#onPermanentError(request, problem)
   }
 
   get #mayBeCommitted(): boolean {
@@ -286,7 +287,7 @@ export class TransactionMachine<P extends Problem> {
     return this.#phase === 'failed' ? undefined : request
   }
 
-  #gaveUp({ kind }: CoordinatorRequest, cause: P): void {
+  #onPermanentError({ kind }: CoordinatorRequest, cause: P): void {
     if (kind === 'abort') this.fail(cause)
     else if (kind !== 'commit') this.abort(cause)
     else if (this.#isInDoubt) {

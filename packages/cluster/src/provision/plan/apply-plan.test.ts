@@ -2,7 +2,7 @@
 
 import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
-import { carryOut, type Site } from './apply-plan.ts'
+import { executeStep, type StepContext } from './apply-plan.ts'
 
 test('a broker that is down since an earlier attempt starts before anybody waits for it', async () => {
   const running = new Set([1, 3])
@@ -24,6 +24,9 @@ test('a broker that is down since an earlier attempt starts before anybody waits
     },
   }
   const site = { cluster, admin, clock: new TestClock(), onStarted: () => undefined }
-  await carryOut({ kind: 'restartBroker', brokerId: 1, changes: [] }, site as unknown as Site)
+  await executeStep(
+    { kind: 'restartBroker', brokerId: 1, changes: [] },
+    site as unknown as StepContext,
+  )
   expect(restarted).toEqual([2, 1])
 })

@@ -8,7 +8,7 @@ import { spreadPartitions } from '../../moves/move-partitions.ts'
 import { allBrokers, underReplicated, volumeConfig } from './observed-state.ts'
 import type { ConfigChange, Step } from './plan-steps.ts'
 
-export interface Site {
+export interface StepContext {
   readonly cluster: Cluster
   readonly admin: Admin
   readonly clock: Clock
@@ -32,9 +32,9 @@ const mechanisms = ['scram-sha-256', 'scram-sha-512'] as const
  * Executes one step on a running cluster. The `create` and `start` steps are excluded: no cluster
  * is running at that point, so `Provisioner` executes them itself.
  */
-export async function carryOut(
+export async function executeStep(
   step: Exclude<Step, { readonly kind: 'create' | 'start' }>,
-  site: Site,
+  site: StepContext,
 ): Promise<void> {
   const { cluster, admin } = site
   switch (step.kind) {
@@ -52,9 +52,9 @@ export async function carryOut(
       // First start brokers that an earlier attempt left down, or the wait below would time out.
       for (const id of brokersDown(cluster)) await restart(id, site)
       // Rolling restart: one broker at a time, with all replicas in sync, so there is no downtime.
-      await allInSync(site)
+      await waitUntilAllInSync(site)
       await restart(step.brokerId, site)
-      await allInSync(site)
+      await waitUntilAllInSync(site)
       return
     case 'upgradeFeatures':
       await admin.updateFeatures({ updates: step.updates })
@@ -101,12 +101,12 @@ export async function carryOut(
   }
 }
 
-async function restart(brokerId: number, { cluster, onStarted }: Site): Promise<void> {
+async function restart(brokerId: number, { cluster, onStarted }: StepContext): Promise<void> {
   await cluster.restart(brokerId)
   onStarted(brokerId)
 }
 
-function brokersDown({ brokers, brokerIds }: Site['cluster']): readonly number[] {
+function brokersDown({ brokers, brokerIds }: StepContext['cluster']): readonly number[] {
   const running = new Set(brokers.map(({ brokerId }) => brokerId))
   return brokerIds.filter(id => !running.has(id))
 }
@@ -121,7 +121,10 @@ async function configure(
 }
 
 /** Resolves when no partition is under-replicated. */
-export async function allInSync({ admin, clock }: Pick<Site, 'admin' | 'clock'>): Promise<void> {
+export async function waitUntilAllInSync({
+  admin,
+  clock,
+}: Pick<StepContext, 'admin' | 'clock'>): Promise<void> {
   const deadlineMs = clock.monotonicMs() + catchUpLimitMs
   for (;;) {
     const behind = await underReplicated(admin)

@@ -1,7 +1,7 @@
 // Reads the actual state of a running cluster, which the planner compares with the desired state.
 
 import { type Admin, KafkaError } from '@klamm/client'
-import type { FoundCluster, FullAcl } from './plan-steps.ts'
+import type { FullAcl, ObservedCluster } from './plan-steps.ts'
 import { textOfAcl } from './plan-steps.ts'
 
 export const volumeConfig = 'log.dir.max.bytes'
@@ -24,7 +24,7 @@ export interface TrackedState {
 export async function observeCluster(
   admin: Admin,
   remembered: TrackedState,
-): Promise<FoundCluster> {
+): Promise<ObservedCluster> {
   const [topics, live, users, acls, features] = await Promise.all([
     topicsOf(admin),
     liveConfigs(admin),

@@ -6,10 +6,10 @@ import { expect, test } from 'vitest'
 import {
   type ConfigChange,
   type DesiredCluster,
-  type FoundBroker,
-  type FoundCluster,
   type FullAcl,
   newCluster,
+  type ObservedBroker,
+  type ObservedCluster,
   planSteps,
   type Step,
   textOfAcl,
@@ -19,7 +19,7 @@ import {
 const zones = ['a', 'b', 'c']
 
 /** What a step does to a cluster; throws when it cannot be done. */
-function done(wanted: DesiredCluster, found: FoundCluster, step: Step): FoundCluster {
+function done(wanted: DesiredCluster, found: ObservedCluster, step: Step): ObservedCluster {
   const { brokers, topics, users, acls } = found
   switch (step.kind) {
     case 'create':
@@ -85,11 +85,11 @@ function done(wanted: DesiredCluster, found: FoundCluster, step: Step): FoundClu
   }
 }
 
-function totalOf(brokers: readonly FoundBroker[]): number {
+function totalOf(brokers: readonly ObservedBroker[]): number {
   return brokers.reduce((sum, { replicas }) => sum + replicas, 0)
 }
 
-function spread(brokers: readonly FoundBroker[], total = totalOf(brokers)): FoundBroker[] {
+function spread(brokers: readonly ObservedBroker[], total = totalOf(brokers)): ObservedBroker[] {
   return brokers.map((broker, i) => {
     const more = i < total % brokers.length ? 1 : 0
     return { ...broker, replicas: Math.floor(total / brokers.length) + more }
@@ -193,7 +193,7 @@ test('features are upgraded only after every broker runs the new version', () =>
   const [drawn] = fc.sample(anyWanted, { numRuns: 1, seed: 1 })
   const wanted = { ...(drawn as DesiredCluster), revision: { version: 'new' } }
   const upgradable = [{ name: 'transaction.version', level: 2 }]
-  let found: FoundCluster = {
+  let found: ObservedCluster = {
     ...newCluster({ ...wanted, revision: { version: 'old' } }),
     upgradable,
   }

@@ -40,8 +40,8 @@ export interface DesiredCluster {
   readonly metricsPort: number | 'closed' | undefined
 }
 
-export interface FoundCluster {
-  readonly brokers: readonly FoundBroker[]
+export interface ObservedCluster {
+  readonly brokers: readonly ObservedBroker[]
   /** Dynamic cluster-wide broker configs. */
   readonly live: Configs
   /** The size of each broker's volume, or undefined if it is limited only by the disk. */
@@ -55,7 +55,7 @@ export interface FoundCluster {
   readonly upgradable: readonly FeatureUpdate[]
 }
 
-export interface FoundBroker {
+export interface ObservedBroker {
   readonly brokerId: number
   readonly zone: string
   /** The static settings that the broker was started with. */
@@ -100,10 +100,10 @@ export type Step =
  * Matches the replication throttle configs, which reassignment tools set temporarily. A plan does
  * not remove these configs, even if the spec omits them.
  */
-const passing = /\.throttled\.(rate|replicas)$/
+const throttleConfigPattern = /\.throttled\.(rate|replicas)$/
 
 /** Returns the steps in execution order. */
-export function planSteps(wanted: DesiredCluster, found: FoundCluster): readonly Step[] {
+export function planSteps(wanted: DesiredCluster, found: ObservedCluster): readonly Step[] {
   const { missing, surplus } = brokerSteps(wanted, found.brokers)
   const leaving = new Set(surplus.map(({ brokerId }) => brokerId))
   const staying = found.brokers.filter(({ brokerId }) => !leaving.has(brokerId))
@@ -129,7 +129,7 @@ export function planSteps(wanted: DesiredCluster, found: FoundCluster): readonly
 }
 
 /** The state of a cluster right after `create`. */
-export function newCluster({ zones, brokersPerZone, revision }: DesiredCluster): FoundCluster {
+export function newCluster({ zones, brokersPerZone, revision }: DesiredCluster): ObservedCluster {
   const brokers = Array.from({ length: zones.length * brokersPerZone }, (_, i) => {
     return { brokerId: i + 1, zone: zones[i % zones.length] ?? '', revision, replicas: 0 }
   })
@@ -145,7 +145,10 @@ export function newCluster({ zones, brokersPerZone, revision }: DesiredCluster):
   }
 }
 
-function brokerSteps({ zones, brokersPerZone }: DesiredCluster, brokers: readonly FoundBroker[]) {
+function brokerSteps(
+  { zones, brokersPerZone }: DesiredCluster,
+  brokers: readonly ObservedBroker[],
+) {
   const missing: Step[] = []
   const surplus: (Step & { readonly kind: 'removeBroker' })[] = []
   // Round-robin over the zones, so that they stay balanced.
@@ -170,7 +173,7 @@ function brokerSteps({ zones, brokersPerZone }: DesiredCluster, brokers: readonl
  * Plans a partition rebalance if a broker has no replicas. Adding a broker always ends by moving
  * partitions to it, so an empty broker means that this move was interrupted.
  */
-function balanceSteps(brokers: readonly FoundBroker[]): readonly Step[] {
+function balanceSteps(brokers: readonly ObservedBroker[]): readonly Step[] {
   const total = brokers.reduce((sum, { replicas }) => sum + replicas, 0)
   const isIdle = total >= brokers.length && brokers.some(({ replicas }) => replicas === 0)
   return isIdle ? [{ kind: 'balance' }] : []
@@ -180,22 +183,25 @@ function balanceSteps(brokers: readonly FoundBroker[]): readonly Step[] {
  * Never shrinks a volume: if it is larger than desired, it was expanded because the space was
  * needed.
  */
-function volumeSteps({ volumeBytes }: DesiredCluster, found: FoundCluster): readonly Step[] {
+function volumeSteps({ volumeBytes }: DesiredCluster, found: ObservedCluster): readonly Step[] {
   if (found.volumeBytes !== undefined && found.volumeBytes >= volumeBytes) return []
   return [{ kind: 'resizeVolumes', from: found.volumeBytes, bytes: volumeBytes }]
 }
 
-function configSteps({ live }: DesiredCluster, found: FoundCluster): readonly Step[] {
+function configSteps({ live }: DesiredCluster, found: ObservedCluster): readonly Step[] {
   const changes = changesTo(live, found.live)
   return changes.length === 0 ? [] : [{ kind: 'setConfig', changes }]
 }
 
-function metricsSteps({ metricsPort: port }: DesiredCluster, found: FoundCluster): readonly Step[] {
+function metricsSteps(
+  { metricsPort: port }: DesiredCluster,
+  found: ObservedCluster,
+): readonly Step[] {
   if (port === 'closed') return found.metricsPort === undefined ? [] : [{ kind: 'closeMetrics' }]
   return port === undefined || port === found.metricsPort ? [] : [{ kind: 'serveMetrics', port }]
 }
 
-function topicSteps(topic: DesiredTopic, topics: FoundCluster['topics']): readonly Step[] {
+function topicSteps(topic: DesiredTopic, topics: ObservedCluster['topics']): readonly Step[] {
   const { name, partitions } = topic
   const found = topics.find(each => each.name === name)
   if (found === undefined) return [{ kind: 'createTopic', topic }]
@@ -212,7 +218,7 @@ function topicSteps(topic: DesiredTopic, topics: FoundCluster['topics']): readon
  * Plans the ACL and user changes. New ACLs are created first and old ACLs are deleted last, so that
  * a user never exists, even briefly, without the deny ACLs that restrict it.
  */
-function accessSteps(wanted: DesiredCluster, found: FoundCluster): readonly Step[] {
+function accessSteps(wanted: DesiredCluster, found: ObservedCluster): readonly Step[] {
   const isIn = (acls: readonly FullAcl[]) => {
     const there = new Set(acls.map(textOfAcl))
     return (acl: FullAcl): boolean => there.has(textOfAcl(acl))
@@ -230,7 +236,9 @@ function accessSteps(wanted: DesiredCluster, found: FoundCluster): readonly Step
 }
 
 function changesTo(wanted: Configs, found: Configs): readonly ConfigChange[] {
-  const gone = Object.keys(found).filter(name => wanted[name] === undefined && !passing.test(name))
+  const gone = Object.keys(found).filter(
+    name => wanted[name] === undefined && !throttleConfigPattern.test(name),
+  )
   return [...Object.keys(wanted), ...gone]
     .map(name => ({ name, from: found[name], to: wanted[name] }))
     .filter(({ from, to }) => from !== to)

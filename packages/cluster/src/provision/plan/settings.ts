@@ -74,7 +74,7 @@ export function desiredCluster(
 }
 
 /** Whether all listeners are unauthenticated. */
-export function isOpen(listeners: CheckedProvision['access']['listeners']): boolean {
+export function isUnauthenticated(listeners: CheckedProvision['access']['listeners']): boolean {
   return listeners.every(({ protocol }) => protocol === 'PLAINTEXT')
 }
 
@@ -109,7 +109,7 @@ function accessConfig({ access }: CheckedProvision): Readonly<Record<string, str
     ...(iam?.keys && { 'sasl.iam.keys.location': iam.keys }),
     ...(iam?.anyKey && { 'sasl.iam.allow.any.key': 'true' }),
     ...(iam?.allowPlaintext && { 'sasl.iam.allow.plaintext': 'true' }),
-    ...(isOpen(listeners) ? {} : authorization),
+    ...(isUnauthenticated(listeners) ? {} : authorization),
     ...(tls === undefined ? {} : { 'ssl.keystore.location': tls.keystore }),
     ...(tls?.truststore === undefined ? {} : { 'ssl.truststore.location': tls.truststore }),
   }

@@ -17,7 +17,7 @@ export interface ZoneCut {
   readonly durationMs: number
 }
 
-export interface AskedPlan {
+export interface PlanRequest {
   readonly spec: ProvisionSpec
   /** The Klamm version that would apply the spec. */
   readonly version: string
@@ -27,7 +27,7 @@ export interface AskedPlan {
  * Handles one request. Request bodies are not validated here, because they come from control.ts,
  * where they are type-checked.
  */
-type Answer = (body: unknown) => unknown
+type RouteHandler = (body: unknown) => unknown
 
 export class ControlServer implements AsyncDisposable {
   readonly #server: Server
@@ -45,10 +45,10 @@ export class ControlServer implements AsyncDisposable {
   /** The caller must hold the lock on the cluster's directory. */
   static async open(path: string, provisioner: Provisioner, log: Logger): Promise<ControlServer> {
     const ended = Promise.withResolvers<BrokerProcesses | undefined>()
-    const answers: Readonly<Record<string, Answer>> = {
+    const answers: Readonly<Record<string, RouteHandler>> = {
       '/status': () => provisioner.status(),
       '/plan': asked => {
-        const { spec, version } = asked as AskedPlan
+        const { spec, version } = asked as PlanRequest
         return provisioner.plan(spec, version)
       },
       '/apply': async spec => (await provisioner.apply(spec as ProvisionSpec)) ?? null,
@@ -95,7 +95,7 @@ export class ControlServer implements AsyncDisposable {
 async function respond(
   request: IncomingMessage,
   response: ServerResponse,
-  answer: Answer,
+  answer: RouteHandler,
   log: Logger,
 ): Promise<void> {
   let status = 200

@@ -10,9 +10,9 @@ import type { Cluster } from '../../cluster.ts'
 import { ProcessLauncher } from '../../launch/launch-process.ts'
 import type { ClusterSpec } from '../../spec.ts'
 import { startWith } from '../../start-cluster.ts'
-import { dataIn, Journal, type Operation } from '../journal.ts'
-import { fingerprintOf, isPassword } from '../passwords.ts'
-import { allInSync, carryOut, type Site } from '../plan/apply-plan.ts'
+import { dataDirectoryIn, Journal, type Operation } from '../journal.ts'
+import { fingerprintOf, matchesFingerprint } from '../passwords.ts'
+import { executeStep, type StepContext, waitUntilAllInSync } from '../plan/apply-plan.ts'
 import { observeCluster } from '../plan/observed-state.ts'
 import {
   type DesiredCluster,
@@ -35,7 +35,7 @@ import { type ClusterState, stateOf } from '../state.ts'
 import { rejectWarnings } from '../stored-configs.ts'
 import { BrokerProcesses } from '../upgrade/broker-processes.ts'
 import {
-  type Inheritance,
+  type Handover,
   type SupervisorProgram,
   startSuccessor,
 } from '../upgrade/next-supervisor.ts'
@@ -68,9 +68,9 @@ export interface ProvisionStatus {
 const maxRounds = 5
 
 /** Interval between checks for crashed brokers and full volumes, in ms. */
-const watchMs = 1_000
+const watchIntervalMs = 1_000
 
-export interface ProvisionSite {
+export interface ProvisionerContext {
   /** The cluster's own directory, locked by this process. */
   readonly directory: string
   /** The Klamm version of this process and of the brokers that it starts. */
@@ -98,11 +98,11 @@ export class Provisioner implements AsyncDisposable {
    * Settles when the last queued operation has finished, so that operations run one at a time.
    * Never rejects.
    */
-  #turn: Promise<unknown> = Promise.resolve()
+  #operationQueue: Promise<unknown> = Promise.resolve()
   #isBusy = false
-  #isOver = false
+  #hasHandedOver = false
 
-  private constructor({ directory, version, clock, log }: ProvisionSite, journal: Journal) {
+  private constructor({ directory, version, clock, log }: ProvisionerContext, journal: Journal) {
     this.#directory = directory
     this.#version = version
     this.#journal = journal
@@ -112,7 +112,7 @@ export class Provisioner implements AsyncDisposable {
   }
 
   /** `inheritance` is given when taking over from a supervisor of another version. */
-  static async open(site: ProvisionSite, inheritance?: Inheritance): Promise<Provisioner> {
+  static async open(site: ProvisionerContext, inheritance?: Handover): Promise<Provisioner> {
     const { directory, clock, version } = site
     await mkdir(directory, { recursive: true, mode: 0o700 })
     const journal = await Journal.open(directory, clock, version)
@@ -164,7 +164,7 @@ export class Provisioner implements AsyncDisposable {
       const { cluster, admin } = this.#running()
       const ids = cluster.brokers.filter(broker => broker.zone === zone).map(each => each.brokerId)
       if (ids.length === 0) throw new ConfigError(`no broker is running in zone ${zone}`)
-      return this.#journal.whole('cut', [
+      return this.#journal.runOperation('cut', [
         [
           `${zone} is cut off for ${durationMs / 1_000} s`,
           async () => {
@@ -173,7 +173,10 @@ export class Provisioner implements AsyncDisposable {
             await this.#clock.sleep(durationMs)
           },
         ],
-        ['every partition has all its copies', () => allInSync({ admin, clock: this.#clock })],
+        [
+          'every partition has all its copies',
+          () => waitUntilAllInSync({ admin, clock: this.#clock }),
+        ],
       ])
     })
   }
@@ -185,13 +188,15 @@ export class Provisioner implements AsyncDisposable {
   restartBroker(brokerId: number): Promise<Operation> {
     return this.#enqueue(async () => {
       const { cluster, admin } = this.#running()
-      const inSync = () => allInSync({ admin, clock: this.#clock })
+      const inSync = () => waitUntilAllInSync({ admin, clock: this.#clock })
       const restart = async (): Promise<void> => {
         await inSync()
         await cluster.restart(brokerId)
         await inSync()
       }
-      return this.#journal.whole('update', [[`broker ${brokerId} restarts on request`, restart]])
+      return this.#journal.runOperation('update', [
+        [`broker ${brokerId} restarts on request`, restart],
+      ])
     })
   }
 
@@ -214,7 +219,7 @@ export class Provisioner implements AsyncDisposable {
         ports: listeners.map(({ port }) => port),
         revision: this.#revisions.get(brokerId) ?? {},
       }))
-      this.#isOver = true
+      this.#hasHandedOver = true
       keeper?.transferTo(successor)
       await this.#close()
       const socketDirectory = keeper?.socketDirectory ?? ''
@@ -240,7 +245,7 @@ export class Provisioner implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#turn
+    await this.#operationQueue
     await this.#close()
   }
 
@@ -264,8 +269,8 @@ export class Provisioner implements AsyncDisposable {
   }
 
   #enqueue<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#turn.then(async () => {
-      if (this.#isOver)
+    const done = this.#operationQueue.then(async () => {
+      if (this.#hasHandedOver)
         throw new ConfigError('a supervisor of another version has taken over; try again')
       this.#isBusy = true
       try {
@@ -274,7 +279,7 @@ export class Provisioner implements AsyncDisposable {
         this.#isBusy = false
       }
     })
-    this.#turn = done.catch(() => undefined)
+    this.#operationQueue = done.catch(() => undefined)
     return done
   }
 
@@ -288,12 +293,12 @@ export class Provisioner implements AsyncDisposable {
     if (steps.length === 0) {
       // Store the spec even though there are no steps: a change to `storage.autoExpand` takes
       // effect just by being stored.
-      await this.#journal.remember({ spec: shown })
+      await this.#journal.updateFields({ spec: shown })
       return undefined
     }
     const { facts } = this.#journal
     const known = new Map([...facts.acls, ...wanted.acls].map(acl => [textOfAcl(acl), acl]))
-    await this.#journal.remember({
+    await this.#journal.updateFields({
       begunWith: facts.begunWith ?? spec.brokersPerZone,
       spec: shown,
       // Track both old and new ACLs until the operation completes, as either may exist.
@@ -309,12 +314,12 @@ export class Provisioner implements AsyncDisposable {
         )
         if (round > 1) await this.#journal.extend(operation, steps.map(textOfStep))
         for (const step of steps) {
-          await this.#journal.step(operation, () => this.#carryOut(step, spec, wanted))
+          await this.#journal.step(operation, () => this.#executeStep(step, spec, wanted))
         }
         steps = await this.#plan(wanted)
       }
       this.#upgradeLauncher?.release()
-      await this.#journal.remember({ acls: wanted.acls })
+      await this.#journal.updateFields({ acls: wanted.acls })
       await this.#journal.end(operation)
       return operation
     } catch (error) {
@@ -338,7 +343,7 @@ export class Provisioner implements AsyncDisposable {
     return [{ kind: 'create' }, ...planSteps(wanted, newCluster(wanted))]
   }
 
-  async #carryOut(step: Step, spec: CheckedProvision, wanted: DesiredCluster): Promise<void> {
+  async #executeStep(step: Step, spec: CheckedProvision, wanted: DesiredCluster): Promise<void> {
     if (step.kind === 'create' || step.kind === 'start') {
       await this.#start(spec, wanted)
       return
@@ -349,7 +354,7 @@ export class Provisioner implements AsyncDisposable {
       'cannot run the step: no cluster is running',
     )
     cluster.reconfigure(this.#startSpec(spec))
-    const site: Site = {
+    const site: StepContext = {
       cluster,
       admin,
       clock: this.#clock,
@@ -360,7 +365,7 @@ export class Provisioner implements AsyncDisposable {
       },
       onRemoved: brokerId => this.#revisions.delete(brokerId),
     }
-    await carryOut(step, site)
+    await executeStep(step, site)
     await this.#rememberUser(step, wanted)
   }
 
@@ -369,7 +374,7 @@ export class Provisioner implements AsyncDisposable {
     const { [step.user]: _, ...others } = this.#journal.facts.users
     const fingerprint = wanted.users[step.user]
     const own = fingerprint === undefined ? {} : { [step.user]: fingerprint }
-    await this.#journal.remember({ users: { ...others, ...own } })
+    await this.#journal.updateFields({ users: { ...others, ...own } })
   }
 
   async #start(spec: CheckedProvision, { revision }: DesiredCluster): Promise<void> {
@@ -380,7 +385,7 @@ export class Provisioner implements AsyncDisposable {
     await this.#run(keeper, this.#startSpec(spec), () => revision)
   }
 
-  async #inherit({ old, heritage: { socketDirectory, brokers } }: Inheritance): Promise<void> {
+  async #inherit({ old, heritage: { socketDirectory, brokers } }: Handover): Promise<void> {
     const { spec } = this.#journal.facts
     if (spec === undefined || brokers.length === 0) {
       old.end()
@@ -423,7 +428,7 @@ export class Provisioner implements AsyncDisposable {
    */
   #startSpec(spec: CheckedProvision): ClusterSpec {
     const brokersPerZone = this.#journal.facts.begunWith ?? spec.brokersPerZone
-    return startSpec({ ...spec, brokersPerZone }, dataIn(this.#directory))
+    return startSpec({ ...spec, brokersPerZone }, dataDirectoryIn(this.#directory))
   }
 
   /** Password fingerprints by user. An unchanged password keeps its stored fingerprint. */
@@ -431,7 +436,7 @@ export class Provisioner implements AsyncDisposable {
     const known = this.#journal.facts.users
     const entries = users.map(({ name, password }) => {
       const before = known[name]
-      const isSame = before !== undefined && isPassword(password, before)
+      const isSame = before !== undefined && matchesFingerprint(password, before)
       return [name, isSame ? before : fingerprintOf(password)] as const
     })
     return Object.fromEntries(entries)
@@ -445,7 +450,7 @@ export class Provisioner implements AsyncDisposable {
     const healing = new Healing(cluster, admin, this.#journal)
     const volumes = new Volumes(admin, this.#journal, this.#clock)
     while (this.#cluster === cluster) {
-      await this.#clock.sleep(watchMs, signal)
+      await this.#clock.sleep(watchIntervalMs, signal)
       try {
         if (!this.#isBusy || healing.isInProgress) await healing.check()
         if (!this.#isBusy && !healing.isInProgress) await volumes.check()
@@ -459,5 +464,5 @@ export class Provisioner implements AsyncDisposable {
 }
 
 async function removeData(directory: string): Promise<void> {
-  await rm(dataIn(directory), { recursive: true, force: true })
+  await rm(dataDirectoryIn(directory), { recursive: true, force: true })
 }

@@ -6,7 +6,12 @@ import { collectByAllMemory } from '@klamm/base/collector'
 import { type Logger, StorageError } from '@klamm/base/env'
 import { createLogger, lockDirectory, nodeClock, type ProcessLock } from '@klamm/base/node'
 import type { BrokerProcesses } from '../upgrade/broker-processes.ts'
-import { dependentFlag, type Inheritance, inherit, logName } from '../upgrade/next-supervisor.ts'
+import {
+  dependentFlag,
+  type Handover,
+  logName,
+  receiveHandover,
+} from '../upgrade/next-supervisor.ts'
 import { installedVersion } from '../upgrade/version.ts'
 import { ControlServer } from './control-server.ts'
 import { LogRotation } from './log-rotation.ts'
@@ -14,7 +19,7 @@ import { Provisioner } from './provisioner.ts'
 
 /** Interval between attempts to take the lock from the old supervisor, in ms. */
 const pollMs = 20
-const passingLimitMs = 10_000
+const lockHandoverTimeoutMs = 10_000
 
 export async function runSupervisor(directory: string): Promise<void> {
   collectByAllMemory()
@@ -23,7 +28,7 @@ export async function runSupervisor(directory: string): Promise<void> {
   // upgrade may replace later.
   const version = installedVersion()
   const isSuccessor = process.connected
-  const inherited = isSuccessor ? await inherit(directory) : undefined
+  const inherited = isSuccessor ? await receiveHandover(directory) : undefined
   if (isSuccessor && inherited === undefined) return
   const left = await supervise(directory, version, log, inherited)
   await left?.serve()
@@ -38,10 +43,10 @@ async function supervise(
   directory: string,
   version: string,
   log: Logger,
-  inherited: Inheritance | undefined,
+  inherited: Handover | undefined,
 ): Promise<BrokerProcesses | undefined> {
   await using stack = new AsyncDisposableStack()
-  const lock = await take(directory, inherited === undefined ? 0 : passingLimitMs)
+  const lock = await acquireLock(directory, inherited === undefined ? 0 : lockHandoverTimeoutMs)
   // Another supervisor took the lock first.
   if (lock === undefined) return undefined
   stack.use(lock)
@@ -63,7 +68,7 @@ async function supervise(
   return await Promise.race([server.ended, stopped.promise])
 }
 
-async function take(directory: string, timeoutMs: number): Promise<ProcessLock | undefined> {
+async function acquireLock(directory: string, timeoutMs: number): Promise<ProcessLock | undefined> {
   const deadlineMs = nodeClock.monotonicMs() + timeoutMs
   for (;;) {
     try {

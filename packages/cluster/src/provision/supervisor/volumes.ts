@@ -50,8 +50,8 @@ export class Volumes {
     const raise = async (): Promise<void> => {
       const configs = { [volumeConfig]: `${bytes}` }
       await this.#admin.alterConfigs({ resources: [{ ...allBrokers, configs }] })
-      await this.#journal.remember({ grownMs: this.#clock.wallMs(), grownBytes: bytes })
+      await this.#journal.updateFields({ grownMs: this.#clock.wallMs(), grownBytes: bytes })
     }
-    await this.#journal.whole('expand', [[what, raise]])
+    await this.#journal.runOperation('expand', [[what, raise]])
   }
 }

@@ -72,7 +72,7 @@ export class BrokerProcesses implements ProcessStarter {
     const ended = Promise.withResolvers<void>()
     successor.listen(
       message => {
-        if (message.kind === 'ask') void this.#answer(message, successor)
+        if (message.kind === 'ask') void this.#handleRequest(message, successor)
       },
       () => ended.resolve(),
     )
@@ -90,7 +90,7 @@ export class BrokerProcesses implements ProcessStarter {
     else await this.disown()
   }
 
-  async #answer(
+  async #handleRequest(
     { id, brokerId, wish, argument }: FromNew & { readonly kind: 'ask' },
     successor: Channel<FromOld, FromNew>,
   ): Promise<void> {

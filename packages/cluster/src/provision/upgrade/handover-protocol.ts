@@ -9,7 +9,7 @@ import type { NodeHandle } from '../../launch/launcher.ts'
 export type BrokerCommand = 'launch' | Exclude<keyof NodeHandle, 'brokerId' | 'ports'>
 
 /** A running broker that is handed over. */
-export interface Inherited {
+export interface HandedOverBroker {
   readonly brokerId: number
   readonly ports: readonly number[]
   /** The static settings that the broker was started with. */
@@ -20,7 +20,7 @@ export interface Inherited {
 export interface HandoverState {
   /** The directory of the inter-broker sockets. */
   readonly socketDirectory: string
-  readonly brokers: readonly Inherited[]
+  readonly brokers: readonly HandedOverBroker[]
 }
 
 export type FromOld =

@@ -70,7 +70,7 @@ export async function startSuccessor(
 }
 
 /** The channel to the old supervisor, and the state that it handed over. */
-export interface Inheritance {
+export interface Handover {
   readonly old: ProcessChannel<FromNew, FromOld>
   readonly heritage: HandoverState
 }
@@ -78,7 +78,7 @@ export interface Inheritance {
 /**
  * Receives the cluster from the old supervisor. Resolves with undefined if no handover takes place.
  */
-export async function inherit(directory: string): Promise<Inheritance | undefined> {
+export async function receiveHandover(directory: string): Promise<Handover | undefined> {
   const old = new ProcessChannel<FromNew, FromOld>(process)
   try {
     const { spec } = await readJournal(directory)

@@ -14,9 +14,9 @@ export class ProcessChannel<Outgoing extends object, Incoming>
   implements Channel<Outgoing, Incoming>
 {
   readonly #end: End
-  readonly #early: Incoming[] = []
+  readonly #buffered: Incoming[] = []
   #hasEnded = false
-  #onMessage = (message: Incoming): void => void this.#early.push(message)
+  #onMessage = (message: Incoming): void => void this.#buffered.push(message)
   #onEnd = (): void => undefined
 
   constructor(end: End) {
@@ -40,16 +40,16 @@ export class ProcessChannel<Outgoing extends object, Incoming>
   listen(onMessage: (message: Incoming) => void, onEnd: () => void): void {
     this.#onMessage = onMessage
     this.#onEnd = onEnd
-    for (const message of this.#early.splice(0)) onMessage(message)
+    for (const message of this.#buffered.splice(0)) onMessage(message)
     if (this.#hasEnded) onEnd()
   }
 
   /** The next message; undefined once the channel is closed. */
   next(): Promise<Incoming | undefined> {
-    const early = this.#early.shift()
+    const early = this.#buffered.shift()
     if (early !== undefined || this.#hasEnded) return Promise.resolve(early)
     return new Promise(resolve => {
-      const keep = (message: Incoming): void => void this.#early.push(message)
+      const keep = (message: Incoming): void => void this.#buffered.push(message)
       const heard = (message: Incoming | undefined): void => {
         this.#onMessage = keep
         this.#onEnd = () => undefined

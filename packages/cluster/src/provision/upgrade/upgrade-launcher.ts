@@ -7,15 +7,21 @@ import { type Clock, TimeoutError } from '@klamm/base/env'
 import type { Launcher, NodeEvents, NodeHandle } from '../../launch/launcher.ts'
 import type { NodeOptions } from '../../node/node-options.ts'
 import type { ProcessStarter } from './broker-processes.ts'
-import type { BrokerCommand, Channel, FromNew, FromOld, Inherited } from './handover-protocol.ts'
+import type {
+  BrokerCommand,
+  Channel,
+  FromNew,
+  FromOld,
+  HandedOverBroker,
+} from './handover-protocol.ts'
 
 /** A broker that is not ready after this many ms counts as having failed to start. */
-const servingLimitMs = 600_000
+const readyTimeoutMs = 600_000
 
 /**
  * Which supervisor makes the next attempt to start a stopped broker: new (ours) or old (theirs).
  */
-type Turn = 'ours' | 'theirs'
+type NextStarter = 'ours' | 'theirs'
 
 export class UpgradeLauncher implements ProcessStarter {
   readonly clients: Launcher['clients']
@@ -25,7 +31,7 @@ export class UpgradeLauncher implements ProcessStarter {
   readonly #clock: Clock
   /** The ports of the brokers that still run under the old supervisor, by broker id. */
   readonly #running = new Map<number, readonly number[]>()
-  readonly #turns = new Map<number, Turn>()
+  readonly #nextStarters = new Map<number, NextStarter>()
   readonly #events = new Map<number, NodeEvents>()
   readonly #pending = new Map<number, PromiseWithResolvers<unknown>>()
   #nextId = 1
@@ -34,7 +40,7 @@ export class UpgradeLauncher implements ProcessStarter {
   constructor(
     launcher: ProcessStarter,
     old: Channel<FromNew, FromOld>,
-    brokers: readonly Pick<Inherited, 'brokerId' | 'ports'>[],
+    brokers: readonly Pick<HandedOverBroker, 'brokerId' | 'ports'>[],
     clock: Clock,
   ) {
     this.#clock = clock
@@ -53,13 +59,13 @@ export class UpgradeLauncher implements ProcessStarter {
     const { brokerId } = options
     const ports = this.#running.get(brokerId) ?? (await this.#startedByOld(brokerId))
     if (ports !== undefined) return this.#handle(brokerId, ports, events)
-    if (!this.#turns.has(brokerId)) return this.#launcher.launch(options, events)
+    if (!this.#nextStarters.has(brokerId)) return this.#launcher.launch(options, events)
     try {
       const node = await this.#launchUntilReady(options, events)
-      this.#turns.delete(brokerId)
+      this.#nextStarters.delete(brokerId)
       return node
     } catch (error) {
-      this.#turns.set(brokerId, 'theirs')
+      this.#nextStarters.set(brokerId, 'theirs')
       throw error
     }
   }
@@ -68,10 +74,10 @@ export class UpgradeLauncher implements ProcessStarter {
   async #launchUntilReady(options: NodeOptions, events: NodeEvents): Promise<NodeHandle> {
     const node = await this.#launcher.launch(options, events)
     const late = Promise.withResolvers<never>()
-    const timer = this.#clock.setTimer(servingLimitMs, () => {
+    const timer = this.#clock.setTimer(readyTimeoutMs, () => {
       late.reject(
         new TimeoutError(
-          `broker ${options.brokerId} did not become ready within ${servingLimitMs} ms`,
+          `broker ${options.brokerId} did not become ready within ${readyTimeoutMs} ms`,
         ),
       )
     })
@@ -101,11 +107,11 @@ export class UpgradeLauncher implements ProcessStarter {
   }
 
   async #startedByOld(brokerId: number): Promise<readonly number[] | undefined> {
-    if (this.#turns.get(brokerId) !== 'theirs') return undefined
+    if (this.#nextStarters.get(brokerId) !== 'theirs') return undefined
     // If the old supervisor also fails to start the broker, the new supervisor makes the next
     // attempt.
-    this.#turns.set(brokerId, 'ours')
-    const ports = (await this.#ask(brokerId, 'launch')) as readonly number[]
+    this.#nextStarters.set(brokerId, 'ours')
+    const ports = (await this.#requestFromOld(brokerId, 'launch')) as readonly number[]
     this.#running.set(brokerId, ports)
     return ports
   }
@@ -115,27 +121,27 @@ export class UpgradeLauncher implements ProcessStarter {
     const end = async (wish: 'stop' | 'kill', how?: string): Promise<void> => {
       if (!this.#running.has(brokerId)) return
       this.#ended(brokerId)
-      await this.#ask(brokerId, wish, how)
+      await this.#requestFromOld(brokerId, wish, how)
     }
     return {
       brokerId,
       ports,
-      ready: async () => void (await this.#ask(brokerId, 'ready')),
+      ready: async () => void (await this.#requestFromOld(brokerId, 'ready')),
       stop: how => end('stop', how),
       kill: () => end('kill'),
-      report: () => this.#ask(brokerId, 'report') as ReturnType<NodeHandle['report']>,
-      setFaults: async faults => void (await this.#ask(brokerId, 'setFaults', faults)),
-      pause: () => void this.#ask(brokerId, 'pause').catch(() => undefined),
-      resume: () => void this.#ask(brokerId, 'resume').catch(() => undefined),
+      report: () => this.#requestFromOld(brokerId, 'report') as ReturnType<NodeHandle['report']>,
+      setFaults: async faults => void (await this.#requestFromOld(brokerId, 'setFaults', faults)),
+      pause: () => void this.#requestFromOld(brokerId, 'pause').catch(() => undefined),
+      resume: () => void this.#requestFromOld(brokerId, 'resume').catch(() => undefined),
     }
   }
 
   #ended(brokerId: number): void {
     this.#running.delete(brokerId)
-    this.#turns.set(brokerId, 'ours')
+    this.#nextStarters.set(brokerId, 'ours')
   }
 
-  #ask(brokerId: number, wish: BrokerCommand, argument?: unknown): Promise<unknown> {
+  #requestFromOld(brokerId: number, wish: BrokerCommand, argument?: unknown): Promise<unknown> {
     if (this.#isDisconnected) return Promise.reject(supervisorExited())
     const id = this.#nextId++
     const answer = Promise.withResolvers<unknown>()

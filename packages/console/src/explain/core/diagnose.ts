@@ -95,7 +95,8 @@ function throughputFindings(observed: Observations): (Finding | undefined)[] {
   }
   if (isLimited) return [limit]
   // Do not report unassigned partitions during a rebalance, when they are expected.
-  if (isManual || isRebalancing(last(group.samples))) return [lagTrend(rest), settling(rest)]
+  if (isManual || isRebalancing(last(group.samples)))
+    return [lagTrend(rest), unfinishedRebalance(rest)]
   const assigned = without(
     rest,
     rest.partitions.filter(({ members }) => members.length === 0),
@@ -115,7 +116,7 @@ function without(observed: Observations, excluded: Observations['partitions']): 
  * Reports the severity `unknown` for a group that made no progress and is rebalancing at the end of
  * the observation window, because its health cannot be judged yet.
  */
-function settling(observed: Observations): Finding | undefined {
+function unfinishedRebalance(observed: Observations): Finding | undefined {
   const { group, partitions } = observed
   if (group === undefined || !isRebalancing(last(group.samples))) return undefined
   if (sum(partitions, consumed) > 0) return undefined

@@ -88,7 +88,7 @@ export function isBehind(partition: ObservedPartition): boolean {
  * Whether an open transaction kept the last stable offset from advancing for the whole observation
  * window.
  */
-export function isHeld({ samples }: Sampled): boolean {
+export function isBlockedByTransaction({ samples }: Sampled): boolean {
   const { lastStable, high } = first(samples)
   return lastStable < high && last(samples).lastStable === lastStable
 }

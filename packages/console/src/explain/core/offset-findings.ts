@@ -1,7 +1,7 @@
 // Findings about offsets: a position outside the log, and a last stable offset that does not move.
 
 import type { Finding } from '../../api/explain.ts'
-import { first, isHeld, isUnmoved, last, sum } from './measures.ts'
+import { first, isBlockedByTransaction, isUnmoved, last, sum } from './measures.ts'
 import { unassignedPartitions } from './member-findings.ts'
 import type { Observations, ObservedPartition } from './observations.ts'
 import {
@@ -90,7 +90,7 @@ function isBeyondEnd({ samples }: ObservedPartition): boolean {
 
 export function openTransaction(observed: Observations): Finding | undefined {
   const { kind, partitions, windowMs, nowMs } = observed
-  const held = partitions.filter(kind === 'topic' ? isHeld : waitsForTransaction)
+  const held = partitions.filter(kind === 'topic' ? isBlockedByTransaction : waitsForTransaction)
   if (held.length === 0) return undefined
   const ageOf = ({ transaction }: ObservedPartition): number =>
     Math.max(windowMs, nowMs - (transaction?.coordinated?.startMs ?? nowMs))
@@ -121,7 +121,7 @@ export function openTransaction(observed: Observations): Finding | undefined {
  */
 export function waitsForTransaction(partition: ObservedPartition): boolean {
   const { progress, lastStable } = last(partition.samples)
-  if (progress === undefined || !isHeld(partition)) return false
+  if (progress === undefined || !isBlockedByTransaction(partition)) return false
   const { position, records, finished, lag } = progress
   if (records !== undefined) return records.waiting === 0 && finished + lag === lastStable
   if (position === lastStable) return true

@@ -85,8 +85,8 @@ export function lagTrend(observed: Observations): Finding | undefined {
   const behind = partitions.filter(isBehind)
   if (behind.length === 0 || sum(partitions, consumed) === 0) return undefined
   const [earlier, later] = [
-    sum(behind, each => troughs(each)[0]),
-    sum(behind, each => troughs(each)[1]),
+    sum(behind, each => lowestLagPerHalf(each)[0]),
+    sum(behind, each => lowestLagPerHalf(each)[1]),
   ]
   const { record } = nounsOf(observed)
   const subject = capitalized(subjectText(observed))
@@ -123,7 +123,7 @@ export function stuckText(partition: ObservedPartition, observed: Observations):
  * The lowest lag in each half of the observation window. Lag rises between commits, so the minimums
  * show the trend most reliably.
  */
-function troughs(partition: ObservedPartition): [number, number] {
+function lowestLagPerHalf(partition: ObservedPartition): [number, number] {
   const lags = progressOf(partition).map(({ lag }) => lag)
   const half = Math.ceil(lags.length / 2)
   return [Math.min(...lags.slice(0, half)), Math.min(...lags.slice(-half))]

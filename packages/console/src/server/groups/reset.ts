@@ -18,7 +18,7 @@ export async function previewReset(
   { topic, partitions, to }: ResetTarget,
   call: CallOptions,
 ): Promise<ResetPreview> {
-  const logs = await logsOf(admin, topic, partitions, call)
+  const logs = await offsetRangesOf(admin, topic, partitions, call)
   const request = { groupId: group.groupId, topic, partitions: logs.map(each => each.partition) }
   const targets =
     typeof to === 'object' && 'offset' in to
@@ -54,7 +54,7 @@ export async function applyReset(
     const message = `cannot reset the offsets of group ${groupId}: it has members; stop its consumers first`
     throw new ApiError('CONFLICT', message)
   }
-  const logs = await logsOf(
+  const logs = await offsetRangesOf(
     admin,
     topic,
     partitions.map(({ partition }) => partition),
@@ -78,7 +78,7 @@ export async function applyReset(
  * Returns the start and end offsets of the `selected` partitions, in the order given. If `selected`
  * is undefined, returns those of all partitions.
  */
-async function logsOf(
+async function offsetRangesOf(
   admin: Admin,
   topic: string,
   selected: readonly number[] | undefined,

@@ -108,7 +108,7 @@ export class PartitionScan {
     const reached = batches.at(-1)?.nextOffset
     this.#fetchBytes = Math.max(this.#fetchBytes, partialBatchBytes)
     if (reached === undefined) {
-      if (problem !== undefined) this.giveUp(problem)
+      if (problem !== undefined) this.skipRest(problem)
       // If the leader's end offset is below the end of the range, shrink the range: the log was
       // truncated, or a new leader has not caught up yet.
       this.#end = Math.min(this.#end, endOffset < 0 ? this.#end : endOffset)
@@ -132,7 +132,7 @@ export class PartitionScan {
   }
 
   /** Skips the rest of the partition, with a warning. */
-  giveUp(reason: string): void {
+  skipRest(reason: string): void {
     this.#options.warn(`partition ${this.partition} was skipped: ${reason}`)
     this.leftOut = this.#end - this.#start
     this.#start = this.#end

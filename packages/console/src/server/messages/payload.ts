@@ -43,7 +43,7 @@ export class Decoded {
     const isTooLarge = this.#requested !== 'text' && this.bytes.length > maxParsedBytes
     return {
       format,
-      text: cut(text, maxChars),
+      text: truncate(text, maxChars),
       sizeBytes: this.bytes.length,
       isTruncated: text.length > maxChars,
       ...(!isAsRequested && {
@@ -98,7 +98,7 @@ function attempt<T>(parse: () => T): T | undefined {
 }
 
 /** Truncates `text` to at most `maxChars` characters, without splitting a surrogate pair. */
-export function cut(text: string, maxChars: number): string {
+export function truncate(text: string, maxChars: number): string {
   if (text.length <= maxChars) return text
   const last = text.charCodeAt(maxChars - 1)
   return text.slice(0, last >= 0xd800 && last <= 0xdbff ? maxChars - 1 : maxChars)
@@ -110,7 +110,7 @@ export function encode({ format, text }: PayloadInput, name: string): Uint8Array
   if (format === 'hex') {
     const digits = text.replaceAll(/\s/g, '')
     if (digits.length % 2 === 0 && !/[^\da-f]/i.test(digits)) return Buffer.from(digits, 'hex')
-    const message = `${name} must be pairs of hex digits, got '${cut(text, 100)}'`
+    const message = `${name} must be pairs of hex digits, got '${truncate(text, 100)}'`
     throw new ApiError('INVALID_REQUEST', message)
   }
   try {

@@ -4,7 +4,7 @@ import type { OffsetSpec } from '@klamm/client'
 import type { TopicInfo } from '@klamm/client/internal'
 import type { RequestContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
-import { rethrowUnlessOfPartition } from './search.ts'
+import { rethrowUnlessPartitionError } from './search.ts'
 
 export interface Range {
   readonly partition: number
@@ -55,7 +55,7 @@ export async function rangesOf(
   const ranges = led.flatMap(({ partition }, i): Range[] => {
     const error = starts[i]?.error ?? ends[i]?.error
     if (error !== undefined) {
-      rethrowUnlessOfPartition(error)
+      rethrowUnlessPartitionError(error)
       warnings.push(`partition ${partition} was skipped: ${error.message}`)
       return []
     }

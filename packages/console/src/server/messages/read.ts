@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto'
 import type { StoredRecord } from '@klamm/protocol'
 import type { Messages } from '../../api/messages.ts'
 import type { RequestContext } from '../context.ts'
-import { ApiError, isDenied, unlessKafkaError } from '../errors.ts'
+import { ApiError, ignoreKafkaError, isDenied } from '../errors.ts'
 import { searchBytes, searchMs, tailBytes } from '../limits.ts'
 import { topicOf } from '../topics.ts'
 import { fetcherOf } from './fetch.ts'
@@ -163,7 +163,7 @@ function searchOf(
     fetchAll: fetcherOf(context, !query.uncommitted),
     async startOf(partition) {
       const earliest = [{ topic, partition, at: 'earliest' } as const]
-      return (await admin.listOffsets(earliest, call).catch(unlessKafkaError))?.[0]?.offset
+      return (await admin.listOffsets(earliest, call).catch(ignoreKafkaError))?.[0]?.offset
     },
   }
 }

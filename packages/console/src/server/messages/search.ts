@@ -5,7 +5,7 @@ import type { Clock } from '@klamm/base/env'
 import type { KafkaError } from '@klamm/client'
 import type { StoredRecord } from '@klamm/protocol'
 import type { Messages, Scanned } from '../../api/messages.ts'
-import { isDenied, unlessKafkaError } from '../errors.ts'
+import { ignoreKafkaError, isDenied } from '../errors.ts'
 import type { FetchAll } from './fetch.ts'
 import { PartitionScan, type Remainder, type ScanOptions } from './partition-scan.ts'
 
@@ -116,12 +116,12 @@ async function refill(
   const results = (await fetchAll(fetches)).map(async ({ key, value, error }) => {
     const { scan, partition, offset } = key
     if (error === undefined) return scan.receive(value)
-    rethrowUnlessOfPartition(error)
+    rethrowUnlessPartitionError(error)
     // OFFSET_OUT_OF_RANGE can mean that retention has deleted records since the search started. In
     // that case, continue at the new log start offset.
     const start = error.code === 'OFFSET_OUT_OF_RANGE' ? await startOf(partition) : undefined
     if (start !== undefined && start > offset) return scan.skipTo(start)
-    scan.giveUp(error.message)
+    scan.skipRest(error.message)
   })
   await Promise.all(results)
 }
@@ -130,7 +130,7 @@ async function refill(
  * Rethrows `error` unless it affects only one partition. Such an error is not thrown, so that the
  * other partitions can still be read.
  */
-export function rethrowUnlessOfPartition(error: KafkaError): void {
+export function rethrowUnlessPartitionError(error: KafkaError): void {
   if (isDenied(error) || error.code === 'UNKNOWN_TOPIC_OR_PARTITION') throw error
-  unlessKafkaError(error)
+  ignoreKafkaError(error)
 }

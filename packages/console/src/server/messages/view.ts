@@ -4,7 +4,7 @@
 import type { StoredRecord } from '@klamm/protocol'
 import { z } from 'zod'
 import type { Filter, Format, Message } from '../../api/messages.ts'
-import { cut, Decoded } from './payload.ts'
+import { Decoded, truncate } from './payload.ts'
 
 export const maxFilterChars = 256
 
@@ -42,8 +42,8 @@ export interface View {
 type Condition = NonNullable<View['filters']>[number]
 
 /** How much of a record is shown, in characters. */
-export const inList = { payloadChars: 4_096, headerChars: 256 }
-export const inFull = { payloadChars: 1024 * 1024, headerChars: 16_384 }
+export const listCharLimits = { payloadChars: 4_096, headerChars: 256 }
+export const detailCharLimits = { payloadChars: 1024 * 1024, headerChars: 16_384 }
 
 const maxHeaders = 100
 
@@ -119,7 +119,7 @@ export function messageOf(
   partition: number,
   { offset, timestamp, key, value, headers }: StoredRecord,
   view: View,
-  { payloadChars, headerChars } = inList,
+  { payloadChars, headerChars } = listCharLimits,
 ): Message {
   const shown = (bytes: Uint8Array | null, format: Format | 'auto', maxChars: number) =>
     bytes && new Decoded(bytes, format).payload(maxChars)
@@ -130,7 +130,10 @@ export function messageOf(
     key: shown(key, view.keyFormat, payloadChars),
     value: shown(value, view.valueFormat, payloadChars),
     headers: headers.slice(0, maxHeaders).map(header => {
-      return { name: cut(header.key, headerChars), value: shown(header.value, 'auto', headerChars) }
+      return {
+        name: truncate(header.key, headerChars),
+        value: shown(header.value, 'auto', headerChars),
+      }
     }),
     headerCount: headers.length,
   }

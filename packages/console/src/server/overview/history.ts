@@ -23,7 +23,7 @@ const maxIntervalMs = 30_000
  * The target fraction of time spent sampling. On a large cluster, where a sample takes longer, the
  * sampling interval grows to stay within this fraction.
  */
-const busyShare = 0.05
+const targetSamplingFraction = 0.05
 
 export class History {
   readonly #source: Source
@@ -57,7 +57,7 @@ export class History {
       const tookMs = clock.monotonicMs() - startMs
       const costMs = tookMs < minIntervalMs ? Math.min(tookMs, previousMs) : previousMs
       previousMs = tookMs < minIntervalMs ? tookMs : previousMs
-      const wantedMs = Math.min(maxIntervalMs, Math.round(costMs / busyShare))
+      const wantedMs = Math.min(maxIntervalMs, Math.round(costMs / targetSamplingFraction))
       this.#intervalMs = Math.max(minIntervalMs, wantedMs)
       await clock.sleep(this.#intervalMs, signal).catch(() => undefined)
     }

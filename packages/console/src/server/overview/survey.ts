@@ -11,7 +11,7 @@ import {
   type MetadataResponse,
 } from '@klamm/protocol'
 import type { UserContext } from '../context.ts'
-import { unlessKafkaError } from '../errors.ts'
+import { ignoreKafkaError } from '../errors.ts'
 import { callTimeoutMs, optionalTimeoutMs } from '../limits.ts'
 import { logDirsOf } from '../topics.ts'
 
@@ -71,7 +71,7 @@ export function surveyOf(user: UserContext): Promise<Survey> {
       known.brokers = found.brokers
       return found
     } catch (error) {
-      unlessKafkaError(error)
+      ignoreKafkaError(error)
       const brokers = known.brokers.map(each => ({
         ...each,
         roundTripMs: undefined,
@@ -88,7 +88,7 @@ async function survey(user: UserContext): Promise<Survey> {
   // The timeout exceeds the two seconds after which the client detects a hung broker, so that the
   // retry below goes to a different broker.
   const anyBroker = () => requestMetadata(user, 'any', [], optionalTimeoutMs + 200)
-  const first = (await anyBroker().catch(unlessKafkaError)) ?? (await anyBroker())
+  const first = (await anyBroker().catch(ignoreKafkaError)) ?? (await anyBroker())
   core.brokers.learn(first.brokers.map(({ nodeId, ...rest }) => ({ id: nodeId, ...rest })))
   const all = await Promise.all(first.brokers.map(({ nodeId }) => probe(user, nodeId)))
   const probes = all.filter(each => each !== undefined)
@@ -150,7 +150,7 @@ async function probe(user: UserContext, brokerId: number): Promise<Probe | undef
     return { brokerId, roundTripMs, brokers, disk: await diskOf(user, brokerId) }
   } catch (error) {
     if (KafkaError.is(error) && error.code === 'ERR_UNSUPPORTED_VERSION') throw error
-    return unlessKafkaError(error)
+    return ignoreKafkaError(error)
   }
 }
 
@@ -177,7 +177,7 @@ async function controllerOf({ core }: UserContext, via: number): Promise<Survey[
     const quorum = response.topics[0]?.partitions[0]
     return quorum?.errorCode === 0 && quorum.leaderId >= 0 ? quorum.leaderId : 'none'
   } catch (error) {
-    unlessKafkaError(error)
+    ignoreKafkaError(error)
     return (error as KafkaError).code === 'ERR_REQUEST_TIMEOUT' ? 'none' : 'unknown'
   }
 }
@@ -193,7 +193,7 @@ async function withMinInSync(
     .map(({ name }) => ({ type: 'topic', name, configNames }) as const)
   if (resources.length === 0) return topics
   const options = { timeoutMs: optionalTimeoutMs, failures: 'return' } as const
-  const results = await admin.describeConfigs({ resources }, options).catch(unlessKafkaError)
+  const results = await admin.describeConfigs({ resources }, options).catch(ignoreKafkaError)
   const minimums = new Map(
     results?.map(({ key, value }) => [key.name, value?.configs.get('min.insync.replicas')?.value]),
   )

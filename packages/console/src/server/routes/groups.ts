@@ -88,7 +88,7 @@ export const groupRoutes = new Hono<ConsoleEnv>()
     } satisfies GroupDetail)
   })
   .get('/group/members', async c => {
-    const group = await existing(c.var.context, queryOf(c, z.object({ groupId })).groupId)
+    const group = await requireGroup(c.var.context, queryOf(c, z.object({ groupId })).groupId)
     const page = pageOf(c, group.members.map(memberOf), {
       search: ({ memberId, clientId, host }) => `${memberId}\n${clientId}\n${host}`,
       sort: {
@@ -130,7 +130,7 @@ export const groupRoutes = new Hono<ConsoleEnv>()
     const number = (): number => checked(integerParameter(0), value, 'value')
     const target: ResetTarget['to'] =
       to === 'time' ? { time: number() } : to === 'offset' ? { offset: number() } : to
-    const group = await existing(context, groupId)
+    const group = await requireGroup(context, groupId)
     return c.json(
       await previewReset(context.admin, group, { ...selection, to: target }, context.call),
     )
@@ -140,7 +140,7 @@ export const groupRoutes = new Hono<ConsoleEnv>()
     const { groupId, topic, partitions } = await bodyOf(c, resetBody)
     await applyReset(
       context.admin,
-      await existing(context, groupId),
+      await requireGroup(context, groupId),
       topic,
       partitions,
       context.call,
@@ -200,7 +200,7 @@ async function listGroups(c: Context<ConsoleEnv>): Promise<Page<GroupSummary>> {
   )
 }
 
-async function existing({ admin, call }: RequestContext, groupId: string): Promise<AnyGroup> {
+async function requireGroup({ admin, call }: RequestContext, groupId: string): Promise<AnyGroup> {
   const group = await findGroup(admin, groupId, call)
   if (group !== undefined) return group
   throw new KafkaError('GROUP_ID_NOT_FOUND', `there is no group ${groupId}`)
@@ -209,7 +209,7 @@ async function existing({ admin, call }: RequestContext, groupId: string): Promi
 async function readGroup(c: Context<ConsoleEnv>) {
   const { context } = c.var
   const { admin, call } = context
-  const group = await existing(context, queryOf(c, z.object({ groupId })).groupId)
+  const group = await requireGroup(context, queryOf(c, z.object({ groupId })).groupId)
   const positions = await fetchPositions(admin, group, call)
   return { group, positions, lags: await lagReader(admin, positions, call) }
 }

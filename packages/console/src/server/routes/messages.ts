@@ -11,7 +11,7 @@ import { maxSearches, maxTails, tailMs } from '../limits.ts'
 import { eventStream } from '../messages/event-stream.ts'
 import { encode } from '../messages/payload.ts'
 import { readPage, readRecord, readTail } from '../messages/read.ts'
-import { filtersSchema, inFull, maxFilterChars, messageOf } from '../messages/view.ts'
+import { detailCharLimits, filtersSchema, maxFilterChars, messageOf } from '../messages/view.ts'
 import { topicOf } from '../topics.ts'
 
 const formats = ['json', 'text', 'msgpack', 'hex'] as const
@@ -88,7 +88,7 @@ export function messageRoutes(log: Logger) {
     .get('/topics/:topic/messages/:partition/:offset', async c => {
       const view = queryOf(c, formatQuery)
       const { partition, record } = await recordAt(c)
-      return c.json(messageOf(partition, record, view, inFull))
+      return c.json(messageOf(partition, record, view, detailCharLimits))
     })
     .get('/topics/:topic/messages/:partition/:offset/:part{(?:key|value)}', async c => {
       const { topic, partition, offset, record } = await recordAt(c)

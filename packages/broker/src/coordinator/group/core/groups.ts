@@ -12,6 +12,7 @@ import { describedConsumerGroup } from './consumer/handle.ts'
 import { failedHeartbeat, type PatternRequest } from './consumer/types.ts'
 import { validateHeartbeat } from './consumer/validate.ts'
 import type { GroupContext } from './context.ts'
+import { describedGroup, filterOf } from './descriptions.ts'
 import { Effects, emptyOutcome, type GroupChange, type GroupOutcome } from './effects.ts'
 import { GroupTable } from './group-table.ts'
 import type { GroupHandle } from './handle.ts'
@@ -21,7 +22,6 @@ import type { GroupOperation, RequestOperation, TimerOperation } from './operati
 import type { GroupMetadataRecord, GroupRecord } from './records.ts'
 import { decideShareRequest } from './share/requests.ts'
 import type { GroupConfig } from './types.ts'
-import { describedGroup, filterOf } from './views.ts'
 
 type Operation<Kind extends GroupOperation['kind']> = Extract<
   GroupOperation,

@@ -78,13 +78,14 @@ export class Offsets {
     this.#sequence += 1
     this.#set(cell, record.kind === 'offsetCommit' ? record.value : undefined, this.#sequence)
     if (record.kind === 'offsetCommit') return
-    for (const producerId of [...(cell.open?.keys() ?? [])]) this.#close(cell, producerId)
+    for (const producerId of [...(cell.open?.keys() ?? [])])
+      this.#removeOpenOffset(cell, producerId)
   }
 
   /** Holds the record until its producer's transaction marker is appended. */
   replayTransactional(record: OffsetCommitRecord, producerId: number): void {
     const cell = this.#cell(record)
-    this.#close(cell, producerId)
+    this.#removeOpenOffset(cell, producerId)
     this.#sequence += 1
     cell.open ??= new Map()
     cell.open.set(producerId, { record, sequence: this.#sequence })
@@ -99,7 +100,7 @@ export class Offsets {
   replayMarker(producerId: number, isCommit: boolean): void {
     const effective: OffsetCommitRecord[] = []
     for (const cell of [...(this.#transactions.get(producerId) ?? [])]) {
-      const open = this.#close(cell, producerId)
+      const open = this.#removeOpenOffset(cell, producerId)
       if (open === undefined) continue
       if (isCommit && open.sequence > cell.sequence) {
         this.#set(cell, open.record.value, open.sequence)
@@ -237,7 +238,7 @@ export class Offsets {
   }
 
   /** Removes and returns the offset that the producer's open transaction has in `cell`. */
-  #close(cell: Cell, producerId: number): OpenOffset | undefined {
+  #removeOpenOffset(cell: Cell, producerId: number): OpenOffset | undefined {
     const open = cell.open?.get(producerId)
     if (open === undefined) return undefined
     cell.open?.delete(producerId)

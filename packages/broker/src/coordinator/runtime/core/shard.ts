@@ -88,7 +88,7 @@ export interface AnyOperation {
  * shard's partition.
  *
  * To run an operation, `ShardDriver` synchronously calls `decide`, appends the returned records,
- * calls `appended` (or `refused` if the append failed), then `takeAnswers` and
+ * calls `appended` (or `appendFailed` if the append failed), then `takeAnswers` and
  * `takeRequests`. When the high watermark advances, it calls `committed`, then
  * `takeAnswers` and `takeRequests` again.
  *
@@ -188,7 +188,7 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
     } else {
       this.#release(outcome)
     }
-    this.#carryOut(outcome)
+    this.#applyChangesAndTimers(outcome)
   }
 
   /**
@@ -208,7 +208,7 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
    * Handles a failed append, which changes no state. If a request caused the operation, the request
    * fails with `error`; if a timer did, the operation is retried later.
    */
-  refused(
+  appendFailed(
     operation: Operation,
     error: ErrorName,
     timer: DueTimer<Operation> | undefined,
@@ -287,7 +287,7 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
       outcome.records.length === 0,
       'only decide() may return records to append, but another state machine method returned some',
     )
-    this.#carryOut(outcome)
+    this.#applyChangesAndTimers(outcome)
     this.#release(outcome)
   }
 
@@ -300,7 +300,7 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
   }
 
   /** Applies the in-memory changes and the timer changes of an `Outcome`. */
-  #carryOut({ changes, timers }: Outcome<Operation, Entry, Change, Request>): void {
+  #applyChangesAndTimers({ changes, timers }: Outcome<Operation, Entry, Change, Request>): void {
     for (const change of changes) this.#machine.apply(change)
     for (const { key, deadlineMs, operation } of timers) {
       if (deadlineMs === undefined || operation === undefined) this.#timers.cancel(key)

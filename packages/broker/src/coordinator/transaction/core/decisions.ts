@@ -58,7 +58,7 @@ export const decisions = {
     if (timeoutMs <= 0 || timeoutMs > context.config.maxTimeoutMs) {
       return { kind: 'invalid', error: 'INVALID_TRANSACTION_TIMEOUT' }
     }
-    if (known === undefined) return created(request, context)
+    if (known === undefined) return initNewTransactionalId(request, context)
     const isRetry = expected !== undefined && isSameProducer(expected, known.previous)
     if (expected !== undefined && !isRetry) {
       const error = decisions.problemWithProducer(known, expected, context.config)
@@ -100,7 +100,8 @@ export const decisions = {
     context: DecisionContext,
   ): Decision {
     if (known === undefined) return reject('INVALID_PRODUCER_ID_MAPPING')
-    if (isSameProducer(request, known.previous)) return endedBefore(known, request, context)
+    if (isSameProducer(request, known.previous))
+      return endWithPreviousEpoch(known, request, context)
     const error = decisions.problemWithProducer(known, request, context.config)
     if (error !== undefined) return reject(error)
     const { isCommit } = request
@@ -139,7 +140,10 @@ export const decisions = {
  * the request. Those fields cannot be used to detect a retry, because some clients send id 0 and
  * epoch 0 from every instance.
  */
-function created({ transactionalId, timeoutMs }: InitRequest, context: DecisionContext): Decision {
+function initNewTransactionalId(
+  { transactionalId, timeoutMs }: InitRequest,
+  context: DecisionContext,
+): Decision {
   const { unusedProducerId, usedBytes, wallMs } = context
   if (usedBytes + idBytes(transactionalId) > maxTransactionsBytes.newIds) return outOfMemory
   if (unusedProducerId === undefined) return needsProducerId
@@ -158,7 +162,7 @@ function created({ transactionalId, timeoutMs }: InitRequest, context: DecisionC
 }
 
 /** Handles an EndTxn request whose producer epoch is the one from before the last epoch bump. */
-function endedBefore(
+function endWithPreviousEpoch(
   known: Transaction,
   { isCommit, version }: EndRequest,
   context: DecisionContext,

@@ -82,7 +82,7 @@ export class FetchPartition {
   #seekEpoch = 0
   #batches: FetchedBatch[] = []
   #head = 0
-  #workBytes = 0
+  #takenBytes = 0
 
   constructor(topic: string, partition: number) {
     this.topic = topic
@@ -165,10 +165,10 @@ export class FetchPartition {
    * Returns the bytes freed.
    */
   evict(): number {
-    const droppedBytes = this.bufferedBytes - this.#workBytes
+    const droppedBytes = this.bufferedBytes - this.#takenBytes
     this.#batches = []
     this.#head = 0
-    this.bufferedBytes = this.#workBytes
+    this.bufferedBytes = this.#takenBytes
     if (this.hasPosition) this.#fetchFrom(this.takenOffset, -1)
     return droppedBytes
   }
@@ -196,14 +196,14 @@ export class FetchPartition {
     }
     this.isRecreated = false
     this.takenOffset = batch.nextOffset
-    this.#workBytes += batch.bytes?.length ?? 0
+    this.#takenBytes += batch.bytes?.length ?? 0
     return batch
   }
 
   /** Subtracts from `bufferedBytes` the size of all batches that `take` has returned so far. */
   release(): void {
-    this.bufferedBytes -= this.#workBytes
-    this.#workBytes = 0
+    this.bufferedBytes -= this.#takenBytes
+    this.#takenBytes = 0
     assert(this.bufferedBytes >= 0, 'bufferedBytes must not be negative', () => this.key)
   }
 
@@ -239,7 +239,7 @@ export class FetchPartition {
     this.#version += 1
     this.#batches = []
     this.#head = 0
-    this.#workBytes = 0
+    this.#takenBytes = 0
     this.bufferedBytes = 0
     this.inFlightFetchId = undefined
     this.caughtUpDuring = undefined

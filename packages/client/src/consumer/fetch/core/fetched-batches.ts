@@ -81,16 +81,16 @@ export function fetchedRecords(
  * this ratio the bytes are copied, because a batch may stay buffered for a long time and must not
  * keep a much larger response in memory.
  */
-const maxRetained = 4
+const maxRetainedRatio = 4
 
 /**
- * Returns the bytes in one contiguous array, whose underlying buffer is at most `maxRetained` times
- * as large as the bytes.
+ * Returns the bytes in one contiguous array, whose underlying buffer is at most `maxRetainedRatio`
+ * times as large as the bytes.
  */
 function ownBytes(chunks: readonly Uint8Array[]): Uint8Array {
   const only = chunks[0]
   if (only === undefined || chunks.length > 1) return concatBytes(chunks)
-  const isMostOfIt = only.byteLength * maxRetained >= only.buffer.byteLength
+  const isMostOfIt = only.byteLength * maxRetainedRatio >= only.buffer.byteLength
   return isMostOfIt ? only : new Uint8Array(only)
 }
 

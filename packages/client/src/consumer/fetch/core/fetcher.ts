@@ -205,7 +205,7 @@ export class Fetcher {
     broker.failed(nowMs)
     const topics = new Set<string>()
     for (const { partition } of plan.partitions.values()) {
-      this.#leaveReplica(plan, partition, nowMs)
+      this.#fallBackToLeader(plan, partition, nowMs)
       topics.add(partition.topic)
     }
     for (const topic of topics) this.#effects.push({ kind: 'refresh', topic })
@@ -356,7 +356,7 @@ export class Fetcher {
     nowMs: number,
   ): void {
     const { topic } = partition
-    const isFromReplica = this.#leaveReplica(plan, partition, nowMs)
+    const isFromReplica = this.#fallBackToLeader(plan, partition, nowMs)
     const { leaderId, leaderEpoch } = data.currentLeader
     if (leaderId >= 0) {
       const at = partition.partition
@@ -387,7 +387,7 @@ export class Fetcher {
    * gone to a read replica. If so, no read replica is used for a while, since the leader would
    * probably name the same replica again.
    */
-  #leaveReplica({ brokerId }: FetchPlan, partition: FetchPartition, nowMs: number): boolean {
+  #fallBackToLeader({ brokerId }: FetchPlan, partition: FetchPartition, nowMs: number): boolean {
     const isFromReplica = partition.readReplicaId === brokerId
     partition.readReplicaId = -1
     if (isFromReplica) partition.leaderOnlyUntilMs = nowMs + this.#options.readReplicaMs

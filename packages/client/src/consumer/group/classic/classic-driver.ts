@@ -14,7 +14,12 @@ import { AssignedTopicsWatcher } from './assigned-topics-watcher.ts'
 import { ClassicRequests } from './classic-requests.ts'
 import { ClassicMembership } from './core/classic-membership.ts'
 import type { ClassicEffect } from './core/effects.ts'
-import { assignGroup, countTopics, type Ownership, subscriptionFor } from './leader.ts'
+import {
+  assignGroup,
+  type Ownership,
+  subscribedPartitionCounts,
+  subscriptionFor,
+} from './leader.ts'
 
 type Effect<K extends ClassicEffect['kind']> = Extract<ClassicEffect, { kind: K }>
 
@@ -161,7 +166,7 @@ export class ClassicDriver extends GroupDriver<ClassicEffect> {
    * earlier, by this member or by a previous member with the same group instance id.
    */
   async #watchTopics({ members }: Effect<'watchTopics'>, signal: AbortSignal): Promise<void> {
-    const counts = await countTopics(this.core, members, signal)
+    const counts = await subscribedPartitionCounts(this.core, members, signal)
     this.#topicsWatcher.watch(counts)
     if (!isCooperative(this.#options.assignors)) return
     await this.#ensureSecondRound(signal, async () => {

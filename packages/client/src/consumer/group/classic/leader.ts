@@ -35,7 +35,7 @@ export interface PatientAssignor extends Omit<Assignor, 'assign'> {
 
 export interface Assigned {
   readonly assignments: readonly MemberAssignment[]
-  /** The partition counts that the assignment is based on; see `countTopics`. */
+  /** The partition counts that the assignment is based on; see `subscribedPartitionCounts`. */
   readonly partitionCounts: ReadonlyMap<string, number>
   /**
    * Whether a second rebalance is needed, because some partitions stay unassigned until their
@@ -80,7 +80,7 @@ export async function assignGroup(
 /**
  * Returns the partition count of every topic that a member subscribes to; 0 if it does not exist.
  */
-export function countTopics(
+export function subscribedPartitionCounts(
   core: ClientCore,
   joined: readonly JoinedMember[],
   signal: AbortSignal,

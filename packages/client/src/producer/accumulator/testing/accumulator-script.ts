@@ -100,7 +100,7 @@ function run(command: ScriptCommand, state: State): string[] {
     case 'lost':
       return lost(command, state)
     case 'renewed':
-      state.accumulator.queue('t', command.number('p', 0)).renewed()
+      state.accumulator.queue('t', command.number('p', 0)).onTopicRecreated()
       return []
     case 'unwanted': {
       const gone = command.list('records')

@@ -7,7 +7,7 @@ import { memberTimersBytes } from '../group-bytes.ts'
 import type { GroupMetadataRecord } from '../records.ts'
 import { idBytes, type Member, memberBytes } from './member.ts'
 import { commonProtocols, selectProtocol } from './select-protocol.ts'
-import { type GroupState, mayFollow } from './state.ts'
+import { type GroupState, isValidTransition } from './state.ts'
 
 /** The initial rebalance delay, during which a new group waits for more members (KIP-134). */
 export interface InitialDelay {
@@ -287,7 +287,7 @@ export class ClassicGroup {
   }
 
   transition(to: GroupState, wallMs: number): void {
-    assert(mayFollow(this.#state, to), 'invalid group state transition', () => {
+    assert(isValidTransition(this.#state, to), 'invalid group state transition', () => {
       return `${this.groupId}: ${this.#state} to ${to}`
     })
     this.#state = to

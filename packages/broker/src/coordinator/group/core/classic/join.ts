@@ -18,8 +18,8 @@ import {
   withRequest,
 } from './member.ts'
 import {
-  answerWaiting,
   failedJoin,
+  failParkedRequests,
   joinedMembers,
   joinReply,
   maybeCompleteJoin,
@@ -164,7 +164,7 @@ function awaitJoin(
   effects: Effects,
 ): void {
   // Fail the member's earlier parked request, which would otherwise never get a response.
-  answerWaiting(member, 'REBALANCE_IN_PROGRESS', effects)
+  failParkedRequests(member, 'REBALANCE_IN_PROGRESS', effects)
   const updated = withRequest(member, request)
   group.update({ ...updated, awaitingJoin: replyTo, awaitingSync: undefined })
 }
@@ -181,7 +181,7 @@ function rejoinStatic(
 ): void {
   const { request, newMemberId, replyTo } = operation
   const { groupId, leaderId: oldLeaderId } = group
-  answerWaiting(old, 'FENCED_INSTANCE_ID', effects)
+  failParkedRequests(old, 'FENCED_INSTANCE_ID', effects)
   effects.endSession(groupId, old.memberId)
   const replaced = group.replaceStatic(old, newMemberId)
   const member = {

@@ -87,13 +87,13 @@ export function sessionExpired(group: ClassicGroup, memberId: string, effects: E
 /** Removes a member and fails its parked requests. The caller must trigger the rebalance. */
 export function removeMember(group: ClassicGroup, memberId: string, effects: Effects): void {
   const member = group.member(memberId)
-  if (member !== undefined) answerWaiting(member, 'UNKNOWN_MEMBER_ID', effects)
+  if (member !== undefined) failParkedRequests(member, 'UNKNOWN_MEMBER_ID', effects)
   effects.endSession(group.groupId, memberId)
   group.remove(memberId)
 }
 
 /** Fails the member's parked JoinGroup or SyncGroup request. */
-export function answerWaiting(member: Member, error: ErrorName, effects: Effects): void {
+export function failParkedRequests(member: Member, error: ErrorName, effects: Effects): void {
   if (member.awaitingJoin !== undefined) {
     const memberId = error === 'UNKNOWN_MEMBER_ID' ? '' : member.memberId
     effects.answer(member.awaitingJoin, failedJoin(error, memberId))

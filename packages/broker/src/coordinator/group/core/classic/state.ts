@@ -28,7 +28,7 @@ export const groupStateNames = {
 
 export type GroupStateName = (typeof groupStateNames)[GroupState]
 
-export function mayFollow(from: GroupState, to: GroupState): boolean {
+export function isValidTransition(from: GroupState, to: GroupState): boolean {
   const next: readonly GroupState[] = transitions[from]
   return next.includes(to)
 }

@@ -42,10 +42,10 @@ export function consumerHeartbeat(
   operation: ConsumerHeartbeatOperation,
 ): ConsumerHeartbeatReply {
   const { request } = operation
-  return request.memberEpoch < joinEpoch ? leave(draft, request) : stay(draft, operation)
+  return request.memberEpoch < joinEpoch ? leave(draft, request) : joinOrRenew(draft, operation)
 }
 
-function stay(
+function joinOrRenew(
   draft: Draft,
   { request, availableBytes }: ConsumerHeartbeatOperation,
 ): ConsumerHeartbeatReply {

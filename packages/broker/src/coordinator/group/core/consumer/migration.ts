@@ -5,7 +5,7 @@
 import { loadGroup } from '../classic/departures.ts'
 import { ClassicGroup } from '../classic/group.ts'
 import { type Member, metadataOf, noBytes } from '../classic/member.ts'
-import { answerWaiting } from '../classic/rebalance.ts'
+import { failParkedRequests } from '../classic/rebalance.ts'
 import { commonProtocols } from '../classic/select-protocol.ts'
 import type { Effects } from '../effects.ts'
 import type { GroupMetadataMember, GroupMetadataRecord } from '../records.ts'
@@ -61,7 +61,7 @@ export function upgrade(draft: Draft, classic: ClassicGroup): Failure | undefine
   // may be incomplete.
   if (members.length > 0) advanceEpoch(draft)
   for (const member of classic.members.values()) {
-    answerWaiting(member, 'REBALANCE_IN_PROGRESS', effects)
+    failParkedRequests(member, 'REBALANCE_IN_PROGRESS', effects)
   }
   effects.stopJoinTimer(group.groupId)
   effects.stopSyncTimer(group.groupId)

@@ -15,7 +15,7 @@ import type { DescribedShareGroup, ShareHeartbeatReply } from './types.ts'
  * The result of looking up a share group by id. `other` means that the id belongs to a group of
  * another type, or has committed offsets.
  */
-type Found = ShareGroup | 'other' | undefined
+type ShareGroupLookup = ShareGroup | 'other' | undefined
 
 /** Not a retriable error: share groups do not expire, so waiting may never help. */
 const tooManyGroups: Failure = {
@@ -26,7 +26,7 @@ const tooManyGroups: Failure = {
 }
 
 export function decideShareRequest(
-  found: Found,
+  found: ShareGroupLookup,
   operation: ShareOperation,
   effects: Effects,
 ): void {
@@ -53,7 +53,7 @@ export function decideShareRequest(
 }
 
 function heartbeat(
-  found: Found,
+  found: ShareGroupLookup,
   operation: ShareHeartbeatOperation,
   effects: Effects,
 ): ShareHeartbeatReply {
@@ -69,7 +69,7 @@ function heartbeat(
   return shareHeartbeat(found ?? new ShareGroup(groupId), operation, effects)
 }
 
-function described(group: Found, groupId: string): DescribedShareGroup {
+function described(group: ShareGroupLookup, groupId: string): DescribedShareGroup {
   if (!(group instanceof ShareGroup)) return { failure: notFound(group, groupId) }
   const members = [...group.members].map(([memberId, { rackId, clientId, clientHost, topics }]) => {
     const assignment = group.assignmentOf(memberId)
@@ -79,7 +79,7 @@ function described(group: Found, groupId: string): DescribedShareGroup {
 }
 
 function whenEmpty(
-  found: Found,
+  found: ShareGroupLookup,
   { request: { groupId, action }, isFull }: Extract<ShareOperation, { kind: 'emptyShareGroup' }>,
   effects: Effects,
 ): Failure | undefined {

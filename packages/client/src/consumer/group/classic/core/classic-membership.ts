@@ -19,7 +19,7 @@ import { type ClassicState, isFinal, isInGroup, isSettled } from './state.ts'
  * After this many LeaveGroup requests without a response, the member stops retrying. The
  * coordinator then removes the member when its session times out.
  */
-const maxLostLeaves = 2
+const maxUnansweredLeaveRequests = 2
 
 /** The member fails if it gets this many UNKNOWN_SERVER_ERRORs before it becomes stable. */
 const maxUnknownErrors = 5
@@ -43,7 +43,7 @@ export class ClassicMembership {
   /** When to send the next JoinGroup; undefined while one is in flight. */
   #joinAtMs: number | undefined
   #revoking: Partitions = noPartitions
-  #lostLeaves = 0
+  #unansweredLeaveRequests = 0
   #unknownErrors = 0
   #token = 0
   #effects: ClassicEffect[] = []
@@ -91,7 +91,7 @@ export class ClassicMembership {
   /** When to call `tick` next; undefined if nothing is scheduled. */
   nextDeadlineMs(): number | undefined {
     const joinAtMs = this.#joinAtMs
-    const aliveAtMs = this.#heartbeats.nextDeadlineMs(this.#sendsHeartbeats, this.#ownsSomething)
+    const aliveAtMs = this.#heartbeats.nextDeadlineMs(this.#sendsHeartbeats, this.#ownsPartitions)
     if (joinAtMs === undefined) return aliveAtMs
     return aliveAtMs === undefined ? joinAtMs : Math.min(joinAtMs, aliveAtMs)
   }
@@ -121,7 +121,8 @@ export class ClassicMembership {
       const lateMs = heartbeats.takeStall(nowMs)
       if (lateMs !== undefined) this.#effects.push({ kind: 'stalled', lateMs })
     }
-    if (this.#ownsSomething && heartbeats.takeExpiry(nowMs)) this.#effects.push({ kind: 'suspend' })
+    if (this.#ownsPartitions && heartbeats.takeExpiry(nowMs))
+      this.#effects.push({ kind: 'suspend' })
     if (this.#sendsHeartbeats && heartbeats.isHeartbeatDue(nowMs)) {
       const { memberId, generationId } = this
       const token = heartbeats.heartbeatSent(nowMs)
@@ -283,8 +284,11 @@ export class ClassicMembership {
   /** Returns true if leaving is finished; otherwise the driver may retry while time remains. */
   onLeaveResponse(token: number, error: GroupError): boolean {
     if (token !== this.#token || this.#state !== 'leaving') return true
-    if (error === 'LOST') this.#lostLeaves += 1
-    const action = this.#lostLeaves >= maxLostLeaves ? 'fail' : actionFor('leave', error)
+    if (error === 'LOST') this.#unansweredLeaveRequests += 1
+    const action =
+      this.#unansweredLeaveRequests >= maxUnansweredLeaveRequests
+        ? 'fail'
+        : actionFor('leave', error)
     if (action === 'findCoordinator') this.#effects.push({ kind: 'forgetCoordinator' })
     if (action === 'findCoordinator' || action === 'retry') return false
     this.#state = 'left'
@@ -313,7 +317,7 @@ export class ClassicMembership {
     return this.#state !== 'joining' || !this.#partitions.isEmpty
   }
 
-  get #ownsSomething(): boolean {
+  get #ownsPartitions(): boolean {
     return !this.#partitions.isEmpty && isInGroup(this.#state)
   }
 

@@ -47,7 +47,7 @@ export const instanceIdWaitMs = 65_000
  * After this many leave requests without a response, the member stops retrying. The coordinator
  * then removes the member when its session times out.
  */
-const maxLostLeaves = 2
+const maxUnansweredLeaveRequests = 2
 
 /** The member fails after this many consecutive UNKNOWN_SERVER_ERRORs. */
 const maxUnknownErrors = 5
@@ -80,7 +80,7 @@ export class ConsumerMembership {
   #instanceIdDeadlineMs: number | undefined
   /** Whether the coordinator has accepted this member, which may therefore hold partitions. */
   #hasJoined = false
-  #lostLeaves = 0
+  #unansweredLeaveRequests = 0
   #unknownErrors = 0
   #effects: ConsumerEffect[] = []
 
@@ -247,8 +247,11 @@ export class ConsumerMembership {
 
   /** Returns true if leaving is finished; otherwise the driver may retry while time remains. */
   onLeaveResponse(error: GroupError): boolean {
-    if (error === 'LOST') this.#lostLeaves += 1
-    const action = this.#lostLeaves >= maxLostLeaves ? 'fail' : actionFor('leave', error)
+    if (error === 'LOST') this.#unansweredLeaveRequests += 1
+    const action =
+      this.#unansweredLeaveRequests >= maxUnansweredLeaveRequests
+        ? 'fail'
+        : actionFor('leave', error)
     if (action === 'findCoordinator') this.#effects.push({ kind: 'forgetCoordinator' })
     if (action === 'findCoordinator' || action === 'retry') return false
     this.#state = 'left'
@@ -329,7 +332,8 @@ export class ConsumerMembership {
     this.#due.full = true
     this.#unknownErrors = error === 'UNKNOWN_SERVER_ERROR' ? this.#unknownErrors + 1 : 0
     const action = actionFor(this.#isMember ? 'consumerHeartbeat' : 'consumerJoin', error)
-    const isExhausted = this.#unknownErrors >= maxUnknownErrors || this.#isTaken(error, nowMs)
+    const isExhausted =
+      this.#unknownErrors >= maxUnknownErrors || this.#hasInstanceIdWaitExpired(error, nowMs)
     if (action === 'fail' || isExhausted) {
       const during = this.#isMember ? 'heartbeat' : 'join'
       this.#loseMembership()
@@ -352,7 +356,7 @@ export class ConsumerMembership {
    * Whether another member has held this member's instance id for `instanceIdWaitMs`. A crashed
    * consumer's session would have expired by then, so the other member must be running.
    */
-  #isTaken(error: GroupError, nowMs: number): boolean {
+  #hasInstanceIdWaitExpired(error: GroupError, nowMs: number): boolean {
     if (error !== 'UNRELEASED_INSTANCE_ID') return false
     if (this.#instanceIdDeadlineMs === undefined) this.#effects.push({ kind: 'instanceIdInUse' })
     this.#instanceIdDeadlineMs ??= nowMs + instanceIdWaitMs

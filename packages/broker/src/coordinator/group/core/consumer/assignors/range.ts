@@ -33,7 +33,7 @@ export function assignRanges(subscribers: readonly Subscriber[]): Map<string, Pa
   return result
 }
 
-interface Share {
+interface MemberPartitions {
   readonly memberId: string
   readonly numbers: number[]
   quota: number
@@ -62,7 +62,7 @@ function previousOwners(cohorts: readonly Cohort[]): Map<string, Ranked[]> {
   return owners
 }
 
-type Family = readonly [SubscribedTopic, ...SubscribedTopic[]]
+type CoAssignedTopics = readonly [SubscribedTopic, ...SubscribedTopic[]]
 
 /**
  * The members that can receive a partition, in assignment order, each with the partition numbers
@@ -70,7 +70,7 @@ type Family = readonly [SubscribedTopic, ...SubscribedTopic[]]
  * N is the partition count. This limit avoids visiting all subscribers for every set of co-assigned
  * topics, which would take time proportional to members times topics.
  */
-function candidates(family: Family, owners: ReadonlyMap<string, readonly Ranked[]>) {
+function candidates(family: CoAssignedTopics, owners: ReadonlyMap<string, readonly Ranked[]>) {
   const [{ partitionCount, cohorts }] = family
   const found = new Map<Subscriber, Ranked & { readonly held: Iterable<number> }>()
   for (const { id } of family) {
@@ -92,16 +92,21 @@ function candidates(family: Family, owners: ReadonlyMap<string, readonly Ranked[
 }
 
 /** Splits the partition numbers among the subscribers, for one set of co-assigned topics. */
-function split(family: Family, owners: ReadonlyMap<string, readonly Ranked[]>): Share[] {
+function split(
+  family: CoAssignedTopics,
+  owners: ReadonlyMap<string, readonly Ranked[]>,
+): MemberPartitions[] {
   const [{ partitionCount }] = family
   const memberCount = subscriberCount(family[0])
   const quota = Math.floor(partitionCount / memberCount)
   const taken = new Set<number>()
-  const shares = candidates(family, owners).map(({ member: { memberId }, held }): Share => {
-    const numbers = [...held].filter(number => number < partitionCount && !taken.has(number))
-    for (const number of numbers) taken.add(number)
-    return { memberId, numbers: numbers.sort((a, b) => a - b), quota }
-  })
+  const shares = candidates(family, owners).map(
+    ({ member: { memberId }, held }): MemberPartitions => {
+      const numbers = [...held].filter(number => number < partitionCount && !taken.has(number))
+      for (const number of numbers) taken.add(number)
+      return { memberId, numbers: numbers.sort((a, b) => a - b), quota }
+    },
+  )
   // When the split is uneven, the extra partitions go first to members that would otherwise lose a
   // partition.
   const above = shares.filter(({ numbers }) => numbers.length > quota)

@@ -41,7 +41,7 @@ export function assignUniformly(
   const sorted = topics
     .map(topic => ({ topic, count: subscriberCount(topic) }))
     .sort((a, b) => a.count - b.count)
-  for (const { topic } of sorted) giveFree(topic, taken, pools)
+  for (const { topic } of sorted) assignUnassigned(topic, taken, pools)
   const budget = { left: comparisons }
   // Every move lowers the sum of the squared loads, so the loop terminates.
   while (balance(holders, pools, budget) > 0);
@@ -92,7 +92,7 @@ class Holder {
 class Pool {
   readonly topicIds: ReadonlySet<string>
   readonly holders: readonly Holder[]
-  /** Members by load. May contain outdated entries, which `poorest` discards. */
+  /** Members by load. May contain outdated entries, which `leastLoaded` discards. */
   readonly #byLoad = new Heap<{ readonly holder: Holder; readonly load: number }>()
 
   constructor({ topicIds, members }: Cohort) {
@@ -101,7 +101,7 @@ class Pool {
     for (const holder of this.holders) this.loadChanged(holder)
   }
 
-  get poorest(): Holder {
+  get leastLoaded(): Holder {
     for (;;) {
       const { holder, load } = present(
         this.#byLoad.peek(),
@@ -140,17 +140,21 @@ function keepPrevious(holders: readonly Holder[], topics: readonly Topic[]): Par
 }
 
 /** Assigns each unassigned partition to the subscriber with the fewest partitions. */
-function giveFree(topic: SubscribedTopic, taken: PartitionSet, pools: readonly Pool[]): void {
+function assignUnassigned(
+  topic: SubscribedTopic,
+  taken: PartitionSet,
+  pools: readonly Pool[],
+): void {
   if (taken.get(topic.id)?.size === topic.partitionCount) return
   const eligible = new Heap<Holder>()
-  const offer = ({ poorest }: Pool) => eligible.push(poorest.load, poorest)
+  const offer = ({ leastLoaded }: Pool) => eligible.push(leastLoaded.load, leastLoaded)
   for (const { index } of topic.cohorts)
     offer(present(pools[index], 'the assignor has no member list for one of the subscriptions'))
   for (let partition = 0; partition < topic.partitionCount; partition++) {
     if (has(taken, topic.id, partition)) continue
-    const poorest = present(eligible.pop(), 'no subscriber is available for a subscribed topic')
-    poorest.give(topic.id, partition)
-    offer(poorest.pool)
+    const leastLoaded = present(eligible.pop(), 'no subscriber is available for a subscribed topic')
+    leastLoaded.give(topic.id, partition)
+    offer(leastLoaded.pool)
   }
 }
 
@@ -164,7 +168,7 @@ function balance(holders: readonly Holder[], pools: readonly Pool[], budget: Bud
   for (let donor = donors.pop(); donor !== undefined && budget.left > 0; donor = donors.pop()) {
     budget.left -= pools.length - 1
     let best: { readonly recipient: Holder; readonly topicId: string } | undefined
-    for (const { poorest: recipient } of pools) {
+    for (const { leastLoaded: recipient } of pools) {
       if (recipient.load >= (best?.recipient.load ?? donor.load - 1)) continue
       if (budget.left <= 0) break
       const topicId = topicToMove(donor, recipient, budget)

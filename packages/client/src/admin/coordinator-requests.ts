@@ -4,8 +4,8 @@ import type { ApiSchema, RequestOf, ResponseOf } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import type { CoordinatorType } from '../metadata/coordinators.ts'
-import type { Deadline } from './call.ts'
-import { groupedBy, isOfItem, requestEach } from './results.ts'
+import { groupedBy, isItemError, requestEach } from './results.ts'
+import type { Deadline } from './retry-loop.ts'
 
 /** Sends each coordinator one request for its groups or transactional ids. */
 export async function requestCoordinators<T>(
@@ -22,7 +22,7 @@ export async function requestCoordinators<T>(
     try {
       coordinators.set(key, await core.coordinators.find(type, key, options))
     } catch (error) {
-      if (!isOfItem(error)) throw error
+      if (!isItemError(error)) throw error
       failed.set(key, error)
     }
   }

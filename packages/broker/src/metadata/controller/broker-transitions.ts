@@ -5,7 +5,7 @@ import { noLeader, type PartitionChangeRecord } from '../records/records.ts'
 import { changePartition, type PartitionTarget } from './partition-change.ts'
 import { type ControllerState, ElectionConfigs } from './state.ts'
 
-export interface BrokerMoves {
+export interface BrokerTransitions {
   /** Brokers that leave every ISR and lose their leaderships. */
   readonly leaving: ReadonlySet<number>
   /**
@@ -22,7 +22,7 @@ export interface BrokerMoves {
 /** Returns the change records for all affected partitions, in the order of the metadata image. */
 export function partitionChangesFor(
   state: ControllerState,
-  moves: BrokerMoves,
+  moves: BrokerTransitions,
 ): PartitionChangeRecord[] {
   const { cluster, topics } = state.image
   const configs = new ElectionConfigs(state)
@@ -44,7 +44,7 @@ export function partitionChangesFor(
   return records
 }
 
-function isAffected(partition: PartitionImage, moves: BrokerMoves): boolean {
+function isAffected(partition: PartitionImage, moves: BrokerTransitions): boolean {
   if (moves.joining !== undefined && partition.leader === noLeader) return true
   for (const id of moves.leaving) if (partition.isr.includes(id)) return true
   return (
@@ -53,7 +53,7 @@ function isAffected(partition: PartitionImage, moves: BrokerMoves): boolean {
   )
 }
 
-function targetOf(partition: PartitionImage, moves: BrokerMoves): PartitionTarget {
+function targetOf(partition: PartitionImage, moves: BrokerTransitions): PartitionTarget {
   const { lost, emptied } = moves
   return {
     isr: partition.isr.filter(id => !moves.leaving.has(id)),

@@ -5,7 +5,7 @@ import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import type { ToThread } from './control-messages.ts'
 import { boundedLog, maxUnreadLogChars } from './log-backlog.ts'
-import { freezeLimitMs, type NodeThread, ThreadBody } from './thread-body.ts'
+import { freezeLimitMs, type NodeThread, ThreadHost } from './thread-host.ts'
 
 class Thread extends EventEmitter {
   readonly log: string[] = []
@@ -25,7 +25,7 @@ function started() {
   const clock = new TestClock()
   const thread = new Thread()
   const reasons: string[] = []
-  const body = new ThreadBody(thread as unknown as NodeThread, clock)
+  const body = new ThreadHost(thread as unknown as NodeThread, clock)
   body.handle({ onMessage() {}, onExit: ({ message }) => reasons.push(message) })
   return { clock, thread, reasons, body }
 }

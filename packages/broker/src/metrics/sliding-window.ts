@@ -8,7 +8,7 @@ export interface Recent<T> {
   readonly spanMs: number
 }
 
-export class RecentParts<T> {
+export class SlidingWindow<T> {
   readonly #partMs: number
   readonly #empty: () => T
   #before: T | undefined

@@ -1,10 +1,10 @@
 // What counts as lately.
 
 import { expect, test } from 'vitest'
-import { RecentParts } from './recent.ts'
+import { SlidingWindow } from './sliding-window.ts'
 
 test('the part before the present one counts, older ones do not', () => {
-  const recent = new RecentParts<number[]>(10, 100, () => [])
+  const recent = new SlidingWindow<number[]>(10, 100, () => [])
   const seen = (nowMs: number) => {
     const { parts, spanMs } = recent.until(nowMs)
     return [parts.flat(), spanMs]

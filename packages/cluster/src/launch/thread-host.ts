@@ -11,11 +11,11 @@ export type NodeThread = Pick<Worker, 'on' | 'postMessage' | 'terminate'>
 /** How long `kill` waits for the thread to confirm a pause before terminating it, in ms. */
 export const freezeLimitMs = 1_000
 
-export class ThreadBody implements NodeHost {
+export class ThreadHost implements NodeHost {
   readonly #worker: NodeThread
   readonly #clock: Clock
   /** 1 while the thread must stay frozen; the thread waits on it with Atomics.wait. */
-  readonly #stillness = new Int32Array(new SharedArrayBuffer(4))
+  readonly #freezeFlag = new Int32Array(new SharedArrayBuffer(4))
   /** Resolves when the thread has acknowledged the latest freeze request. */
   #frozen = Promise.withResolvers<void>()
   readonly #exited = Promise.withResolvers<void>()
@@ -72,14 +72,14 @@ export class ThreadBody implements NodeHost {
     this.#isPaused = true
     this.#frozen = Promise.withResolvers<void>()
     if (this.#hasExited) this.#frozen.resolve()
-    Atomics.store(this.#stillness, 0, 1)
-    this.send({ kind: 'freeze', stillness: this.#stillness })
+    Atomics.store(this.#freezeFlag, 0, 1)
+    this.send({ kind: 'freeze', stillness: this.#freezeFlag })
   }
 
   resume(): void {
     if (!this.#isPaused) return
     this.#isPaused = false
-    Atomics.store(this.#stillness, 0, 0)
-    Atomics.notify(this.#stillness, 0)
+    Atomics.store(this.#freezeFlag, 0, 0)
+    Atomics.notify(this.#freezeFlag, 0)
   }
 }

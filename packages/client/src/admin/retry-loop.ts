@@ -8,7 +8,7 @@ import { abortedError, KafkaError } from '../errors.ts'
 import { unknownTopicMs } from '../limits.ts'
 import { pause } from '../network/retry.ts'
 import { maxRequestTimeoutMs } from '../options.ts'
-import { isOfItem } from './results.ts'
+import { isItemError } from './results.ts'
 
 export interface AdminCallOptions {
   readonly signal?: AbortSignal | undefined
@@ -157,7 +157,7 @@ async function attemptAll<K, T>(
   try {
     return await attempt(keys, deadline)
   } catch (error) {
-    if (!isOfItem(error)) throw error
+    if (!isItemError(error)) throw error
     return new Map(keys.map(key => [key, error]))
   }
 }

@@ -3,12 +3,12 @@
 
 import type { ClientCore } from '../core.ts'
 
-export class Link<C extends { readonly core: ClientCore }> {
+export class ClientHolder<C extends { readonly core: ClientCore }> {
   readonly #open: () => Promise<C>
   #opening: Promise<void> | undefined
   #client: C | undefined
   /** Number of calls to `disconnect`. */
-  #count = 0
+  #disconnectCount = 0
 
   /** `open` must release its resources if it rejects. */
   constructor(open: () => Promise<C>) {
@@ -33,18 +33,18 @@ export class Link<C extends { readonly core: ClientCore }> {
     const client = this.#client
     this.#client = undefined
     this.#opening = undefined
-    this.#count += 1
+    this.#disconnectCount += 1
     return client
   }
 
   async #connect(): Promise<void> {
-    const count = this.#count
+    const count = this.#disconnectCount
     try {
       const client = await this.#open()
-      if (this.#count === count) this.#client = client
+      if (this.#disconnectCount === count) this.#client = client
       else await client.core[Symbol.asyncDispose]()
     } catch (error) {
-      if (this.#count === count) this.#opening = undefined
+      if (this.#disconnectCount === count) this.#opening = undefined
       throw error
     }
   }

@@ -6,7 +6,7 @@ import type { NodeHost } from './remote-node.ts'
 
 type NodeProcess = Pick<ChildProcess, 'on' | 'kill' | 'send' | 'connected'>
 
-export class ProcessBody implements NodeHost {
+export class ProcessHost implements NodeHost {
   readonly #process: NodeProcess
   readonly #exited = Promise.withResolvers<void>()
 
