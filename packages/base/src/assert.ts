@@ -1,7 +1,7 @@
 // Runtime assertions. They are always enabled: it is safer for a broker to stop than to continue in
 // an unexpected state.
 
-/** A violated invariant, which is a bug in this program. Never recovered from: the node stops. */
+/** A violated invariant, which is a bug in this program. There is no recovery: the node stops. */
 export class InvariantError extends Error {
   override readonly name = 'InvariantError'
 }

@@ -1,5 +1,5 @@
-// A named, shared memory budget, such as for requests or in-flight fetches. Callers that cannot
-// acquire their bytes immediately wait in FIFO order.
+// A named memory budget that several callers share, for example for requests or in-flight fetches.
+// A caller that cannot acquire the requested bytes immediately waits in a FIFO queue.
 
 import { assert } from './assert.ts'
 

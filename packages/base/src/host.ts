@@ -8,8 +8,9 @@ const dottedQuad = new RegExp(`^(?:${octet}\\.){3}${octet}$`)
 const number = /^(?:\d+|0x[\da-f]*)$/i
 
 /**
- * Why `host` cannot be used, as a phrase for an error message; undefined for a host name, a dotted
- * quad or an IPv6 address (without brackets). `port` is used in the suggested correction.
+ * Returns the reason why `host` cannot be used, as a phrase for an error message. Returns undefined
+ * for a valid host: a host name, a dotted-quad IPv4 address or an IPv6 address (without brackets).
+ * `port` is used in the correction that the phrase suggests.
  */
 export function hostProblem(host: string, port?: number): string | undefined {
   const example = `127.0.0.1:${port ?? 'PORT'}`

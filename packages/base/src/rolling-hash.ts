@@ -14,7 +14,7 @@ export class RollingHash {
     this.#mix(value)
   }
 
-  /** Mixes in any number: all its bits, so 1 and 1.5 differ. */
+  /** Mixes in all 64 bits of a floating-point number, so 1 and 1.5 give different hashes. */
   number(value: number): void {
     float[0] = value
     this.u32(floatBits[0] ?? 0)

@@ -57,7 +57,8 @@ function textOf(bytes: Uint8Array, offset: number): Uuid {
       codes.push(characterCodes[(bits >> shift) & 63] ?? 0)
     }
   }
-  // Build a flat string: a concatenated one is slow in every comparison.
+  // Build the string in one call, so that V8 stores it flat: a string built by concatenation is
+  // slow in every comparison.
   return String.fromCharCode(...codes)
 }
 

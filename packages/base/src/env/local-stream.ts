@@ -32,7 +32,10 @@ export class LocalStream implements ByteStream {
   #queuedBytes = 0
   #mustDrain = false
   #drains = false
-  /** Set when the peer has closed. This end closes once it has delivered all data. */
+  /**
+   * Set when the other end has closed. This end closes once it has delivered all the data it has
+   * received.
+   */
   #closing: Closing | undefined
   /** Set when this end has closed and `onClose` has not been called yet. */
   #unreportedClose: Closing | undefined

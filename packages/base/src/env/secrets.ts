@@ -4,8 +4,8 @@
 export interface Secrets {
   random(byteLength: number): Uint8Array
   /**
-   * Computes SCRAM's SaltedPassword: PBKDF2 with HMAC, with the hash's output length. Rejects with
-   * `signal.reason` if the signal aborts.
+   * Computes SCRAM's SaltedPassword using PBKDF2 with HMAC. The result is as long as the output of
+   * the hash function. Rejects with `signal.reason` if the signal aborts.
    */
   salted(
     hash: 'sha256' | 'sha512',

@@ -69,15 +69,15 @@ export interface Environment {
   close(): Promise<void>
 }
 
-/** The guarantee given by a resolved commit. */
+/** The durability guarantee that holds once the promise returned by `commit` has resolved. */
 export type Durability =
   /** Survives a power cut: flushed before the commit resolves. */
   | 'fsync'
   /**
-   * Survives a process crash: the data is in the page cache. Applies to append-only environments;
-   * others are flushed as with 'fsync'. After a power cut, everything covered by `sync` remains,
-   * plus a prefix of the later commits. For this prefix, commits are ordered by environment name
-   * first, and then by commit order within each environment.
+   * Survives a process crash, because the data is in the page cache. This applies only to
+   * append-only environments; others are flushed as with 'fsync'. A power cut preserves everything
+   * covered by `sync`, plus a prefix of the later commits, where those commits are sorted by
+   * environment name first and then by commit order.
    */
   | 'os'
   /** No durability: the data is kept in memory or in temporary files. */

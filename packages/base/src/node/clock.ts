@@ -7,10 +7,10 @@ const maxDelayMs = 2 ** 31 - 1
 
 /**
  * Node keeps one internal timer list per delay in whole ms. Node discards a list when its last
- * timer is cleared, unless that timer is unreferenced: then the list stays until its delay has
- * passed. For delays up to this limit, we unreference a timer before clearing it, so that the next
- * request can reuse the list. Clients choose the timeouts of requests, so without a limit each
- * request could leave a list behind for weeks.
+ * timer is cleared, unless that timer was `unref`ed: then the list stays until its delay has
+ * passed. For delays up to this limit, we call `unref` on a timer before clearing it, so that the
+ * next timer with the same delay can reuse the list. Clients choose the timeouts of their requests,
+ * so without a limit each request could leave a list behind for weeks.
  */
 const maxKeptDelayMs = 60_000
 

@@ -6,8 +6,8 @@ import { setFlagsFromString } from 'node:v8'
 
 /**
  * How much memory usage may grow between two full garbage collections, in percent. V8's own
- * heuristic allows a broker only about 35 MB, and therefore collects more than twice as often as
- * with this setting.
+ * heuristic lets a broker's memory grow by only about 35 MB, and therefore collects more than twice
+ * as often as with this setting.
  */
 const growthPercent = 200
 
@@ -39,9 +39,10 @@ const hasFlags = process.versions.v8.startsWith('13.')
 let isTuned = false
 
 /**
- * Makes V8 count external memory toward a collection limit that grows with memory use, in all
- * threads. Call this after loading all modules: changed flags invalidate Node's built-in code cache
- * and the compile cache, and recompiling takes a sixth of a broker's startup time.
+ * Makes V8 count external memory toward the limit that triggers a full garbage collection, and
+ * makes that limit grow with memory use. This applies to all threads. Call this after loading all
+ * modules: changed flags invalidate Node's built-in code cache and the compile cache, and
+ * recompiling takes a sixth of a broker's startup time.
  */
 export function collectByAllMemory(): void {
   if (!hasFlags) return
@@ -49,9 +50,9 @@ export function collectByAllMemory(): void {
   setFlagsFromString('--external-memory-accounted-in-global-limit')
   setFlagsFromString(`--heap-growing-percent=${growthPercent}`)
   setFlagsFromString(`--scavenger-max-new-space-capacity-mb=${youngMb.ours}`)
-  // V8 13 can free WebAssembly code twice, and abort the process, when a thread exits while another
-  // starts. Each thread runs WebAssembly if Node strips types, and that code is small enough to
-  // keep.
+  // Disable garbage collection of WebAssembly code: V8 13 can free such code twice, and abort the
+  // process, when one thread exits while another starts. If Node strips TypeScript types, every
+  // thread runs WebAssembly to do so, but that code is small enough to stay in memory.
   setFlagsFromString('--no-wasm-code-gc')
   const block = new ArrayBuffer(largestBlockBytes) as ArrayBuffer & { transfer(bytes: 0): unknown }
   block.transfer(0)

@@ -99,7 +99,8 @@ function cachePathFor(path: string): string | undefined {
   if (directory === undefined) return undefined
   const [, , command = ''] = process.argv
   const name = /^[a-z]+$/.test(command) ? `-${command}` : ''
-  // Include this file's checksum, because another version may use a different cache format.
+  // Include the checksum of this source file in the cache file's name, because another version of
+  // this source file may use a different cache format.
   const own = crc32(readFileSync(fileURLToPath(import.meta.url)))
   return join(directory, 'klamm', `${crc32(path, own).toString(16)}${name}`)
 }

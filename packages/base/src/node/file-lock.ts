@@ -20,7 +20,10 @@ interface Addon {
   unlock(descriptor: number, offset: number, length: number): void
 }
 
-/** Locks an existing directory. Returns undefined if already locked. Throws StorageError `io`. */
+/**
+ * Locks an existing directory. Returns undefined if the directory is already locked. Throws a
+ * StorageError with code `io` if locking fails for another reason.
+ */
 export function tryLockExclusive(directory: string): Disposable | undefined {
   return tryLock(join(directory, fileName), true)
 }

@@ -81,7 +81,8 @@ export class PortNetwork implements Network, AsyncDisposable {
     this.#keepAlive()
     if (this.#isClosed) return
     // Wait for the hub's response, so that any later connection is refused.
-    await this.#request('unlisten', brokerId, new NetworkError('closed', 'the port hub is closed'))
+    const hubClosed = new NetworkError('closed', 'the hub of the inter-broker network is closed')
+    await this.#request('unlisten', brokerId, hubClosed)
   }
 
   #request(

@@ -1,6 +1,7 @@
 // Restricts a directory to one process at a time, using the lock in file-lock.ts. Klamm 0.1.0 uses
-// only a listening socket as its lock, so this code holds that socket too. The OS releases both
-// locks no matter how the owner exits, so there is no stale lock to clean up.
+// only a listening socket as its lock, so this code also listens on that socket to exclude such
+// processes. The OS releases both locks no matter how the owner exits, so there is no stale lock to
+// clean up.
 
 import { createHash } from 'node:crypto'
 import { mkdirSync, statSync, unlinkSync } from 'node:fs'

@@ -228,7 +228,8 @@ function listenOnce(
     address.kind === 'tcp' ? tcpListenOptions(address.host, address.port) : { path: address.path },
     backlog,
     () => {
-      // Once listening, errors such as too many open files affect only single connections.
+      // Ignore errors once the server is listening: an error such as "too many open files" affects
+      // only an individual connection.
       server.removeAllListeners('error')
       server.on('error', () => {})
       resolve({ address: boundAddress(server, address), close: () => closed(server) })
@@ -251,7 +252,10 @@ function boundAddress(server: Server, requested: Address): Address {
   return { kind: 'tcp', host: requested.host, port: bound.port }
 }
 
-/** Does not use Node's close callback, which would wait for all accepted connections to close. */
+/**
+ * Stops the server from accepting connections. Does not use Node's close callback, which would wait
+ * for all accepted connections to close.
+ */
 function closed(server: Server): Promise<void> {
   if (server.listening) server.close()
   return new Promise(resolve => setImmediate(resolve))

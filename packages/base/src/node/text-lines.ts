@@ -8,7 +8,10 @@ import { detectEncoding } from './text-file.ts'
 export interface LineOptions {
   /** The name of the stream, used in error messages. */
   readonly name: string
-  /** Maximum line length, excluding the line ending. Called for each line, so it may change. */
+  /**
+   * Returns the maximum line length, excluding the line ending. This function is called for each
+   * line, so the limit may change between lines.
+   */
   readonly maxBytes: () => number
   /**
    * Treats the input as binary: only LF ends a line, and no byte order mark or encoding is
@@ -103,8 +106,8 @@ async function* withoutByteOrderMark(
       continue
     }
     head = Buffer.concat([head, chunk])
-    // Yield an interactively typed line immediately. In UTF-16LE, though, wait for the NUL byte
-    // that follows the LF.
+    // Stop buffering at the first LF, so that a line typed at a terminal is yielded immediately. In
+    // UTF-16LE, however, wait for the NUL byte that follows the LF.
     const isInsideUnit = head.length % 2 === 1 && head.at(-2) === 0 && head.at(-1) === lineFeed
     if (head.length < headBytes && (!head.includes(lineFeed) || isInsideUnit)) continue
     yield checkedHead(head, name)

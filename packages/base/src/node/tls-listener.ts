@@ -69,6 +69,7 @@ export function createTlsListener(
     if (handshakes.size > maxHandshakes) oldestOfBusiestAddress([...handshakes.values()])?.destroy()
   })
   // Node leaves the socket open after a handshake timeout, and sends nothing to a plaintext client.
+  // This handler closes the socket, and first sends a TLS alert if the client uses plaintext.
   server.on('tlsClientError', (error, socket: TLSSocket) => {
     const isPlain = /^ERR_SSL_(?:WRONG_VERSION_NUMBER|HTTP_REQUEST)$/.test(systemCode(error) ?? '')
     const below = isPlain ? handshakes.get(peerOf(socket)) : undefined

@@ -59,7 +59,9 @@ function nameOf(entityType: string, name: string): string {
 function problemWith(components: readonly Component[]): readonly [ErrorName, string] | undefined {
   const types = new Set<string>()
   for (const { entityType, matchType, match } of components) {
-    if (types.has(entityType)) return ['INVALID_REQUEST', `${entityType} appears more than once.`]
+    if (types.has(entityType)) {
+      return ['INVALID_REQUEST', `Entity type ${entityType} appears more than once in the filter.`]
+    }
     types.add(entityType)
     if (!quotaEntityTypes.some(known => known === entityType)) {
       return ['UNSUPPORTED_VERSION', `Unsupported entity type ${entityType}`]

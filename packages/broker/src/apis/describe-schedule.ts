@@ -89,7 +89,8 @@ function describeIndex(
 ): Described {
   const { ids, maxEntries, from } = query
   if (ids.length > budget.entries) {
-    return refused(query, 'INVALID_REQUEST', `a request must have at most ${limits.entries} ids`)
+    const message = `a request must have at most ${limits.entries} job ids`
+    return refused(query, 'INVALID_REQUEST', message)
   }
   const count = ids.length > 0 ? ids.length : Math.min(Math.max(maxEntries, 0), budget.entries)
   budget.entries -= count

@@ -96,7 +96,7 @@ function find(
   }
   const id = name === shareStateTopic ? shareKey.exec(key)?.[1] : key
   if (id === undefined) {
-    const errorMessage = 'A share key must have the form group:topicId:partition.'
+    const errorMessage = 'A share coordinator key must have the form group:topicId:partition.'
     return { ...noCoordinator(key, 'INVALID_REQUEST'), errorMessage }
   }
   const topic = image.topics.byName(name)

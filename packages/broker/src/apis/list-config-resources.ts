@@ -1,6 +1,6 @@
-// ListConfigResources (74): lists resources with dynamic configs. v0 covers only client metrics
-// subscriptions (KIP-714), v1 all types (KIP-1142). As in Kafka, all brokers and topics are listed,
-// with or without dynamic configs.
+// ListConfigResources (74): lists the resources that can have dynamic configs. v0 covers only
+// client metrics subscriptions (KIP-714), and v1 covers all resource types (KIP-1142). As in Kafka,
+// all brokers and topics are listed, whether or not they currently have dynamic configs.
 
 import {
   errorCodes,

@@ -67,8 +67,8 @@ export interface BrokerServices {
   readonly responseMemory: ResponseMemory
   readonly producerIds: ProducerIdSource
   /**
-   * The key from which fake salts for unknown users are derived. Each broker generates its own key,
-   * and the cluster keeps the first key that is stored; see `UsersImage`.
+   * The key from which fake SCRAM salts for unknown users are derived. Each broker generates its
+   * own key, and the cluster keeps the first key that is stored; see `UsersImage`.
    */
   readonly decoyKey: string
   readonly topicsOnDemand: TopicsOnDemand

@@ -46,9 +46,9 @@ export const txnOffsetCommit = handler({
     const producer = { producerId, producerEpoch }
     const transactionVersion = apiVersion >= 5 ? 2 : 1
     const claim = { transactionalId, ...producer, transactionVersion } as const
-    // Topics with unknown ids skipped the ACL check. If such a topic becomes known while the
-    // transaction is being verified, the request fails with a retriable error, so that the retry is
-    // checked.
+    // Topics with unknown ids skipped the ACL check. If such a topic appears in the metadata while
+    // the transaction is being verified, the request fails with a retriable error, so that the
+    // client's retry goes through the ACL check.
     const isKnown = ({ topicId }: { readonly topicId: string }) =>
       metadata.image.topics.byId(topicId) !== undefined
     const unchecked = request.topics.filter(topic => !isKnown(topic))

@@ -42,7 +42,8 @@ async function openPool(module: URL): Promise<Piscina> {
     minThreads: 0,
     maxThreads: 1,
     idleTimeout: idleTimeoutMs,
-    // Atomics would block the thread's event loop, which must run to free native codecs' buffers.
+    // Piscina's use of Atomics would block the thread's event loop, which must keep running so that
+    // the buffers of native codecs are freed.
     atomics: 'disabled',
   })
 }

@@ -78,7 +78,7 @@ export class CompactionTask implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    // Stop the scope and the cleaner concurrently, so that shutdown does not wait for a
+    // Dispose of the task scope and the cleaner concurrently, so that shutdown does not wait for a
     // long-running cleaner task.
     const { cleaner } = this.#options
     await Promise.all([this.#scope[Symbol.asyncDispose](), cleaner[Symbol.asyncDispose]()])
@@ -216,7 +216,8 @@ export class CompactionTask implements AsyncDisposable {
   }
 
   /**
-   * Runs a scan, one step per event loop iteration. Returns undefined if `isSame` becomes false.
+   * Runs the generator `steps` to completion, one step per event loop iteration, and returns its
+   * result. Returns undefined if `isSame` becomes false in the meantime.
    */
   async #runSteps<T>(
     steps: Generator<void, T>,

@@ -1,5 +1,6 @@
-// The name of a broker config as a user writes it: plain, or for one listener as
-// `listener.name.<listener>.<config>` or `listener.name.<listener>.<mechanism>.<config>`.
+// Parses the name of a broker config as a user writes it: either without a prefix, or with a prefix
+// that applies the config to one listener, as in `listener.name.<listener>.<config>` or
+// `listener.name.<listener>.<mechanism>.<config>`.
 
 import { type ConfigDefinition, isInEffect } from './definition.ts'
 import { brokerDefinitions } from './definitions.ts'

@@ -1,5 +1,5 @@
-// Broker configs of groups and the offsets they commit.
-// Names, types and defaults are Kafka's.
+// Broker configs for groups and their committed offsets. The names, types and defaults are the same
+// as in Kafka.
 
 import type { ConfigTable } from '../definition.ts'
 
