@@ -15,7 +15,8 @@ export type ConfigType =
 /**
  * How a broker config can be set at run time. A config without a mode can only be set at start.
  * - `clusterWide`: for one broker or as the cluster default; a new value applies immediately.
- * - `clusterOnly`: the same, but only as the default, because all brokers must agree on it.
+ * - `clusterOnly`: like `clusterWide`, but only as the cluster default, because all brokers must
+ *   use the same value.
  * - `storedOnly`: dynamic in Kafka. Klamm stores and describes the value, but it has no effect.
  * - `unchangedOnly`: dynamic in Kafka, but Klamm's listeners read it at start. A value is stored
  *   only if it would not change any running listener.
@@ -52,7 +53,7 @@ export interface ConfigDefinition {
   /** The valid values; for a list, the valid elements. */
   readonly oneOf?: readonly string[]
   readonly ignoreCase?: boolean
-  /** A list or string that must not be empty. */
+  /** If true, the list or string must not be empty. */
   readonly nonEmpty?: boolean
   /** If true, the value must be `*` or a list of `partition:broker` pairs. */
   readonly throttledReplicas?: boolean

@@ -26,9 +26,9 @@ export interface BrokerLayers {
    * that must have the same value on all brokers.
    */
   readonly broker: ReadonlyMap<string, string>
-  /** Set at run time for all brokers. */
+  /** The configs that were set at run time as the default for all brokers. */
   readonly brokerDefault: ReadonlyMap<string, string>
-  /** Given when the broker was started. */
+  /** The configs that the broker was started with. */
   readonly static: ReadonlyMap<string, string>
 }
 
@@ -141,8 +141,9 @@ export function brokerEntries(layers: BrokerLayers): ConfigEntry[] {
 }
 
 /**
- * Every config of a group, sorted by name. `values` contains the group's overrides. If a broker
- * config provides the default of a group config, it has the same name with the prefix `group.`.
+ * Every config of a group, sorted by name. `values` contains the group's overrides. Some group
+ * configs take their default from a broker config, whose name is the group config's name with the
+ * prefix `group.`.
  */
 export function groupEntries(
   values: ReadonlyMap<string, string>,

@@ -16,7 +16,10 @@ export interface BackoffConfig {
   readonly topic: string | undefined
 }
 
-/** Effective values: the group's override, else the broker config, else the default. */
+/**
+ * The effective configs of a share group. Each value is the group's override if there is one,
+ * otherwise the broker config, and otherwise the built-in default.
+ */
 export interface ShareGroupConfig {
   readonly sessionTimeoutMs: number
   readonly heartbeatIntervalMs: number
@@ -59,10 +62,11 @@ export function shareGroupConfig(
   return {
     sessionTimeoutMs,
     // The session timeout and the heartbeat interval are set independently, but a session must not
-    // expire between two heartbeats.
+    // expire between two heartbeats, so an interval that is too long is shortened.
     heartbeatIntervalMs:
       heartbeatMs < sessionTimeoutMs ? heartbeatMs : Math.ceil(sessionTimeoutMs / 3),
-    // An invalid value falls back to `latest`: earlier releases stored it without validation.
+    // An invalid value falls back to `latest`. Such a value can exist because earlier releases
+    // stored this config without validating it.
     offsetReset: parseOffsetReset(text('share.auto.offset.reset')) ?? 'latest',
     isReadCommitted: text('share.isolation.level') === 'read_committed',
     lockDurationMs: ranged('share.record.lock.duration.ms'),

@@ -9,11 +9,14 @@ const compressionTypes = ['producer', 'uncompressed', 'gzip', 'snappy', 'lz4', '
 
 export type CompressionType = (typeof compressionTypes)[number]
 
-/** Effective values: the topic's override, else the broker config, else the default. */
+/**
+ * The effective configs of a topic. Each value is the topic's override if there is one, otherwise
+ * the broker config, and otherwise the built-in default.
+ */
 export interface TopicConfig {
-  /** `cleanup.policy` includes compact. */
+  /** Whether `cleanup.policy` includes `compact`. */
   readonly isCompacted: boolean
-  /** `cleanup.policy` includes delete: retention applies. */
+  /** Whether `cleanup.policy` includes `delete`, so that the retention limits apply. */
   readonly isDeleted: boolean
   readonly compressionType: CompressionType
   /** Undefined for the codec's default level. */

@@ -136,8 +136,8 @@ export const logConfigs = {
     min: 0,
     update: 'clusterWide',
     doc:
-      'Minimum free space on the disk of the data directory, in bytes. Below it, the broker ' +
-      'rejects produce requests.',
+      'Minimum free space on the disk of the data directory, in bytes. If less space is free, ' +
+      'the broker rejects produce requests.',
   },
   'log.dirs': { type: 'list', rejected: rejections.dataLocation, derived: true },
   'log.flush.interval.messages': {

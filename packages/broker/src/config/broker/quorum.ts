@@ -1,5 +1,5 @@
-// Broker configs of the controller quorum and the registration of brokers.
-// Names, types and defaults are Kafka's.
+// Broker configs for the controller quorum and broker registration. The names, types and defaults
+// are the same as in Kafka.
 
 import type { ConfigTable } from '../definition.ts'
 import { rejections } from '../rejections.ts'

@@ -1,5 +1,5 @@
-// Broker configs of replicas and their leaders.
-// Names, types and defaults are Kafka's.
+// Broker configs for replication and partition leadership. The names, types and defaults are the
+// same as in Kafka.
 
 import type { ConfigTable } from '../definition.ts'
 import { rejections } from '../rejections.ts'

@@ -1,5 +1,5 @@
-// Broker configs of authentication, encryption and authorization.
-// Names, types and defaults are Kafka's, except for sasl.iam.*, which Kafka does not have.
+// Broker configs for authentication, encryption and authorization. The names, types and defaults
+// are the same as in Kafka, except for sasl.iam.*, which Kafka does not have.
 
 import type { ConfigTable } from '../definition.ts'
 import { rejections } from '../rejections.ts'

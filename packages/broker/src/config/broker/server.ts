@@ -1,7 +1,7 @@
-// Broker configs for listeners, requests, connections, quotas and the rest. Names, types and
-// defaults are Kafka's, except for the capacity limits (max.partitions,
-// max.ingress.bytes.per.second, max.egress.bytes.per.second) and allowed.connections, which acts
-// like a firewall.
+// Broker configs for listeners, requests, connections and quotas, and other general settings. The
+// names, types and defaults are the same as in Kafka, except for the capacity limits
+// (max.partitions, max.ingress.bytes.per.second, max.egress.bytes.per.second) and
+// allowed.connections, which acts like a firewall.
 
 import { problemWithSource } from '../addresses.ts'
 import type { ConfigTable } from '../definition.ts'

@@ -1,5 +1,4 @@
-// Broker configs of transactions.
-// Names, types and defaults are Kafka's.
+// Broker configs for transactions. The names, types and defaults are the same as in Kafka.
 
 import type { ConfigTable } from '../definition.ts'
 

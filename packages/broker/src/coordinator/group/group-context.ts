@@ -44,8 +44,8 @@ export class ImageContext implements GroupContext {
 }
 
 function affectsSubscriptions(before: MetadataImage, after: MetadataImage): boolean {
-  // Besides ACLs, users and configs (such as super.users) determine which topics a client may
-  // describe, and therefore which topics its pattern matches.
+  // The ACLs, the users and the configs (such as super.users) all determine which topics a client
+  // may describe, and therefore which topics its pattern matches.
   const aspects = ['acls', 'users', 'configs'] as const
   if (aspects.some(aspect => before[aspect] !== after[aspect])) return true
   return before.topics

@@ -13,7 +13,10 @@ const stepsPerTurn = 200_000
 
 export interface PatternResolverOptions {
   readonly image: () => MetadataImage
-  /** See `GroupContext`. */
+  /**
+   * Returns a number that changes whenever topics or permissions may have changed; see
+   * `GroupContext`.
+   */
   readonly metadataVersion: () => number
   /** Resolves in a later event loop iteration. */
   readonly nextTurn: () => Promise<void>

@@ -35,7 +35,8 @@ export function compilePattern(pattern: string): TopicPattern | string {
 
 const token = new RegExp(
   [
-    // An empty quote or a flag group. A repetition after it applies to the operand before it.
+    // An empty quoted section (`\Q\E`) or a flag group such as `(?i)`. A repetition that follows
+    // such a token applies to the operand before the token.
     /\\Q\\E|\(\?[imsU-]*\)/,
     /\\Q.*?(?:\\E|$)/, // quoted text
     /\\[pP]\{\^?\w*\}|\\./, // an escape

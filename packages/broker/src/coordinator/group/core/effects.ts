@@ -37,7 +37,10 @@ export const emptyOutcome: GroupOutcome = {
   waitsForAppended: false,
 }
 
-/** Pause between the batches of a long job, so that it does not block other operations. */
+/**
+ * The pause between the record batches of a long-running operation, so that it does not block other
+ * operations.
+ */
 const pauseMs = 10
 
 export class Effects {
@@ -140,7 +143,10 @@ export class Effects {
     this.#cancel(syncKey(groupId))
   }
 
-  /** Schedules the next offset expiration check, after the configured interval or a short pause. */
+  /**
+   * Schedules the next offset expiration check: after a short pause if `isSoon` is true, otherwise
+   * after the configured interval.
+   */
   startExpiryTimer(isSoon: boolean): void {
     const timeoutMs = isSoon ? pauseMs : this.config.offsetsRetentionCheckIntervalMs
     this.#set('expireOffsets', timeoutMs, { kind: 'expireOffsets' })
@@ -175,8 +181,8 @@ export class Effects {
 
 /**
  * The key of a member's session timer. Ids may contain spaces, so the key includes the length of
- * the group id: otherwise group `a b` with member `c` would collide with group `a` with member `b
- * c`.
+ * the group id. Without the length, group `a b` with member `c` would have the same key as group
+ * `a` with member `b c`.
  */
 function sessionKey(groupId: string, memberId: string): string {
   return `session ${groupId.length} ${groupId} ${memberId}`

@@ -180,8 +180,9 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange,
         : failedHeartbeat(failure)
     // A response that has an error, carries an assignment or confirms a leave (negative epoch) may
     // depend on uncommitted records, so it must wait until those records are committed.
-    const isNews = reply.error !== 'NONE' || reply.assignment !== undefined || reply.memberEpoch < 0
-    if (isNews) effects.waitForAppended()
+    const mustWait =
+      reply.error !== 'NONE' || reply.assignment !== undefined || reply.memberEpoch < 0
+    if (mustWait) effects.waitForAppended()
     effects.answer(operation.replyTo, reply)
   }
 

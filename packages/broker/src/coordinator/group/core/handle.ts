@@ -20,8 +20,8 @@ export interface GroupHandle {
   validateCommit(request: OffsetCommitRequest, effects: Effects): ErrorName
   validateFetch(request: OffsetFetchRequest): ErrorName
   /**
-   * The topics that members consume: `all` if the topics are unknown, or `foreign` if the members
-   * are not consumers.
+   * The topics that the members consume. Returns `all` if the subscribed topics are unknown, or
+   * `foreign` if the members are not consumers.
    */
   subscribedTopics(): ReadonlySet<string> | 'all' | 'foreign'
   listed(): ListedGroup

@@ -200,9 +200,9 @@ export function missedDeletions(
       const currentId = topicIdOf(topic)
       for (const value of values) {
         if (currentId !== undefined && isOfTopic(value, currentId)) continue
-        // If the offset has no topic id, use the zero id, which matches no real topic. If the topic
-        // is recreated before this operation runs, the offsets of the new topic are then not
-        // deleted.
+        // If the offset has no topic id, use the zero id, which matches no real topic. That way, if
+        // the topic is recreated before this operation runs, the operation does not delete the
+        // offsets of the new topic.
         const topicId = value.topicId ?? zeroUuid
         const operation = { kind: 'topicDeleted', topic, topicId } as const
         missed.set(topicKey(operation), operation)

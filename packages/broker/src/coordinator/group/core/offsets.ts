@@ -48,7 +48,9 @@ export type View = 'appended' | 'committed'
  */
 export class Offsets {
   readonly #groups = new Map<string, Topics>()
-  /** Producer id → the `Cell`s for which that producer's open transaction has an offset. */
+  /**
+   * Maps each producer id to the `Cell`s for which that producer's open transaction has an offset.
+   */
   readonly #transactions = new Map<number, Set<Cell>>()
   /**
    * For each transaction marker that is appended but not yet committed: the offset records that the

@@ -29,8 +29,8 @@ export interface GroupMetadataMember {
   readonly clientId: string
   readonly clientHost: string
   /**
-   * Set only for a member that runs in the same process as an embedded cluster. The id changes each
-   * time the cluster starts.
+   * Identifies the run of the embedded cluster during which the member joined; the id changes each
+   * time that cluster starts. Set only for a member that runs in the same process as the cluster.
    */
   readonly runId?: string | undefined
   readonly rebalanceTimeoutMs: number

@@ -67,8 +67,8 @@ export interface JoinRequest {
   readonly clientId: string
   readonly clientHost: string
   /**
-   * Set only if the client runs in the same process as an embedded cluster. The id changes each
-   * time the cluster starts.
+   * Identifies the current run of an embedded cluster; the id changes each time that cluster
+   * starts. Set only if the client runs in the same process as the cluster.
    */
   readonly runId?: string | undefined
   /**
@@ -99,7 +99,9 @@ export interface JoinReply {
   /** Empty if the response has an error. */
   readonly leader: string
   readonly skipAssignment: boolean
-  /** In the response to the leader: all members. In responses to other members: empty. */
+  /**
+   * The response to the group leader lists all members. For any other member, the list is empty.
+   */
   readonly members: readonly JoinedMember[]
 }
 

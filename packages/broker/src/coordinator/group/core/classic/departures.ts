@@ -1,6 +1,6 @@
-// Members that a new coordinator must not wait for: those that left or were removed after the last
-// assignment was stored, and those that ran in the same process as an embedded cluster that has
-// since been restarted.
+// Handles members that a new coordinator must not wait for: those that left or were removed after
+// the last assignment was stored, and those that ran in the same process as an embedded cluster
+// that has since been restarted.
 //
 // A departure is stored as a copy of the last group record, with the member's session timeout set
 // to zero. Any coordinator that reads Kafka's format, including older releases, expires such a
@@ -12,7 +12,10 @@ import type { GroupMetadataMember, GroupMetadataRecord } from '../records.ts'
 import { ClassicGroup } from './group.ts'
 import { prepareRebalance, removeMember } from './rebalance.ts'
 
-/** The record to append if the stored record `logged` lists members that have left `group`. */
+/**
+ * Returns the record to append if `logged`, the group's last stored record, lists members that have
+ * since left `group`.
+ */
 export function departureRecord(
   logged: GroupMetadataRecord,
   group: ClassicGroup,

@@ -23,7 +23,7 @@ export interface InitialDelay {
  *
  * Invariants: the leader is a member, and is undefined only if the group has no members; each group
  * instance id belongs to one member; all members share one protocol type and at least one protocol;
- * SyncGroup requests are parked only in the state completingRebalance.
+ * SyncGroup requests wait for their responses only in the state completingRebalance.
  */
 export class ClassicGroup {
   readonly groupId: string
@@ -33,9 +33,9 @@ export class ClassicGroup {
   #protocolType: string | undefined
   #protocolName: string | undefined
   #leaderId: string | undefined
-  /** By member id, oldest member first. */
+  /** The members, keyed by member id, oldest member first. */
   #members = new Map<string, Member>()
-  /** Instance id → member id. */
+  /** Maps each static member's group instance id to its member id. */
   #staticMembers = new Map<string, string>()
   /** Member ids that were assigned but have not joined yet (KIP-394). */
   #pendingJoins = new Set<string>()
@@ -43,7 +43,10 @@ export class ClassicGroup {
   #pendingSyncs = new Set<string>()
   /** Set during the first rebalance of an empty group, until the initial delay ends. */
   initialDelay: InitialDelay | undefined
-  /** Whether the leader's assignment for this generation is appended; it may be uncommitted. */
+  /**
+   * Whether the group leader's assignment for this generation has been appended to the log. The
+   * record may not be committed yet.
+   */
   #isAssignmentAppended = false
 
   constructor(groupId: string) {
@@ -339,13 +342,13 @@ export class ClassicGroup {
       if (awaitingJoin !== undefined) {
         assert(
           this.#state === 'preparingRebalance',
-          'a JoinGroup request is parked, but the group is not in preparingRebalance',
+          'a JoinGroup request is waiting, but the group is not in preparingRebalance',
         )
       }
       if (awaitingSync !== undefined) {
         assert(
           this.#state === 'completingRebalance',
-          'a SyncGroup request is parked, but the group is not in completingRebalance',
+          'a SyncGroup request is waiting, but the group is not in completingRebalance',
         )
       }
     }

@@ -89,7 +89,10 @@ export class ClassicGroupHandle implements GroupHandle {
     this.#store(group, effects)
   }
 
-  /** A valid commit outside a transaction also extends the member's session. */
+  /**
+   * Validates an offset commit. A valid commit outside a transaction also extends the member's
+   * session.
+   */
   validateCommit(request: OffsetCommitRequest, effects: Effects): ErrorName {
     const error = validateCommit(this.group, request)
     const isAlive = error === 'NONE' && request.producer === undefined

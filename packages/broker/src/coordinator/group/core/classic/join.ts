@@ -103,8 +103,9 @@ function joinUnknown(group: ClassicGroup, operation: JoinOperation, effects: Eff
     if (old === undefined) addMember(group, newMemberId, operation, effects)
     else rejoinStatic(group, old, operation, effects)
   } else if (request.requiresKnownMemberId) {
-    // Assign the member id first, so that a client that times out and retries does not leave an
-    // abandoned member behind, which would delay every rebalance (KIP-394).
+    // Return a member id and require the client to join again with it. Otherwise a client that
+    // times out and retries would leave an abandoned member behind, which would delay every
+    // rebalance (KIP-394).
     group.addPendingJoin(newMemberId)
     effects.startSession(group.groupId, newMemberId, request.sessionTimeoutMs)
     effects.answer(replyTo, failedJoin('MEMBER_ID_REQUIRED', newMemberId))
@@ -136,8 +137,8 @@ function joinKnown(group: ClassicGroup, operation: JoinOperation, effects: Effec
 
 function mustRebalance(group: ClassicGroup, member: Member, request: JoinRequest): boolean {
   if (group.state === 'preparingRebalance') return true
-  // A join by the leader always triggers a rebalance: the leader rejoins when it sees a change that
-  // the other members do not see, such as new partitions of a topic.
+  // In a stable group, a join by the leader always triggers a rebalance, because the leader rejoins
+  // when it sees a change that the other members do not see, such as new partitions of a topic.
   if (group.state === 'stable' && group.leaderId === member.memberId) return true
   return !hasSameProtocols(member, request.protocols)
 }

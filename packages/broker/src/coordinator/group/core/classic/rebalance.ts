@@ -13,7 +13,10 @@ export function rebalanceOrComplete(group: ClassicGroup, effects: Effects): void
   else prepareRebalance(group, effects)
 }
 
-/** Starts the join phase. Parked SyncGroup requests fail with REBALANCE_IN_PROGRESS. */
+/**
+ * Starts the join phase. SyncGroup requests that are still waiting for a response fail with
+ * REBALANCE_IN_PROGRESS.
+ */
 export function prepareRebalance(group: ClassicGroup, effects: Effects): void {
   const { groupId } = group
   if (group.state === 'completingRebalance') dropAssignment(group, effects)
@@ -76,15 +79,19 @@ export function sessionExpired(group: ClassicGroup, memberId: string, effects: E
   }
   const member = group.member(memberId)
   if (member === undefined) return
-  // A member with a parked request does not expire: its session restarts with the response. A new
-  // member does expire, because its client may have died unnoticed.
+  // A member that is waiting for a JoinGroup or SyncGroup response does not expire: its session
+  // restarts when the response is sent. A new member does expire, because its client may have died
+  // unnoticed.
   const isWaiting = member.awaitingJoin !== undefined || member.awaitingSync !== undefined
   if (isWaiting && !member.isNew) return
   removeMember(group, memberId, effects)
   rebalanceOrComplete(group, effects)
 }
 
-/** Removes a member and fails its parked requests. The caller must trigger the rebalance. */
+/**
+ * Removes a member and fails its requests that are waiting for a response. The caller must trigger
+ * the rebalance.
+ */
 export function removeMember(group: ClassicGroup, memberId: string, effects: Effects): void {
   const member = group.member(memberId)
   if (member !== undefined) failParkedRequests(member, 'UNKNOWN_MEMBER_ID', effects)
@@ -92,7 +99,7 @@ export function removeMember(group: ClassicGroup, memberId: string, effects: Eff
   group.remove(memberId)
 }
 
-/** Fails the member's parked JoinGroup or SyncGroup request. */
+/** Fails the member's JoinGroup or SyncGroup request that is parked (waiting for a response). */
 export function failParkedRequests(member: Member, error: ErrorName, effects: Effects): void {
   if (member.awaitingJoin !== undefined) {
     const memberId = error === 'UNKNOWN_MEMBER_ID' ? '' : member.memberId

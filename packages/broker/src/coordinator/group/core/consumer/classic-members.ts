@@ -1,7 +1,7 @@
 // Handles classic members (those that use JoinGroup, SyncGroup, Heartbeat and LeaveGroup) in a
 // consumer group (KIP-848). The coordinator computes the assignment, so no member is the leader and
-// no request is parked. A member's generation id is its member epoch. For each step of
-// reconciliation, the coordinator returns REBALANCE_IN_PROGRESS to make the member rejoin.
+// no request has to wait for other members. A member's generation id is its member epoch. For each
+// step of reconciliation, the coordinator returns REBALANCE_IN_PROGRESS to make the member rejoin.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import { failedJoin, failedSync } from '../classic/rebalance.ts'
@@ -119,7 +119,10 @@ export function classicHeartbeat(draft: Draft, request: HeartbeatRequest): Error
   return 'REBALANCE_IN_PROGRESS'
 }
 
-/** Administrators also use LeaveGroup, to remove members of either protocol. */
+/**
+ * Handles LeaveGroup. Classic members send it to leave, and administrators send it to remove
+ * members of either protocol.
+ */
 export function classicLeave(draft: Draft, request: LeaveRequest): LeaveReply {
   const members = request.members.map(leaving => ({ ...leaving, error: leaveOne(draft, leaving) }))
   if (members.some(({ error }) => error === 'NONE')) afterRemoval(draft)

@@ -1,7 +1,7 @@
 // A `Draft` lets an operation on a consumer group read its own writes. Each record is applied to
-// the group when it is written and undone when the operation ends. So `decide` has no side effects,
-// yet the group is never copied: the cost of an operation depends on its records rather than on the
-// size of the group.
+// the group when it is written, and undone when the operation ends. This way `decide`, which
+// computes an operation's records, has no side effects, yet the group is never copied: the cost of
+// an operation depends on its records rather than on the size of the group.
 
 import type { Effects } from '../effects.ts'
 import type { ConsumerGroup } from './group.ts'

@@ -55,12 +55,15 @@ export class ConsumerGroup {
   readonly #targets = new Map<string, PartitionSet>()
   readonly #assignments = new Map<string, MemberAssignment>()
   readonly #patterns = new Map<string, ResolvedPattern>()
-  /** Instance id → member id. */
+  /** Maps each static member's group instance id to its member id. */
   readonly #staticMembers = new Map<string, string>()
-  /** Topic name → the number of members that subscribe to it by name. */
+  /** Maps each topic name to the number of members that subscribe to the topic by name. */
   readonly #topicCounts = new Map<string, number>()
   readonly #patternCounts = new Map<string, number>()
-  /** Topic id → partition → the number of members that have it assigned or are revoking it. */
+  /**
+   * For each topic id and partition, the number of members that have the partition assigned or are
+   * revoking it.
+   */
   readonly #holderCounts = new Map<string, Map<number, number>>()
   #classicCount = 0
   #bytes = 0
@@ -141,7 +144,10 @@ export class ConsumerGroup {
     return this.#patternCounts.has(pattern)
   }
 
-  /** The metadata version at which the pattern was last resolved by this coordinator. */
+  /**
+   * The metadata version at which this coordinator last matched the regex subscription `pattern`
+   * against the topic names.
+   */
   patternVersion(pattern: string): number | 'resolving' | undefined {
     return this.#patternVersions.get(pattern)
   }
@@ -150,7 +156,7 @@ export class ConsumerGroup {
     return this.#rebalanceTimers.has(memberId)
   }
 
-  /** The topics that the member's pattern matched when it was last resolved. */
+  /** The topics that the member's regex subscription matched when it was last resolved. */
   matchedTopics({ pattern }: MemberMetadata): ReadonlySet<string> {
     return (pattern === undefined ? undefined : this.#patterns.get(pattern)?.topics) ?? noTopics
   }
@@ -229,7 +235,7 @@ export class ConsumerGroup {
       }
     }
     for (const pattern of [...this.#patterns.keys(), ...this.#patternVersions.keys()]) {
-      assert(this.isPatternUsed(pattern), 'the group still holds a pattern that no member uses')
+      assert(this.isPatternUsed(pattern), 'the group still holds a regex that no member uses')
     }
     for (const { state, revoking } of this.#assignments.values()) {
       const isRevoking = revoking.size > 0

@@ -34,7 +34,10 @@ import {
   staticLeaveEpoch,
 } from './types.ts'
 
-/** The heartbeat interval of a member that is waiting for partitions, so that it gets them soon. */
+/**
+ * The short heartbeat interval for a member that is waiting for partitions, so that the member
+ * receives those partitions sooner.
+ */
 const waitingIntervalMs = 500
 
 export function consumerHeartbeat(
@@ -106,8 +109,8 @@ function advance(
   if (after.state !== 'unrevoked') stopRebalanceTimer(group, memberId, effects)
   if (memberEpoch !== after.epoch || !isSame(before.assigned, after.assigned)) return false
   if (owned === undefined) return true
-  // A client sends all fields after an error or a timeout. It may then have missed a response, so
-  // such a request always gets the assignment again.
+  // A client sends a heartbeat with all fields set after an error or a timeout. The client may then
+  // have missed a response, so the response to such a heartbeat always includes the assignment.
   const isFull = rebalanceTimeoutMs !== undefined && (topics ?? pattern) !== undefined
   return !isFull && isSame(owned, after.assigned)
 }
@@ -222,7 +225,7 @@ function leave(draft: Draft, request: ConsumerHeartbeatRequest): ConsumerHeartbe
   const failure = validateSender(group, request)
   if (failure !== undefined) return failedHeartbeat(failure)
   if (memberEpoch === staticLeaveEpoch) {
-    // The partitions stay reserved until the instance rejoins or the session expires.
+    // The static member's partitions stay reserved until it rejoins or its session expires.
     const assigned = atEpoch(group.assignmentOf(memberId).assigned, joinEpoch)
     const epochs = { epoch: staticLeaveEpoch, previousEpoch: staticLeaveEpoch }
     const value = { ...epochs, state: 'stable', assigned, revoking: noPartitions } as const

@@ -82,8 +82,8 @@ function isHeldByOthers(
 }
 
 /**
- * The member's target assignment, excluding topics that were deleted or unsubscribed from after the
- * target was computed.
+ * The member's target assignment, excluding topics that have been deleted, or that the member has
+ * unsubscribed from, since the target was computed.
  */
 function wantedTarget(group: ConsumerGroup, memberId: string, context: GroupContext): PartitionSet {
   const member = group.members.get(memberId)

@@ -13,7 +13,9 @@ export interface GroupEpoch {
   readonly wallMs: number
 }
 
-/** The group epoch for which the target assignment was computed, and when. */
+/**
+ * The group epoch for which the target assignment was computed, and the time of that computation.
+ */
 export interface TargetEpoch {
   readonly epoch: number
   readonly wallMs: number
@@ -25,8 +27,8 @@ export interface MemberMetadata {
   readonly clientId: string
   readonly clientHost: string
   /**
-   * Set only for a member that runs in the same process as an embedded cluster. The id changes each
-   * time the cluster starts.
+   * Identifies the run of the embedded cluster during which the member joined; the id changes each
+   * time that cluster starts. Set only for a member that runs in the same process as the cluster.
    */
   readonly runId: string | undefined
   readonly topics: ReadonlySet<string>

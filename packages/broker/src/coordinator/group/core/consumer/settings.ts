@@ -19,8 +19,8 @@ export function settingsOf(groupId: string, { config, context }: Effects): Group
   )
   return {
     sessionTimeoutMs: session,
-    // The session timeout and heartbeat interval are set independently, but a session must not
-    // expire between two heartbeats.
+    // The session timeout and the heartbeat interval are set independently, but a session must not
+    // expire between two heartbeats, so an interval that is too long is shortened.
     heartbeatIntervalMs: heartbeat < session ? heartbeat : Math.ceil(session / 3),
     assignmentIntervalMs: effective(
       overrides.get('consumer.assignment.interval.ms'),

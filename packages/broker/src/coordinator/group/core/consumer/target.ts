@@ -20,8 +20,9 @@ export function advanceEpoch(draft: Draft): void {
 }
 
 /**
- * Brings the group epoch and the target assignment up to date, during a request of `memberId`. If
- * the cluster's metadata and the group are unchanged, this takes constant time.
+ * Brings the group epoch and the target assignment up to date, while a request from the member
+ * `memberId` is handled. If the cluster's metadata and the group are unchanged, this takes constant
+ * time.
  */
 export function updateTarget(draft: Draft, memberId: string): void {
   const { group, effects } = draft

@@ -25,7 +25,7 @@ export interface ConsumerGroupConfig {
   /** The shortest time between two target assignments of a group. */
   readonly assignmentIntervalMs: Overridable
   readonly maxSize: number
-  /** The first one is the default. */
+  /** The assignors that groups may use. The first one is the default. */
   readonly assignors: readonly [AssignorName, ...AssignorName[]]
   /** Whether a classic group with members may become a consumer group. */
   readonly mayUpgrade: boolean
@@ -62,8 +62,8 @@ export interface ConsumerHeartbeatRequest {
   readonly clientId: string
   readonly clientHost: string
   /**
-   * Set only if the client runs in the same process as an embedded cluster. The id changes each
-   * time the cluster starts.
+   * Identifies the current run of an embedded cluster; the id changes each time that cluster
+   * starts. Set only if the client runs in the same process as the cluster.
    */
   readonly runId: string | undefined
   /** Whether the client may describe a topic. The client's pattern matches only such topics. */

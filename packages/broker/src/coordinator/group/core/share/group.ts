@@ -74,7 +74,7 @@ export class ShareGroup {
     return next
   }
 
-  /** Topic name → the sorted ids of the members that subscribe to that topic. */
+  /** Maps each topic name to the sorted ids of the members that subscribe to that topic. */
   subscribers(): ReadonlyMap<string, readonly string[]> {
     if (this.#subscribers !== undefined) return this.#subscribers
     const subscribers = new Map<string, string[]>()

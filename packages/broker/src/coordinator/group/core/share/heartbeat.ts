@@ -106,7 +106,7 @@ export function removeShareMember(group: ShareGroup, memberId: string, effects: 
   effects.endSession(groupId, memberId)
 }
 
-/** Starts a group epoch with the current subscriptions and metadata. */
+/** Returns the record that starts a new group epoch with the current subscriptions and metadata. */
 export function nextEpoch(group: ShareGroup, { at, context }: Effects): ShareGroupRecord {
   const topics = new Map<string, SubscribedTopic>()
   for (const name of group.subscribers().keys()) {

@@ -17,7 +17,10 @@ import type { DescribedShareGroup, ShareHeartbeatReply } from './types.ts'
  */
 type ShareGroupLookup = ShareGroup | 'other' | undefined
 
-/** Not a retriable error: share groups do not expire, so waiting may never help. */
+/**
+ * This error is deliberately not retriable: share groups do not expire, so waiting may never free
+ * enough memory.
+ */
 const tooManyGroups: Failure = {
   error: 'GROUP_MAX_SIZE_REACHED',
   message:

@@ -12,8 +12,8 @@ export interface ShareHeartbeatRequest {
   readonly clientId: string
   readonly clientHost: string
   /**
-   * Set only if the client runs in the same process as an embedded cluster. The id changes each
-   * time the cluster starts.
+   * Identifies the current run of an embedded cluster; the id changes each time that cluster
+   * starts. Set only if the client runs in the same process as the cluster.
    */
   readonly runId: string | undefined
 }

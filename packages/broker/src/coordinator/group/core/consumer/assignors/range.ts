@@ -46,7 +46,7 @@ interface Ranked {
   readonly position: number
 }
 
-/** By topic id: the subscribers that previously owned partitions of that topic. */
+/** Maps each topic id to the subscribers that previously owned partitions of that topic. */
 function previousOwners(cohorts: readonly Cohort[]): Map<string, Ranked[]> {
   const owners = new Map<string, Ranked[]>()
   for (const cohort of cohorts) {
