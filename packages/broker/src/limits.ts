@@ -7,7 +7,10 @@
  */
 export const maxConfiguredFrameBytes = 200 * 1024 * 1024
 
-/** Largest frame between brokers: a fetch response of many partitions with large batches. */
+/**
+ * The maximum size of a frame sent between brokers, in bytes. The largest frames are fetch
+ * responses that contain large batches from many partitions.
+ */
 export const maxPeerFrameBytes = 256 * 1024 * 1024
 
 /** Maximum in-flight requests per connection. Beyond this, reading from the socket is paused. */
@@ -21,8 +24,9 @@ export const maxRequestsInFlightPerConnection = 128
 export const maxClientRequestBytes = 256 * 1024 * 1024
 
 /**
- * Request bytes that a connection may hold even when request memory is exhausted. Most requests are
- * smaller, and so never wait for large ones.
+ * The number of request bytes that a connection may hold even when the broker's request memory
+ * (`maxClientRequestBytes`) is exhausted. Most requests are smaller than this, so they never have
+ * to wait for large requests to free memory.
  */
 export const freeRequestBytesPerConnection = 64 * 1024
 
@@ -117,9 +121,10 @@ export const peerConnectTimeoutMs = 3_000
 export const maxBytesWaitingForDisk = 256 * 1024 * 1024
 
 /**
- * Limits on the record processing that runs on the event loop, in bytes of decompressed output: per
- * batch, and for all requests in one iteration. Work beyond these limits runs in a worker thread.
- * Processing 4 MiB takes about 10 ms.
+ * Limits on the record processing that runs on the event loop, in bytes of decompressed output.
+ * `perTask` is the limit for one batch, and `perIteration` is the limit for all requests in one
+ * event loop iteration. Work beyond these limits runs in a worker thread. Processing 4 MiB takes
+ * about 10 ms.
  */
 export const inlineRecordBytes = {
   perTask: 4 * 1024 * 1024,
@@ -177,7 +182,10 @@ export const maxPendingVerifications = 8_000
  */
 export const maxRejectedSequences = 10_000
 
-/** How long WriteTxnMarkers waits for its markers to be committed, in ms. The sender retries. */
+/**
+ * How long a WriteTxnMarkers request waits for its markers to be committed, in ms. After this
+ * timeout, the transaction coordinator sends the request again.
+ */
 export const markerTimeoutMs = 4_000
 
 /**
@@ -206,7 +214,10 @@ export const maxBytesPerGroup = 32 * 1024 * 1024
  */
 export const maxRetainedGroupsBytes = 512 * 1024 * 1024
 
-/** Total memory for the share partition states on one broker. Growth beyond it is rejected. */
+/**
+ * The memory limit for all share partition states on one broker, in bytes. A request that would
+ * make the states exceed this limit is rejected.
+ */
 export const maxShareStateBytes = 256 * 1024 * 1024
 
 /**

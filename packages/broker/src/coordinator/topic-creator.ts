@@ -72,7 +72,10 @@ export class TopicCreator implements TopicsOnDemand, AsyncDisposable {
     await this.#scope[Symbol.asyncDispose]()
   }
 
-  /** Returns undefined for an internal topic of a feature that this broker does not provide. */
+  /**
+   * Returns the settings with which to create the topic, or undefined if the topic is the internal
+   * topic of a feature that this broker does not provide.
+   */
   #specOf(name: string, configs: TopicSpec['configs']): TopicSpec | undefined {
     const spec = this.#options.specs.get(name)
     return spec === undefined && !isInternalTopic(name) ? { ...defaultTopicSpec, configs } : spec

@@ -19,7 +19,7 @@ import type { ParkedFetches } from './parked-fetches.ts'
 export interface FetchedData {
   readonly located: Located
   readonly error: ErrorName
-  /** -1 when unknown. */
+  /** The partition's high watermark, or -1 if it is unknown. */
   readonly highWatermark: number
   readonly lastStableOffset: number
   readonly logStartOffset: number
@@ -29,7 +29,10 @@ export interface FetchedData {
   readonly sizeInBytes: number
   /** Aborted transactions with records in `chunks`. Empty except under read_committed. */
   readonly abortedTransactions: readonly AbortedTransaction[]
-  /** The broker that the consumer should read from instead (KIP-392); -1 for this one. */
+  /**
+   * The broker that the consumer should read from instead (KIP-392), or -1 if the consumer should
+   * keep reading from this broker.
+   */
   readonly preferredReadReplica: number
 }
 
@@ -47,7 +50,7 @@ export interface ReadMemory {
    * nothing may be read for now.
    */
   readonly availableBytes: number | undefined
-  /** Accounts for bytes read for a response that is about to be sent. */
+  /** Charges the memory budget for bytes that were read for a response that is about to be sent. */
   read(bytes: number): void
   /** Calls `run` once when memory may be available again. Returns a function that cancels this. */
   whenAvailable(run: () => void): () => void
@@ -75,7 +78,7 @@ export interface FetchReaderOptions {
   readonly replicaLagTimeMaxMs: () => number
   /** Undefined if the fetch is from a consumer. */
   readonly follower: FollowerId | undefined
-  /** Applies to followers only. */
+  /** The replication throttle, which applies only to fetches from followers. */
   readonly throttle: ReplicationThrottle
   /** The registry of waiting follower fetches, through which a follower can end its wait early. */
   readonly parkedFetches: ParkedFetches
@@ -103,7 +106,7 @@ interface PartitionRead {
 export class FetchReader {
   readonly #options: FetchReaderOptions
   readonly #readings: PartitionRead[]
-  /** Ends the current wait. */
+  /** While the fetch is waiting for data, calling this function ends the wait. */
   #endWait: (() => void) | undefined
   /**
    * Set when the fetch must respond without waiting any longer: the follower has requested an

@@ -21,7 +21,7 @@ export class ParkedFetches {
     return () => parked.delete(release)
   }
 
-  /** Completes all parked fetches of this follower with the data available. */
+  /** Makes all waiting fetches of this follower respond now, with the data that is available. */
   release(replicaId: number): void {
     for (const release of [...(this.#parked.get(replicaId) ?? [])]) release()
   }

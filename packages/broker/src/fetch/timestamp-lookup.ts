@@ -23,19 +23,25 @@ const indexEntryCostBytes = 128
 /** The fixed CPU cost of reading a batch, which is charged in addition to the batch's size. */
 const readCostBytes = 4_096
 
-/** Maximum candidate batches per pass over the index, when searching for the greatest timestamp. */
+/**
+ * The maximum number of candidate batches that one pass over the index collects, when a lookup
+ * searches for the record with the greatest timestamp.
+ */
 const maxCandidates = 64
 
 /** The max timestamp of a batch without records. It is less than every timestamp, even -1. */
 const noRecords = -2
 
 /**
- * The actual max timestamps of batches, by base offset. They remain valid because a leader's log is
- * never truncated.
+ * A cache of the actual max timestamps of batches, by base offset. The cached values remain valid
+ * because a leader's log is never truncated.
  */
 const corrections = new WeakMap<PartitionLeader, Map<number, number>>()
 
-/** One lookup among the records before `endOffset`. Its methods reject with KafkaError. */
+/**
+ * One lookup by timestamp among a partition's records before `endOffset`. On failure, the methods
+ * reject with a KafkaError.
+ */
 export class TimestampLookup {
   readonly #partition: Partition
   readonly #leader: PartitionLeader | undefined
@@ -51,7 +57,7 @@ export class TimestampLookup {
     this.#budget = budget
   }
 
-  /** The first record with at least this timestamp. */
+  /** Finds the first record whose timestamp is at least `timestamp`. */
   async firstAtOrAfter(timestamp: number): Promise<TimestampedOffset | undefined> {
     const first = this.#partition.log.firstBatchAtOrAfterTimestamp(timestamp)
     if (first === undefined || first.baseOffset >= this.#endOffset) return undefined
@@ -148,8 +154,8 @@ export class TimestampLookup {
   }
 
   /**
-   * Searches one batch for `timestamp`; see `Searched` for the result. The batch is not read if its
-   * max timestamp is known to be lower.
+   * Searches one batch for `timestamp`; see `SearchResult` for the result. The batch is not read if
+   * its max timestamp is known to be lower than `timestamp`.
    */
   async #search(batch: BatchInfo, timestamp: number): Promise<TimestampedOffset | undefined> {
     const [work, budget] = [this.#work, this.#budget]
@@ -164,8 +170,9 @@ export class TimestampLookup {
     this.#checkLeader()
     const { record } = outcome
     if (timestampOf(record) < timestamp) this.#correct(batch, timestampOf(record))
-    // Refund the cost of the batch that matched. Every partition needs one such batch, so charging
-    // for it would let the decompression budget limit the number of partitions per request.
+    // Refund the cost of the matching batch to the request's decompression budget. Every successful
+    // lookup reads one matching batch, so charging for that batch would limit the number of
+    // partitions that one request can query.
     else budget.remainingBytes = remainingBytes
     return record
   }

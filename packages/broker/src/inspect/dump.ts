@@ -28,7 +28,7 @@ export interface DumpOptions {
 export interface DumpedBatch {
   readonly topic: string
   readonly partition: number
-  /** Inclusive, like `lastOffset`. */
+  /** The first offset of the batch. Both this offset and `lastOffset` are inclusive. */
   readonly firstOffset: number
   readonly lastOffset: number
   readonly recordCount: number

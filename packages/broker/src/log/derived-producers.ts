@@ -28,7 +28,10 @@ export class DerivedProducers {
   #lastAbortedOffset = -1
   #batchCount = 0
 
-  /** Replays the log. A snapshot must be at a committed offset, and not below the log start. */
+  /**
+   * Builds the state by replaying the log, starting from `snapshot` if one is given. The snapshot's
+   * offset must be committed, and must not be below the log start offset.
+   */
   constructor(
     log: PartitionLog,
     wallMs: number,

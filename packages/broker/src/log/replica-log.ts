@@ -85,7 +85,7 @@ export class ReplicaLog {
     return this.#log.durableStartOffset
   }
 
-  /** Exclusive. Includes records that are appended but not yet durable. */
+  /** The log end offset (exclusive). It includes records that are appended but not yet durable. */
   get logEndOffset(): number {
     return this.#log.logEndOffset
   }
@@ -246,12 +246,13 @@ export class ReplicaLog {
   }
 
   /**
-   * Returns the base offset of the last batch of each producer, even an expired one, that also has
-   * an earlier batch in the log. Compaction keeps the headers of these batches. Otherwise, recovery
-   * and followers would rebuild an outdated sequence number from the earlier batch and reject the
-   * producer's next batch. The log is scanned up to `endOffset`, which must be committed, because
-   * an uncommitted batch may still be truncated. The generator yields after every `stepBatches`
-   * batches; while it is suspended, the log may change in any way except by truncation.
+   * Returns the base offset of each producer's last batch, if that producer also has an earlier
+   * batch in the log. Expired producers are included. Compaction keeps the headers of these last
+   * batches. Otherwise, recovery and followers would rebuild an outdated sequence number from the
+   * earlier batch and reject the producer's next batch. The log is scanned up to `endOffset`, which
+   * must be committed, because an uncommitted batch may still be truncated. The generator yields
+   * after every `stepBatches` batches; while it is suspended, the log may change in any way except
+   * by truncation.
    */
   *lastProducerHeaders(
     endOffset: number,
@@ -375,7 +376,10 @@ export class ReplicaLog {
   }
 }
 
-/** A control batch that holds no readable marker is stored without effect on any transaction. */
+/**
+ * Adds the transaction marker of a control batch to its header. If the marker cannot be parsed,
+ * returns the header unchanged, so that the batch is stored but affects no transaction.
+ */
 function withMarker(batch: Uint8Array, header: BatchHeader): StoredBatchHeader {
   try {
     return { ...header, marker: readMarker(batch, header) }

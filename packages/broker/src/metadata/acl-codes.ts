@@ -31,7 +31,7 @@ export interface AclCodes {
   readonly permissionType: number
 }
 
-/** Undefined if a code is not valid in an ACL. */
+/** Builds an ACL from its wire fields. Returns undefined if any code is not valid in an ACL. */
 export function aclOf(
   codes: AclCodes,
   names: Pick<Acl, 'resourceName' | 'principal' | 'host'>,
@@ -66,7 +66,10 @@ export interface FilterFields {
   readonly permissionType: number
 }
 
-/** Undefined if a code is not valid in a filter. */
+/**
+ * Builds an ACL filter from its wire fields. Returns undefined if any code is not valid in a
+ * filter.
+ */
 export function aclFilterOf(fields: FilterFields): AclFilter | undefined {
   const { resourceTypeFilter, patternTypeFilter, operation, permissionType } = fields
   const patternType =

@@ -25,7 +25,10 @@ export const configTypeCodes: Readonly<Record<ConfigType, number>> = {
   password: 9,
 }
 
-/** Broker loggers (8) and other resource types are not supported. */
+/**
+ * The config resource types by wire code. Other resource types, such as broker loggers (code 8),
+ * are not supported.
+ */
 export const configResourceTypes: ReadonlyMap<number, ConfigResourceType> = new Map([
   [2, 'topic'],
   [4, 'broker'],

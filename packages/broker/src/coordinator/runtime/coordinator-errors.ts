@@ -6,7 +6,8 @@ import { type ErrorName, KafkaError } from '@klamm/protocol'
 /** Converts a log error to the error that the client receives. Other errors are not changed. */
 export function coordinatorError(error: ErrorName): ErrorName {
   switch (error) {
-    // The client retries, on the broker that FindCoordinator returns.
+    // After these errors, the client sends FindCoordinator and retries on the broker that is
+    // returned.
     case 'UNKNOWN_TOPIC_OR_PARTITION':
     case 'NOT_ENOUGH_REPLICAS':
     case 'NOT_ENOUGH_REPLICAS_AFTER_APPEND':

@@ -33,11 +33,14 @@ export interface CoordinatorRuntimeOptions<M, Operation, Entry, Request>
    * partition.
    */
   readonly createMachine: (coordinatorEpoch: number) => M
-  /** See `ShardDriverOptions`. Read when a shard starts. */
+  /**
+   * Returns how long a response may wait for its records to be committed. The value is read once
+   * for each shard, when the shard starts.
+   */
   readonly commitTimeoutMs: () => number
-  /** See `ShardDriverOptions`. */
+  /** Sends an outgoing request of a shard's state machine; see `ShardDriverOptions.send`. */
   readonly send?: (request: Request, signal: AbortSignal) => Promise<Operation | undefined>
-  /** Called when a shard has loaded, before its first request. */
+  /** Called when a shard has loaded its state, before the shard serves its first request. */
   readonly onLoaded?: (machine: M, schedule: (key: string, operation: Operation) => void) => void
 }
 
@@ -98,7 +101,10 @@ export class CoordinatorRuntime<
     this.#machines.set(partition, machine)
   }
 
-  /** Stops the shard of a partition. Its parked requests fail with NOT_COORDINATOR. */
+  /**
+   * Stops the shard of a partition. Requests that are still waiting for a response from the shard
+   * fail with NOT_COORDINATOR.
+   */
   resigned(partition: number): void {
     const shard = this.#shards.get(partition)
     if (shard === undefined) return
@@ -191,7 +197,7 @@ export class CoordinatorRuntime<
     await Promise.all(this.#closing)
   }
 
-  /** 0 while the topic does not exist. */
+  /** The number of partitions of the internal topic, or 0 while the topic does not exist. */
   get #partitionCount(): number {
     const { image, topic } = this.#options
     return image().topics.byName(topic)?.partitions.length ?? 0

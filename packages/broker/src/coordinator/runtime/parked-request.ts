@@ -1,4 +1,5 @@
-// A request that awaits a shard's response: the handle that the shard holds, and its promise.
+// A request that is waiting for a response from a coordinator shard. It combines the `ReplyTo`
+// handle, which the shard stores, with the promise that the caller awaits.
 
 import type { ReplyTo } from './core/outcome.ts'
 

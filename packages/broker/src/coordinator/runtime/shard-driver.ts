@@ -67,8 +67,8 @@ const maxTimersPerTurn = 200
 export type ShardState = 'loading' | 'active' | 'resigned'
 
 /**
- * Runs one shard during one leader epoch of its partition. Every parked request gets a response
- * even if leadership is lost. After `resign`, the shard appends nothing.
+ * Runs one shard during one leader epoch of its partition. Every waiting request gets a response
+ * even if leadership is lost. After `resign` is called, the shard appends nothing.
  */
 export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request = never>
   implements AsyncDisposable
@@ -132,7 +132,9 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
     this.#settle()
   }
 
-  /** Schedules a background operation, which is retried until its append succeeds. */
+  /**
+   * Schedules a background operation, which is retried until its records are appended successfully.
+   */
   schedule(key: string, operation: Operation): void {
     if (this.#state === 'loading') this.#scheduled.push({ key, operation })
     if (this.#state !== 'active') return
@@ -140,7 +142,10 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
     this.#armTimer()
   }
 
-  /** Stops serving after a loss of leadership. Parked requests fail with NOT_COORDINATOR. */
+  /**
+   * Stops serving after a loss of leadership. Requests that are still waiting for a response fail
+   * with NOT_COORDINATOR.
+   */
   resign(): void {
     if (this.#state === 'resigned') return
     this.#state = 'resigned'
@@ -271,8 +276,9 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
   }
 
   /**
-   * Sends the responses that are ready, starts waiting for the next commit, and sets the timer.
-   * Call it after any change to the shard.
+   * Sends the responses and outgoing requests that are ready, starts waiting for the next commit,
+   * and sets the timer for the shard's next deadline. Call this method after any change to the
+   * shard.
    */
   #settle(): void {
     for (const { replyTo, reply, error } of this.#shard.takeAnswers()) {

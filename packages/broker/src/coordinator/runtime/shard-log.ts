@@ -25,9 +25,12 @@ export interface ShardLogChunk {
 export interface ShardLog {
   readonly leaderEpoch: number
   readonly logStartOffset: number
-  /** Exclusive. Records below it are appended locally, but not necessarily committed. */
+  /**
+   * The log end offset (exclusive). Records below this offset have been appended on this broker,
+   * but are not necessarily committed.
+   */
   readonly logEndOffset: number
-  /** Exclusive; everything before it is committed. */
+  /** The high watermark (exclusive). All records below this offset are committed. */
   readonly highWatermark: number
   /**
    * Appends one batch and returns the new log end offset. On failure it appends nothing and throws

@@ -23,7 +23,10 @@ interface Query extends PartitionId {
   offset?: number
 }
 
-/** How long a lookup is retried. The leader of a new partition may not have opened it yet. */
+/**
+ * The total time for which an offset lookup is retried. Retries are needed because the leader of a
+ * new partition may not have opened the partition yet.
+ */
 const timeoutMs = 1_000
 const retryMs = 10
 

@@ -33,7 +33,7 @@ export interface ShareGroupsOptions {
   readonly clock: Clock
   readonly image: () => MetadataImage
   readonly layers: () => BrokerLayers
-  /** See `BrokerOptions`. */
+  /** An id that changes each time an embedded cluster starts; see `BrokerOptions`. */
   readonly runId: string | undefined
   readonly groups: GroupService
   readonly client: StateClient
@@ -55,12 +55,15 @@ export interface StartOffset extends PartitionId {
 type NewTopic = Pick<SubscribedTopic, 'topicId' | 'partitionCount' | 'isCreatedLater'>
 
 /**
- * The maximum number of attempts to change a group's offsets. An attempt fails if the group's state
- * is used concurrently.
+ * The maximum number of attempts to reset or delete a group's offsets. An attempt fails if a
+ * concurrent request, such as the heartbeat of a new member, advances the group's state epoch.
  */
 const maxChangeAttempts = 3
 
-/** All methods reject with KafkaError, or with `signal.reason`, like those of GroupCoordinator. */
+/**
+ * Like the methods of `GroupCoordinator`, all methods of this class report a failure by rejecting
+ * with a KafkaError or with `signal.reason`.
+ */
 export class ShareGroups {
   readonly #options: ShareGroupsOptions
 

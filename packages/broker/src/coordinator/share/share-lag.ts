@@ -7,7 +7,10 @@ import { initialState, type PartitionState } from './core/types.ts'
 import { earliest, grouped, type LogOffsets, latest } from './log-offsets.ts'
 import type { ShareGroups } from './share-groups.ts'
 
-/** -1 stands for an unknown value. */
+/**
+ * The start offset, leader epoch and lag of one share partition. A field is -1 if its value is
+ * unknown.
+ */
 export interface PartitionLag {
   readonly startOffset: number
   readonly leaderEpoch: number
@@ -22,9 +25,10 @@ export interface LagSources {
 }
 
 /**
- * Returns the lag by topic and partition. Covers the topics for which the group has start offsets,
- * plus the group's queue topics if it starts at `earliest`. Topics for which `isWanted` returns
- * false are omitted.
+ * Returns a share group's lag by topic and partition. The result includes the topics for which the
+ * group has start offsets. If the group's share.auto.offset.reset is `earliest`, the result also
+ * includes the group's queue topics (those whose `klamm.queue.group` names the group). Topics for
+ * which `isWanted` returns false are omitted.
  */
 export async function shareLags(
   { shareGroups, logOffsets, image }: LagSources,

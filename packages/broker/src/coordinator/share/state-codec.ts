@@ -45,7 +45,10 @@ const hasNotBefore = 4
 const hasError = 8
 const headBits = 4
 
-/** A sentinel value which means that the actual distance or length follows as an int64. */
+/**
+ * A sentinel that is written in place of an offset range's distance or length. It means that the
+ * actual value follows as an int64.
+ */
 const longMarker = 0xffff_ffff
 
 /**

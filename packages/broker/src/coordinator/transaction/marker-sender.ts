@@ -25,7 +25,10 @@ export interface MarkerSenderOptions {
   readonly clock: Clock
   readonly log: Logger
   readonly image: () => MetadataImage
-  /** Sends the request to a broker, which may be this one. Rejects with NetworkError. */
+  /**
+   * Sends a WriteTxnMarkers request to a broker, which may be this broker itself. If the request
+   * fails, rejects with a NetworkError.
+   */
   readonly request: (
     brokerId: number,
     body: WriteTxnMarkersRequest,
@@ -41,7 +44,9 @@ interface Job {
   readonly remaining: Map<string, Set<number>>
   readonly signal: AbortSignal
   readonly finish: (isWritten: boolean) => void
-  /** Brokers that have not yet responded in the current attempt. */
+  /**
+   * The number of brokers that have not yet responded in the current attempt to write the markers.
+   */
   awaitedCount: number
   attemptCount: number
   lastError: string
@@ -70,8 +75,8 @@ const retryDelayMs = { first: 5, max: 500 } as const
 const maxPartitionsPerRequest = 2_000
 
 /**
- * A warning is logged after this many attempts. The attempts take a few seconds in total, which is
- * longer than a normal leader failover.
+ * A warning is logged after this many failed attempts to write a transaction's markers. The
+ * attempts take a few seconds in total, which is longer than a normal leader failover.
  */
 const attemptsBeforeWarning = 16
 const warningPauseMs = 30_000

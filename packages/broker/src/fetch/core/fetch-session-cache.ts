@@ -19,7 +19,7 @@ import {
 } from './fetch-session.ts'
 
 export interface SessionRequest {
-  /** 0 if the request has no session. */
+  /** The id of the fetch session, or 0 if the request has no session. */
   readonly sessionId: number
   /**
    * 0 for a full fetch that opens a session, -1 for a full fetch that closes the session, and
@@ -46,7 +46,10 @@ export interface SessionRequest {
 }
 
 export interface FetchSessionCacheOptions {
-  /** max.incremental.fetch.session.cache.slots; 0 switches sessions off. */
+  /**
+   * The maximum number of cached sessions (max.incremental.fetch.session.cache.slots). A value of 0
+   * disables fetch sessions.
+   */
   readonly maxSlots: number
   /**
    * The maximum total number of partitions in all consumer sessions. The limit is needed because a
@@ -64,9 +67,9 @@ export interface FetchSessionCacheOptions {
 
 /** The top-level fields of a response, and the partitions it includes. */
 export interface FetchSessionResponse {
-  /** The top-level error. If set, the response has no partitions. */
+  /** The top-level error. Unless it is NONE, the response has no partitions. */
   readonly error: ErrorName
-  /** 0 if there is no session. */
+  /** The session id to return to the client, or 0 if there is no session. */
   readonly sessionId: number
   /**
    * The partitions to include in the response, in order, as indexes into `FetchContext.partitions`.
@@ -76,11 +79,11 @@ export interface FetchSessionResponse {
 
 /** One fetch in progress. */
 export interface FetchContext {
-  /** The top-level error. If set, there are no partitions. */
+  /** The top-level error. Unless it is NONE, `partitions` is empty. */
   readonly error: ErrorName
   /**
-   * The partitions to read, in order. A partition that the session was skipping as idle is added
-   * when it changes.
+   * The partitions to read, in order. The session leaves idle partitions out of this list, and
+   * appends such a partition as soon as its replica changes.
    */
   readonly partitions: readonly FetchPartition[]
   /**
@@ -106,10 +109,13 @@ export interface FetchContext {
  */
 type WatchAt = (index: number, fetch: IdleFetch) => IdleWatcher | undefined
 
-/** Invariants: at most `maxSlots` sessions; ids are unpredictable and positive. */
+/**
+ * The fetch sessions of one broker. Invariants: the cache holds at most `maxSlots` sessions, and
+ * session ids are positive and unpredictable.
+ */
 export class FetchSessionCache {
   readonly #options: FetchSessionCacheOptions
-  /** Least recently used first. */
+  /** The sessions by id, ordered from least to most recently used. */
   readonly #sessions = new Map<number, FetchSession>()
   /** The total number of partitions in all consumer sessions. */
   #clientPartitions = 0
@@ -132,7 +138,7 @@ export class FetchSessionCache {
     return this.#sessions.get(sessionId)
   }
 
-  /** Used only by consistency checks. */
+  /** All cached sessions. This getter is used only by consistency checks. */
   get sessions(): Iterable<FetchSession> {
     return this.#sessions.values()
   }

@@ -10,9 +10,9 @@ import type { IdleFetch, IdleWatcher, SessionActivity } from '../../partition/co
  * the same form throughout.
  */
 export interface SessionPartition {
-  /** Undefined below v13. */
+  /** Undefined in Fetch v12 and earlier, which identify topics by name. */
   readonly topicId: string | undefined
-  /** Undefined from v13 on. */
+  /** Undefined in Fetch v13 and later, which identify topics by id. */
   readonly topicName: string | undefined
   readonly partitionIndex: number
 }
@@ -21,9 +21,9 @@ export interface SessionPartition {
 export interface FetchPartition extends SessionPartition {
   readonly fetchOffset: number
   readonly partitionMaxBytes: number
-  /** -1 if absent. */
+  /** The partition's leader epoch according to the client, or -1 if the request omits it. */
   readonly currentLeaderEpoch: number
-  /** -1 if absent. */
+  /** The leader epoch of the last fetched record, or -1 if the request omits it. */
   readonly lastFetchedEpoch: number
   /** The follower's log start offset; -1 for consumers. */
   readonly logStartOffset: number
@@ -37,7 +37,7 @@ export interface PartitionResponseSummary {
   readonly logStartOffset: number
   readonly sizeInBytes: number
   readonly hasDivergingEpoch: boolean
-  /** -1 if there is none. */
+  /** The id of the broker that the consumer should fetch from instead, or -1 if there is none. */
   readonly preferredReadReplica: number
 }
 
@@ -66,7 +66,7 @@ export class CachedPartition implements IdleFetch {
   request: FetchPartition
   /** A fetch reads the partitions in ascending order of rank. */
   rank: number
-  /** Set while the partition is idle. */
+  /** Wakes this partition when its replica changes. Set only while the partition is idle. */
   watcher: IdleWatcher | undefined
   #highWatermark = -1
   #lastStableOffset = -1
@@ -132,14 +132,17 @@ export interface Connection {
  * value differs from the previous request's, all partitions are read again.
  */
 export interface FetchConditions {
-  /** -1 for a consumer. */
+  /** The broker id of the follower, or -1 for a consumer. */
   readonly replicaId: number
   readonly brokerEpoch: number
   readonly hasDiskSpace: boolean
   readonly apiVersion: number
   readonly isolationLevel: number
   readonly rackId: string
-  /** The client attributes that ACLs match on, other than the principal that owns the session. */
+  /**
+   * ACLs match on the client's host and on `alias` (a second name of the client's principal), in
+   * addition to the principal that owns the session.
+   */
   readonly host: string
   readonly alias: string | undefined
   /** The access rules in effect. Only compared by object identity, to detect a change. */
@@ -249,7 +252,8 @@ export class FetchSession implements SessionActivity {
 
   /** Applies the added, changed and forgotten partitions of a request. */
   update(partitions: readonly FetchPartition[], forgotten: readonly SessionPartition[]): void {
-    // If the previous fetch is still waiting, it will get an error response.
+    // Stop notifying the session's previous fetch. If that fetch is still waiting, it will get an
+    // error response.
     this.onWake = undefined
     for (const partition of partitions) {
       const key = sessionKey(partition)

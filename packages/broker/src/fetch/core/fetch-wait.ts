@@ -14,7 +14,11 @@ const longestWaitMs = 3_000
  */
 const manyPartitions = 50
 
-/** The max wait that a follower requests after receiving no data for `quietMs`. */
+/**
+ * Returns the max wait that a follower requests after it has received no data for `quietMs`.
+ * `asked` is the number of partitions in the request, and `followed` is the number of partitions
+ * that the follower replicates from this leader.
+ */
 export function wantedWaitMs(
   { asked, followed }: { readonly asked: number; readonly followed: number },
   quietMs: number,

@@ -4,10 +4,10 @@ import type { ErrorName } from '@klamm/protocol/errors'
 import type { ReadableLog } from '../../partition/core/readable-log.ts'
 import { type Isolation, problemWithLeaderEpoch, readableEnd } from './read-plan.ts'
 
-/** The special timestamps of ListOffsets; all others are a time in ms. */
+/** The special timestamps of ListOffsets. A timestamp that is not negative is a time in ms. */
 export const latestTimestamp = -1
 export const earliestTimestamp = -2
-/** The record with the greatest timestamp (KIP-734). */
+/** Requests the record with the greatest timestamp (KIP-734). */
 export const maxTimestamp = -3
 /** Same as the earliest offset, since there is no tiered storage (KIP-405). */
 export const earliestLocalTimestamp = -4
@@ -29,7 +29,7 @@ export function isEarliest(timestamp: number): boolean {
 
 export interface OffsetQuery {
   readonly timestamp: number
-  /** -1 if absent. */
+  /** The partition's leader epoch according to the client, or -1 if the request omits it. */
   readonly currentLeaderEpoch: number
   readonly isolation: Isolation
 }
@@ -58,8 +58,9 @@ export type OffsetResolution =
   | { readonly kind: 'error'; readonly error: ErrorName }
 
 /**
- * `clientHighWatermark` is undefined while the leader's high watermark may lag behind the one that
- * clients saw earlier (KIP-207). `log` is undefined if this broker knows of no leader.
+ * Decides how to respond to a ListOffsets query. `clientHighWatermark` is undefined while the
+ * leader's high watermark may be lower than a high watermark that clients saw earlier (KIP-207).
+ * `log` is undefined if this broker does not know the partition's leader.
  */
 export function listOffset(
   question: OffsetQuery,

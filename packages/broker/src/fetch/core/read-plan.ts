@@ -30,7 +30,7 @@ export interface ReadRequest {
    * of the first non-empty partition.
    */
   readonly partitionMaxBytes: number
-  /** -1 if absent. */
+  /** The partition's leader epoch according to the client, or -1 if the request omits it. */
   readonly currentLeaderEpoch: number
 }
 
@@ -59,8 +59,9 @@ export type ReadStep =
 const noRead: ReadStep = { kind: 'nothing' }
 
 /**
- * Invariant: the data read fits in `maxBytes`, or is a single batch (KIP-74: an oversized batch is
- * returned anyway, or a consumer could never get past it).
+ * Invariant: the data that is read totals at most `maxBytes`, or is a single batch. An oversized
+ * batch is returned despite the limit, because otherwise a consumer could never advance past that
+ * batch (KIP-74).
  */
 export class ReadPlan {
   readonly #options: ReadPlanOptions
@@ -81,7 +82,7 @@ export class ReadPlan {
   }
 
   /**
-   * Plans the next partition, in the order of the request.
+   * Decides what to read from the next partition. Call this for each partition in request order.
    */
   next(request: ReadRequest, log: ReadableLog): ReadStep {
     const { isolation } = this.#options
@@ -118,7 +119,10 @@ export function readableEnd(log: ReadableLog, isolation: Isolation): number {
   return isolation === 'readCommitted' ? log.lastStableOffset : log.highWatermark
 }
 
-/** FENCED_LEADER_EPOCH if the sender's epoch is older, UNKNOWN_LEADER_EPOCH if newer (KIP-320). */
+/**
+ * Validates the leader epoch of a request (KIP-320). Returns FENCED_LEADER_EPOCH if the request's
+ * epoch is older than this broker's, and UNKNOWN_LEADER_EPOCH if it is newer.
+ */
 export function problemWithLeaderEpoch(
   currentLeaderEpoch: number,
   leaderEpoch: number,

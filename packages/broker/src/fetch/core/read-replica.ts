@@ -4,8 +4,9 @@
 import type { PartitionLeader } from '../../partition/core/partition-leader.ts'
 
 /**
- * Returns the broker to read from, or undefined for the leader. `zoneOf` maps live brokers to
- * zones. Only ISR members qualify: other replicas, and their consumers, could lag indefinitely.
+ * Returns the broker that the consumer should read from, or undefined if the consumer should read
+ * from the leader. `zoneOf` maps live brokers to zones. Only ISR members qualify, because any other
+ * replica could lag indefinitely, and so would the consumers that read from it.
  */
 export function preferredReadReplica(
   leader: PartitionLeader,

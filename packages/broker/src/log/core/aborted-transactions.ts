@@ -20,7 +20,10 @@ interface Row {
   readonly isAborted?: boolean | undefined
 }
 
-/** Every aborted transaction with records in these consecutive batches, by first offset. */
+/**
+ * Returns every aborted transaction that has records in these consecutive batches, ordered by first
+ * offset.
+ */
 export function abortedTransactionsOf(batches: Iterable<Row>): AbortedTransaction[] {
   const found: AbortedTransaction[] = []
   const listed = new Set<number>()

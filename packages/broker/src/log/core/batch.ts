@@ -11,7 +11,7 @@ export interface LoggedBatch {
    */
   readonly baseSequence: number
   readonly baseOffset: number
-  /** Inclusive. */
+  /** The offset of the last record in the batch (inclusive). */
   readonly lastOffset: number
   readonly maxTimestamp: number
   readonly isTransactional: boolean

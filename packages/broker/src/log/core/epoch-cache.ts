@@ -1,6 +1,6 @@
 // The leader epoch cache of one log: maps each epoch to its start offset. It is derived only from
 // the batches in the log, so it can be rebuilt at any time. An epoch without records has no entry
-// (see `truncation.ts` for how a leader responds for those).
+// (`truncation.ts` describes how a leader responds to a query for such an epoch).
 
 import { assert } from '@klamm/base'
 
@@ -14,7 +14,7 @@ export interface EpochEntry {
 export interface EpochEnd {
   /** The greatest epoch in the log that does not exceed the requested epoch. */
   readonly leaderEpoch: number
-  /** Exclusive. */
+  /** The offset at which that epoch ends (exclusive). */
   readonly endOffset: number
 }
 
@@ -140,7 +140,7 @@ export class EpochCache {
   }
 
   #describeOutOfOrder(epoch: number): string {
-    return `${epoch} after ${this.#entries.map(e => `${e.epoch}@${e.startOffset}`).join(' ')}`
+    return `epoch ${epoch} after ${this.#entries.map(e => `${e.epoch}@${e.startOffset}`).join(' ')}`
   }
 }
 

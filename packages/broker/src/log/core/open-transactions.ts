@@ -20,7 +20,7 @@ interface DecidedTransaction {
  * marker offset.
  */
 export class OpenTransactions {
-  /** By producer id. */
+  /** The open transactions, by producer id. */
   #open = new Map<number, OpenTransaction>()
   readonly #decided: DecidedTransaction[] = []
 
@@ -39,7 +39,7 @@ export class OpenTransactions {
     return [...this.#open.values()].flatMap(({ offsets }) => offsets)
   }
 
-  /** Undefined if the producer has no open transaction. */
+  /** The first offset of the producer's open transaction, or undefined if the producer has none. */
   firstOffsetOf(producerId: number): number | undefined {
     return this.#open.get(producerId)?.offsets[0]
   }
@@ -70,8 +70,8 @@ export class OpenTransactions {
   }
 
   /**
-   * The end offset for read_committed consumers. A transaction stays undecided until its marker is
-   * committed, because the next leader may not have the marker.
+   * The end offset for read_committed consumers. A transaction holds this offset back until its
+   * marker is below the high watermark, because until then the next leader may not have the marker.
    */
   lastStableOffset(logStartOffset: number, highWatermark: number): number {
     if (this.#open.size === 0 && this.#decided.length === 0) return highWatermark

@@ -5,13 +5,13 @@ import { assert } from '@klamm/base'
 import { addToSequence } from '@klamm/protocol/batch-header'
 import type { LoggedBatch, LoggedMarker } from './batch.ts'
 
-/** One of the last batches of a producer. */
+/** One of the most recent batches that a producer wrote to the partition. */
 export interface ProducerBatch {
   readonly firstSequence: number
-  /** Inclusive. */
+  /** The sequence number of the last record in the batch (inclusive). */
   readonly lastSequence: number
   readonly baseOffset: number
-  /** Inclusive. */
+  /** The offset of the last record in the batch (inclusive). */
   readonly lastOffset: number
   /** The greatest timestamp of the batch's records. */
   readonly timestamp: number
@@ -20,13 +20,13 @@ export interface ProducerBatch {
 export interface ProducerEntry {
   readonly producerId: number
   readonly producerEpoch: number
-  /** Oldest first; at most five. */
+  /** The producer's most recent batches, oldest first. There are at most five. */
   readonly batches: readonly ProducerBatch[]
   /** The timestamp of the last batch or marker; -1 if none. */
   readonly lastTimestamp: number
   /** The epoch of the coordinator that wrote the last marker; -1 if none. */
   readonly coordinatorEpoch: number
-  /** -1 if none. */
+  /** The offset of the producer's last transaction marker, or -1 if there is none. */
   readonly lastMarkerOffset: number
   /** First offset of the open transaction; undefined if there is none. */
   readonly currentTxnFirstOffset: number | undefined
@@ -110,7 +110,10 @@ export class ProducerRecord {
     return this.#lastSeenMs
   }
 
-  /** The expected base sequence of the next batch; 0 if only a marker has set the epoch. */
+  /**
+   * The expected base sequence of the producer's next batch. It is 0 if the current epoch has no
+   * batch yet, which happens when a transaction marker started the epoch.
+   */
   get nextSequence(): number {
     const last = this.#batches.at(-1)
     return last === undefined ? 0 : addToSequence(last.lastSequence, 1)
@@ -183,7 +186,10 @@ export class ProducerRecord {
     )
   }
 
-  /** Sequences restart in every epoch. */
+  /**
+   * If the producer epoch has changed, clears the recent batches, because sequence numbers restart
+   * at 0 in every epoch.
+   */
   #enterEpoch(producerEpoch: number): void {
     if (producerEpoch === this.#producerEpoch) return
     this.#producerEpoch = producerEpoch

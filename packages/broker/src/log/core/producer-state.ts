@@ -9,7 +9,7 @@ import { type ProducerBatch, type ProducerEntry, ProducerRecord } from './produc
 
 /** The producer fields of a batch header. */
 export interface ProducedBatch {
-  /** -1 if not idempotent: the batch is accepted without checks. */
+  /** -1 if the producer is not idempotent, in which case the batch is accepted without checks. */
   readonly producerId: number
   readonly producerEpoch: number
   readonly baseSequence: number
@@ -41,7 +41,10 @@ export type Verification = 'verified' | 'unverified'
 
 /** A marker that a coordinator or an admin client wants appended. */
 export interface MarkerToAppend extends Omit<LoggedMarker, 'offset' | 'timestamp'> {
-  /** 2 if the coordinator bumped the producer epoch for this marker. */
+  /**
+   * The transaction protocol version: 2 if the coordinator bumped the producer epoch for this
+   * marker.
+   */
   readonly transactionVersion?: number
 }
 
@@ -105,7 +108,7 @@ export class ProducerStates {
     return this.#producers.get(producerId)?.coordinatorEpoch ?? -1
   }
 
-  /** Sorted by producer id. */
+  /** Returns the state of every producer, sorted by producer id. */
   producers(): readonly ProducerEntry[] {
     const entries = [...this.#producers.values()].map(producer => producer.entry())
     return entries.sort((a, b) => a.producerId - b.producerId)
@@ -226,7 +229,10 @@ export class ProducerStates {
     )
   }
 
-  /** Whether both states describe the same log. Last-seen times are ignored. */
+  /**
+   * Whether both states describe the same log. The time at which each producer was last seen is not
+   * compared.
+   */
   equals(other: ProducerStates): boolean {
     if (this.#endOffset !== other.#endOffset || this.size !== other.size) return false
     for (const [id, producer] of this.#producers) {

@@ -9,7 +9,10 @@ export function problemWithHost(host: string): string | undefined {
   return `ACL host must be an IP address, a CIDR block or ${anyName}, got '${host}'.`
 }
 
-/** `address` is the client's IP in any notation. An unparsable address is in no CIDR block. */
+/**
+ * Whether the host of an ACL matches `address`, which is the client's IP address in any notation.
+ * An address that cannot be parsed does not match any CIDR block.
+ */
 export function isHostMatching(host: string, address: string): boolean {
   if (host === anyName || host === address) return true
   if (!ipaddr.isValid(address)) return false

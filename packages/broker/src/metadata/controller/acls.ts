@@ -7,7 +7,10 @@ import type { MetadataRecord } from '../records/records.ts'
 import { type ControllerState, noError, refused } from './state.ts'
 import type { AclFilter, DeletedAcls, ItemResult, Outcome } from './types.ts'
 
-/** Maximum ACLs per cluster: every broker holds them all in memory, as does every snapshot. */
+/**
+ * The maximum number of ACLs in a cluster. The limit is needed because every broker keeps all ACLs
+ * in memory, and every metadata snapshot contains them all.
+ */
 export const maxAcls = 100_000
 
 /** One result per ACL, in order. A rejected ACL does not prevent the creation of the others. */
@@ -51,7 +54,10 @@ export function deleteAcls(
   return { records: [...deleted].map(acl => ({ kind: 'removeAcl', ...acl })), reply }
 }
 
-/** Matches as Kafka's ResourcePatternFilter and AccessControlEntryFilter do. */
+/**
+ * Whether `filter` matches `acl`, by the same rules as Kafka's ResourcePatternFilter and
+ * AccessControlEntryFilter.
+ */
 export function isAclMatching(filter: AclFilter, acl: Acl): boolean {
   const { resourceName: name, patternType } = filter
   if (isOther(filter.resourceType, acl.resourceType)) return false

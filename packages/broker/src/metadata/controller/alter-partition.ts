@@ -109,7 +109,10 @@ function epochBumpRecord(topicId: TopicId, partitionIndex: number): PartitionCha
   }
 }
 
-/** If the request's epoch is newer than ours, this controller is no longer the active one. */
+/**
+ * Validates the leader epoch and the partition epoch of a proposal. If either is newer than the
+ * epoch in this controller's metadata, this controller is no longer the active controller.
+ */
 function problemWithEpochs(
   brokerId: number,
   partition: PartitionImage,

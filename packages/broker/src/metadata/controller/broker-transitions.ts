@@ -6,7 +6,7 @@ import { changePartition, type PartitionTarget } from './partition-change.ts'
 import { type ControllerState, ElectionConfigs } from './state.ts'
 
 export interface BrokerTransitions {
-  /** Brokers that leave every ISR and lose their leaderships. */
+  /** The brokers that are removed from every ISR and stop leading their partitions. */
   readonly leaving: ReadonlySet<number>
   /**
    * A broker that this change unfences. It may be elected leader, although the metadata image still

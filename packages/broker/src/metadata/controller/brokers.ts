@@ -54,7 +54,9 @@ export function unregisterBroker(state: ControllerState, brokerId: number): Outc
   return { records: [...changes, forgotten], reply: noError }
 }
 
-/** Records that fence the brokers and move their leaderships. */
+/**
+ * Returns the records that fence the brokers and elect new leaders for the partitions they lead.
+ */
 export function fencingRecords(
   state: ControllerState,
   brokers: readonly BrokerImage[],

@@ -102,5 +102,8 @@ test('what makes no sense is refused, and nothing else with it', () => {
   })
   expect(quotasOf(c)).toEqual([[[user('u')], { consumer_byte_rate: 7 }]])
   const twice = [alteration([user('v')], {}), alteration([user('v')], {})]
-  expect(alter(c, twice)).toEqual(['NONE', 'The entity appears more than once.'])
+  expect(alter(c, twice)).toEqual([
+    'NONE',
+    'The quota entity appears more than once in the request.',
+  ])
 })

@@ -30,7 +30,10 @@ const limits: ReadonlyMap<string, Limit> = new Map([
  */
 export const maxClientIdLength = 255
 
-/** One result per alteration, in order. Either all limits of an entity are changed or none. */
+/**
+ * Returns one result per alteration, in order. The quota changes for one entity are atomic: either
+ * all of them are applied or none is.
+ */
 export function alterClientQuotas(
   { image }: ControllerState,
   alterations: readonly QuotaAlteration[],
@@ -47,7 +50,9 @@ export function alterClientQuotas(
     if (problem !== undefined) return refused('INVALID_REQUEST', problem)
     const entity = entityOf(alteration)
     const key = JSON.stringify(entity)
-    if (seen.has(key)) return refused('INVALID_REQUEST', 'The entity appears more than once.')
+    if (seen.has(key)) {
+      return refused('INVALID_REQUEST', 'The quota entity appears more than once in the request.')
+    }
     seen.add(key)
     const before = image.quotas.of(entity)
     for (const { key, value } of alteration.changes) {

@@ -75,7 +75,10 @@ export function problemWithConfigValue(
   return refused('INVALID_CONFIG', `Invalid value ${shown} for configuration ${name}: ${problem}`)
 }
 
-/** Counts UTF-8 bytes; each half of a surrogate pair counts as two. */
+/**
+ * Whether `value` is longer than `maxValueBytes` when encoded as UTF-8. Each half of a surrogate
+ * pair counts as two bytes.
+ */
 function isTooLong(value: string): boolean {
   let bytes = 0
   for (let i = 0; i < value.length && bytes <= maxValueBytes; i++) {
@@ -117,7 +120,10 @@ function listenersOf({ image }: ControllerState, brokerName: string): RunningLis
     }))
 }
 
-/** Validates the resulting configs of one broker, or the cluster default if `name` is empty. */
+/**
+ * Validates the configs that one broker would have after a change. If `name` is empty, validates
+ * the cluster-wide default configs instead.
+ */
 export function problemWithBrokerConfigs(
   name: string,
   values: ReadonlyMap<string, string>,
@@ -165,7 +171,7 @@ export function problemWithGroupConfigs(
   return undefined
 }
 
-/** Validates the resulting configs of a topic as a whole. */
+/** Validates the complete set of configs that a topic would have after a change. */
 export function problemWithTopicConfigs(
   values: ReadonlyMap<string, string>,
   layers: BrokerLayers,

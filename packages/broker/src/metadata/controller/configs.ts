@@ -31,7 +31,10 @@ type NewValues =
   | { readonly kind: 'values'; readonly values: ReadonlyMap<string, string> }
   | { readonly kind: 'refused'; readonly result: ItemResult }
 
-/** One result per resource, in order. Either all changes of a resource are made or none. */
+/**
+ * Returns one result per resource, in order. The changes to one resource are atomic: either all of
+ * them are applied or none is.
+ */
 export function incrementalAlterConfigs(
   state: ControllerState,
   resources: readonly ResourceChange[],
@@ -185,7 +188,7 @@ function replacedValues(resource: ResourceReplacement): NewValues {
   return { kind: 'values', values }
 }
 
-/** One record per changed value. */
+/** Returns one metadata record for each config whose value changes. */
 function changedConfigRecords(
   image: MetadataImage,
   { type, name: resourceName }: ConfigResource,

@@ -104,15 +104,16 @@ export class Controller {
 
   /** Applies the records of a controller operation, which were appended at `position`. */
   replay(records: readonly MetadataRecord[], position: LogPosition): void {
-    assert(position.offset > this.#image.position.offset, 'replay offset must increase')
+    assert(position.offset > this.#image.position.offset, 'records must be replayed in order')
     const before = this.#image
     this.#image = imageAfter(before, records, position)
     for (const record of records) this.#trackBrokerOffsets(record, before, position.offset)
   }
 
   /**
-   * Remembers the offsets of controlled shutdowns, fencings and leadership losses. Brokers must
-   * have applied those offsets before a shutdown completes or a broker is unfenced.
+   * Remembers the metadata log offsets at which a broker began a controlled shutdown, was fenced or
+   * lost the leadership of a partition. Brokers must have applied the log up to those offsets
+   * before a shutdown can complete or a broker can be unfenced.
    */
   #trackBrokerOffsets(record: MetadataRecord, { topics }: MetadataImage, offset: number): void {
     if (record.kind === 'unregisterBroker') this.#heartbeats.forget(record.brokerId)

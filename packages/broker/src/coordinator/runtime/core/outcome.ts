@@ -16,7 +16,7 @@ export interface Instant {
  * shard only stores it and returns it with the response. Every request gets exactly one response.
  */
 export interface ReplyTo<Reply> {
-  /** Unique within the life of the shard. */
+  /** An id for the request, which is unique during the lifetime of the shard. */
   readonly id: number
   /**
    * This field is never set at run time. It exists only so that the handle's type includes the
@@ -42,7 +42,7 @@ export function refusal(replyTo: ReplyTo<unknown>, error: ErrorName): Answer {
 /** Sets or resets the timer `key`, or cancels it if there is no deadline. */
 export interface TimerChange<Operation> {
   readonly key: string
-  /** In monotonic time. */
+  /** The monotonic time at which the timer fires, or undefined to cancel the timer. */
   readonly deadlineMs: number | undefined
   /** The operation to run at the deadline. */
   readonly operation: Operation | undefined
@@ -70,7 +70,7 @@ export interface Marker extends Producer {
  * the effects are applied and the request fails with the error of the append.
  */
 export interface Outcome<Operation, Entry, Change, Request = never> {
-  /** Appended together, in this order. Usually zero or one record. */
+  /** The records to append, together and in this order. Most operations have zero or one. */
   readonly records: readonly Entry[]
   /** In-memory changes, applied once the records are appended. */
   readonly changes: readonly Change[]

@@ -17,7 +17,7 @@ import {
 } from './outcome.ts'
 import { type DueTimer, Timers } from './timers.ts'
 
-/** A coordinator's state machine. `decide` never changes its state. */
+/** A coordinator's state machine. The `decide` method never modifies the machine's state. */
 export interface Machine<Operation, Entry, Change, Request = never> {
   /** Computes an operation's records, responses and other changes, without applying them. */
   decide(operation: Operation, at: Instant): Outcome<Operation, Entry, Change, Request>
@@ -236,12 +236,18 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
     if (count > 0) this.#pending = this.#pending.slice(count)
   }
 
-  /** Schedules `operation` as a timer that is due now; it is retried until its append succeeds. */
+  /**
+   * Sets a timer that runs `operation` as soon as possible. The operation is retried until its
+   * records are appended successfully.
+   */
   schedule(key: string, operation: Operation, nowMs: number): void {
     this.#timers.set(key, nowMs, operation)
   }
 
-  /** The next time at which `takeDue` has work; undefined if there is no deadline. */
+  /**
+   * The earliest time at which a timer is due or a waiting response times out, or undefined if
+   * there are no timers and no waiting responses.
+   */
   nextDeadlineMs(): number | undefined {
     const timer = this.#timers.nextDeadlineMs()
     const parked = this.#pending.find(({ answers }) => answers.length > 0)?.deadlineMs

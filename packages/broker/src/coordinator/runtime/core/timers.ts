@@ -3,7 +3,7 @@
 
 import { Heap } from '@klamm/base'
 
-/** A timer whose deadline has passed. `takeDue` removes it. */
+/** A timer whose deadline has passed, as returned by `takeDue`. */
 export interface DueTimer<Operation> {
   readonly key: string
   readonly deadlineMs: number
@@ -14,12 +14,15 @@ interface Entry<Operation> {
   readonly key: string
   operation: Operation
   deadlineMs: number
-  /** The heap's sort key: the deadline at insertion, which may since have been extended. */
+  /**
+   * The heap's sort key: the timer's deadline when this entry was inserted into the heap. The
+   * actual deadline may have been extended since then.
+   */
   queuedMs: number
 }
 
 /**
- * Timers by key. Extending a deadline, as every heartbeat does, does not touch the heap: the entry
+ * Timers by key. Extending a deadline, as every heartbeat does, does not modify the heap: the entry
  * is updated in place, and is reinserted only when it reaches the front of the heap.
  *
  * Invariant: every entry of `#byKey` is in the heap once, with a sort key at or before its
@@ -58,7 +61,7 @@ export class Timers<Operation> {
     this.#byKey.delete(key)
   }
 
-  /** The earliest deadline; undefined without timers. */
+  /** The earliest deadline, or undefined if no timer is set. */
   nextDeadlineMs(): number | undefined {
     return this.#front()?.deadlineMs
   }
@@ -72,7 +75,10 @@ export class Timers<Operation> {
     return entry
   }
 
-  /** The entry with the earliest deadline. Drops stale entries and reinserts extended ones. */
+  /**
+   * Returns the entry with the earliest deadline. While searching the heap, drops the entries of
+   * cancelled or replaced timers and reinserts the entries whose deadline was extended.
+   */
   #front(): Entry<Operation> | undefined {
     for (;;) {
       const entry = this.#heap.peek()

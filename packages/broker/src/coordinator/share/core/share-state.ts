@@ -10,11 +10,14 @@ export type StoredDeliveryState = 'available' | 'acknowledged' | 'archiving' | '
 /** Consecutive offsets with the same state. */
 export interface StateRange {
   readonly firstOffset: number
-  /** Inclusive. */
+  /** The last offset of the range (inclusive). */
   readonly lastOffset: number
   readonly state: StoredDeliveryState
   readonly deliveryCount: number
-  /** Wall clock time in whole ms before which the records must not be delivered; 0 for none. */
+  /**
+   * The earliest time at which the records may be delivered, in whole milliseconds since the Unix
+   * epoch, or 0 if their delivery is not delayed.
+   */
   readonly notBeforeMs: number
   /**
    * The error text that the consumer sent, kept for the dead letter record. At most 64 KiB of error

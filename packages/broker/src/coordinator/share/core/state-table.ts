@@ -29,7 +29,7 @@ export class StateTable {
     return this.#epoch
   }
 
-  /** Approximate memory used. */
+  /** The approximate memory that all stored states in the table use, in bytes. */
   get bytes(): number {
     return this.#bytes
   }

@@ -3,7 +3,7 @@
 
 import type { ReplyTo } from '../../runtime/core/outcome.ts'
 
-/** The index of an action is its code in the ShareState API. */
+/** The actions of a ShareState request. An action's index in this array is its code on the wire. */
 export const stateActions = ['describe', 'initialize', 'load', 'write', 'reset', 'delete'] as const
 
 export type StateAction = (typeof stateActions)[number]
@@ -90,7 +90,7 @@ export type StateRecord =
   | (PartitionId & {
       readonly kind: 'partition'
       readonly groupId: string
-      /** Undefined for a tombstone. */
+      /** The new state of the share partition, or undefined if the record is a tombstone. */
       readonly value: StoredState | undefined
     })
   | { readonly kind: 'epoch'; readonly groupId: string; readonly epoch: number }

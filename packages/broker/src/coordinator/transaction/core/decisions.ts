@@ -116,7 +116,8 @@ export const decisions = {
   },
 
   /**
-   * Aborts an ongoing transaction. The epoch bump stops its producer from continuing it (TXN-5).
+   * Aborts an ongoing transaction that has timed out. The producer epoch is bumped, so that the
+   * producer cannot continue the transaction (invariant TXN-5).
    */
   timeOut(known: Transaction): Transaction {
     return preparedWithBump(known, false, previousProducer(known, 'timeout'))

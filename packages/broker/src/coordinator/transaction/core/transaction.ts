@@ -44,7 +44,10 @@ export type TopicPartitions = ReadonlyMap<string, ReadonlySet<number>>
 
 export const noPartitions: TopicPartitions = new Map()
 
-/** In a Prepare state, `producerId` and `producerEpoch` are the values to write in the markers. */
+/**
+ * The state of one transactional id. In a Prepare state, `producerId` and `producerEpoch` are the
+ * values to write in the transaction markers.
+ */
 export interface Transaction extends Producer {
   readonly state: TransactionState
   /**
@@ -60,13 +63,13 @@ export interface Transaction extends Producer {
   readonly previous: PreviousProducer | undefined
   readonly partitions: TopicPartitions
   readonly timeoutMs: number
-  /** Wall-clock time; -1 in the Empty state. */
+  /** The wall-clock time at which the transaction started, or -1 in the Empty state. */
   readonly startedMs: number
-  /** Wall-clock time. */
+  /** The wall-clock time at which the latest record of this transactional id was written. */
   readonly updatedMs: number
   /**
-   * The protocol version of the last transaction: 2 if the epoch was bumped for its markers
-   * (KIP-890).
+   * The transaction protocol version of the last transaction: 2 if the producer epoch was bumped
+   * before the transaction's markers were written (KIP-890), and 1 otherwise.
    */
   readonly version: 1 | 2
 }

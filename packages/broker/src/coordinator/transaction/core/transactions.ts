@@ -319,8 +319,9 @@ export class Transactions
   }
 
   /**
-   * Requests that were waiting for the markers can run before the Complete record is committed,
-   * because their own records come after it in the log.
+   * Completes the transaction and resumes the requests that were waiting for its markers. These
+   * requests can run before the CompleteCommit or CompleteAbort record is committed, because their
+   * own records come after that record in the log.
    */
   #markersWritten(transactionalId: string, at: Instant): TransactionOutcome {
     const known = present(

@@ -12,8 +12,8 @@ export interface TransactionConfig {
   /** transaction.remove.expired.transaction.cleanup.interval.ms */
   readonly expirationCheckIntervalMs: number
   /**
-   * transaction.max.producer.epoch. Only markers use this maximum epoch; producers always get a
-   * lower epoch.
+   * transaction.max.producer.epoch. Only transaction markers can have this epoch; producers are
+   * always given a lower one.
    */
   readonly maxEpoch: number
 }
