@@ -30,7 +30,7 @@ const partMs = 30_000
 export class RaftMeter {
   readonly #clock: Clock
   readonly #recent: SlidingWindow<Sums>
-  /** Proposal times of this node's uncommitted entries, by index. */
+  /** The time at which this node proposed each of its uncommitted entries, by Raft log index. */
   readonly #proposedMs = new Map<number, number>()
   #isLeader = false
 

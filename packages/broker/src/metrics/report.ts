@@ -56,7 +56,7 @@ export interface ReplicaReport {
   readonly topic: string
   readonly partition: number
   readonly isInSync: boolean
-  /** Undefined if the replica is offline. */
+  /** The state of the replica's log, or undefined if the replica is offline. */
   readonly log:
     | {
         readonly sizeBytes: number

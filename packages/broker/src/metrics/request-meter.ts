@@ -64,7 +64,10 @@ export interface RequestMeterOptions {
  */
 export const maxSlowLinesPerSecond = 10
 
-/** APIs that wait by design, so their waiting time does not count as slow. */
+/**
+ * APIs whose requests are expected to wait. Their waiting time does not count toward the slow
+ * request threshold.
+ */
 const waitingByDesign: ReadonlySet<string> = new Set(['Fetch', 'JoinGroup', 'SyncGroup'])
 
 const recentMs = 60_000
@@ -129,9 +132,9 @@ export class RequestMeter {
   }
 
   /**
-   * Called when the response is ready. Time after this call does not count as slow, because the
-   * response is then only waiting for earlier responses. Those earlier requests are logged
-   * themselves if they are slow.
+   * Called when the response is ready. Time after this call does not count toward the slow request
+   * threshold, because the response is then only waiting for the responses to earlier requests.
+   * Those earlier requests are logged themselves if they are slow.
    */
   answered(times: RequestTimes, frame: Uint8Array): void {
     times.answeredMs = this.#options.clock.monotonicMs()

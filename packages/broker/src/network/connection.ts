@@ -72,7 +72,7 @@ export interface ConnectionOptions {
   readonly onClosed: (connection: Connection) => void
 }
 
-/** Timeouts after which a connection is closed, in ms; Infinity disables one. */
+/** Timeouts after which a connection is closed, in ms. A value of Infinity disables a timeout. */
 export interface IdleLimits {
   /** Time without requests or responses: Kafka's connections.max.idle.ms. */
   readonly maxIdleMs: number
@@ -178,7 +178,9 @@ export class Connection {
     })
   }
 
-  /** The principal authenticated so far. */
+  /**
+   * The principal of this connection. On a SASL listener, it changes when the client authenticates.
+   */
   get principal(): Principal {
     return this.#identity.principal
   }
@@ -358,7 +360,8 @@ export class Connection {
 
   get #isBusy(): boolean {
     const responseBytes = this.#stream.queuedBytes + this.#responses.bytes
-    // The result of a SASL exchange determines how the next frame is interpreted.
+    // Wait for the SASL request in flight to finish, because its result determines how the next
+    // frame is interpreted.
     if (this.sasl?.isExchanging === true && this.#requestsInFlight > 0) return true
     // Response memory is exhausted: the client must read its pending responses first.
     if (this.#responseBytes > 0 && this.#options.responseMemory?.isExhausted === true) return true

@@ -28,7 +28,10 @@ export function toEnvelope({ principal, remoteAddress }: Sender): EnvelopeSender
   }
 }
 
-/** Throws KafkaError for values that a Klamm broker would never send. */
+/**
+ * Decodes the original client's principal and address from an Envelope request. Throws a KafkaError
+ * if either has a value that a Klamm broker would never send.
+ */
 export function fromEnvelope({ requestPrincipal, clientHostAddress }: EnvelopeSender): Sender {
   return {
     principal: principalIn(requestPrincipal),

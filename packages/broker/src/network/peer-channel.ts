@@ -49,8 +49,8 @@ export class PeerChannel implements AsyncDisposable {
   #connecting: Promise<ByteStream> | undefined
   #lastCorrelationId = 0
   /**
-   * When the peer's current silence began, that is, the period in which a request is pending but no
-   * data arrives. Undefined if no request is pending.
+   * The start of the current period in which this broker expects a response but has received no
+   * data from the peer. Undefined if no response is expected.
    */
   #silentSinceMs: number | undefined
   #isPinged = false
@@ -222,7 +222,7 @@ export class PeerChannel implements AsyncDisposable {
     stream.destroy()
   }
 
-  /** Drops the frame if the write queue is full because the peer is not reading. */
+  /** Writes the frame, or drops it if the write queue is full because the peer is not reading. */
   #write(stream: ByteStream, chunks: readonly Uint8Array[]): void {
     if (stream.queuedBytes >= maxPeerBytesQueued) return
     stream.write(chunks)

@@ -142,8 +142,8 @@ export class RequestMemory {
   }
 
   /**
-   * Whether the connection may read. If not, it is queued, and `resumeReading` is called when it
-   * may.
+   * Whether the connection may read from its socket now. If not, the connection is queued, and its
+   * `resumeReading` is called once it may read again.
    */
   mayRead(claim: RequestClaim): boolean {
     const turn = this.#turn

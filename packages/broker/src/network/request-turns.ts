@@ -6,16 +6,16 @@ import { type Clock, NextTurn } from '@klamm/base/env'
 import { clientTimeSliceMs } from '../limits.ts'
 
 /**
- * For every this many bytes of a request, 1 ms of its processing time does not count toward the
- * time limit of an event loop iteration, because other connections are served while those bytes
- * arrive. Appending records takes only a fraction of this allowance, so producers never use up the
- * time limit.
+ * The processing time of a request counts toward the time limit of an event loop iteration, minus
+ * an allowance of 1 ms per `bytesPerUncountedMs` bytes of the request. Large requests get this
+ * allowance because other connections are served while their bytes arrive. Appending records takes
+ * only a fraction of the allowance, so producers never use up the time limit.
  */
 const bytesPerUncountedMs = 100 * 1024
 
 /**
- * The counted processing time is reset in the next event loop iteration only once it has reached
- * this many ms. A smaller amount carries over to later iterations.
+ * Once the processing time that counts toward the time limit reaches this many ms, it is reset to 0
+ * in the next event loop iteration. A smaller amount carries over to later iterations.
  */
 const countedMs = 1
 
@@ -44,17 +44,17 @@ export class RequestTurns {
   }
 
   /**
-   * Whether the connection may start another request. If not, `goOn` is called in a later event
-   * loop iteration, and `goOn` must then call this method again. Each callback is queued at most
+   * Whether the connection may start another request. If not, `resume` is called in a later event
+   * loop iteration, and `resume` must then call this method again. Each callback is queued at most
    * once.
    */
-  mayBegin(goOn: () => void): boolean {
-    if (this.#called === goOn) {
+  mayBegin(resume: () => void): boolean {
+    if (this.#called === resume) {
       this.#called = undefined
       return true
     }
     if (this.#queue.size === 0 && !this.#isTimeUsedUp) return true
-    this.#queue.add(goOn)
+    this.#queue.add(resume)
     return false
   }
 
@@ -72,11 +72,11 @@ export class RequestTurns {
     this.#workedMs = 0
     // A connection with more requests rejoins the end of the queue, so this loop reaches that
     // connection again.
-    for (const goOn of this.#queue) {
+    for (const resume of this.#queue) {
       if (this.#isTimeUsedUp) break
-      this.#queue.delete(goOn)
-      this.#called = goOn
-      goOn()
+      this.#queue.delete(resume)
+      this.#called = resume
+      resume()
       this.#called = undefined
     }
     if (this.#queue.size > 0) this.#nextTurn.schedule()

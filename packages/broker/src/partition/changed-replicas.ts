@@ -9,7 +9,10 @@ export class ChangedReplicas {
   readonly #toTick = new Set<Partition>()
   readonly #toCheckpoint = new Set<Partition>()
 
-  /** `exists` is false for a replica that was removed, whose log may be closed. */
+  /**
+   * `exists` returns false for a replica that has been removed. The log of such a replica may
+   * already be closed.
+   */
   constructor(exists: (partition: Partition) => boolean) {
     this.#exists = exists
   }

@@ -4,7 +4,10 @@
 
 import type { MetadataChanges, MetadataImage } from '../metadata/index.ts'
 
-/** Maximum deleted topic names to remember (at most 2.5 MB); the oldest are evicted. */
+/**
+ * The maximum number of deleted topic names to remember. They use at most 2.5 MB. Beyond this
+ * number, the oldest names are evicted.
+ */
 const maxNames = 10_000
 
 /**

@@ -6,7 +6,10 @@ import type { FollowerProgress } from './core/follower-progress.ts'
 import type { IdleFetch, IdleWatcher } from './core/idle-fetch.ts'
 import type { PartitionLeader } from './core/partition-leader.ts'
 
-/** The maps are created on demand, since most replicas are followers with no consumers. */
+/**
+ * The `#followers` and `#consumers` maps are created on first use, because most replicas are
+ * followers without consumers and never need them.
+ */
 export class IdleFetches implements IdleWatcher {
   readonly #traffic: TopicTraffic
   #followers: Map<IdleFetch, FollowerProgress> | undefined

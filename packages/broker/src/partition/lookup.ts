@@ -5,7 +5,10 @@ import type { ErrorName } from '@klamm/protocol/errors'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/index.ts'
 import type { Partition } from './partition.ts'
 
-/** `partition` is undefined if this broker has no usable replica. */
+/**
+ * The result of looking up a partition. `partition` is undefined if this broker has no usable
+ * replica.
+ */
 export interface Located {
   readonly topic: TopicImage | undefined
   readonly image: PartitionImage | undefined

@@ -4,29 +4,35 @@
 import { Heap } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
 
-/** Cancelled waiters are not purged while there are at most this many. */
+/** Cancelled waiters are purged from the heap only when there are more than this many of them. */
 const maxUnpurgedWaiters = 16
 
 interface Waiter {
   readonly offset: number
-  /** Undefined once called or cancelled. */
+  /**
+   * The waiter's callback. It is set to undefined once it has been called or the wait is cancelled.
+   */
   done: ((error: ErrorName) => void) | undefined
 }
 
 export class OffsetWaiters {
-  /** Created on demand: an idle replica should take little memory. */
+  /**
+   * The waiters, ordered by offset. The heap is created on first use, so that an idle replica uses
+   * little memory.
+   */
   #heap: Heap<Waiter> | undefined
   /** Number of cancelled waiters still in the heap. */
   #abandoned = 0
 
-  /** Includes cancelled waiters that have not been purged yet. */
+  /** The number of waiters, including cancelled ones that have not been purged yet. */
   get size(): number {
     return this.#heap?.size ?? 0
   }
 
   /**
-   * Calls `done('NONE')` when the offset (exclusive end) is reached, or with an error if it never
-   * will be. Returns a function that cancels the wait.
+   * Calls `done('NONE')` when the partition reaches `offset`, which is an exclusive end offset. If
+   * the offset will never be reached, calls `done` with an error. Returns a function that cancels
+   * the wait.
    */
   add(offset: number, done: (error: ErrorName) => void): () => void {
     const waiter: Waiter = { offset, done }

@@ -44,7 +44,10 @@ export interface PartitionManagerOptions {
   readonly onFailure: (error: unknown) => void
 }
 
-/** How many times per replica.lag.time.max.ms leaders check for lagging followers. */
+/**
+ * The number of times that a leader checks for lagging followers in each replica.lag.time.max.ms
+ * interval.
+ */
 const ticksPerLagTime = 2
 
 export class PartitionManager implements MetadataPublisher, AsyncDisposable {
@@ -53,7 +56,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     each => this.get(each.topicId, each.partitionIndex) === each,
   )
   readonly #options: PartitionManagerOptions
-  /** By topic id, then by index. */
+  /** The open partitions, by topic id and then by partition index. */
   readonly #partitions = new Map<string, Map<number, Partition>>()
   #all: readonly Partition[] | undefined
   readonly #quarantined: QuarantinedReplicas

@@ -1,4 +1,5 @@
-// CreateTopics: checks names, counts, assignments and configs, places the replicas.
+// Handles CreateTopics: validates the names, partition and replica counts, manual assignments and
+// configs, and places the replicas on brokers.
 
 import { type Random, uuidFrom, zeroUuid } from '@klamm/base'
 import { brokerValue } from '../../config/effective.ts'

@@ -56,7 +56,9 @@ export function balanceLeaders(state: ControllerState, limit: number): Outcome<n
   return electWhere(state, limit, 'preferred', wants, () => true)
 }
 
-/** Unclean elections for leaderless partitions whose topic allows them. */
+/**
+ * Runs unclean leader elections for the leaderless partitions of topics that allow such elections.
+ */
 export function recoverLeaderless(state: ControllerState, limit: number): Outcome<number> {
   // Return early if possible: the controller calls this four times per broker session timeout.
   if (!state.image.topics.hasLeaderless) return { records: [], reply: 0 }

@@ -88,7 +88,10 @@ function recordsFor(
   }
 }
 
-/** Unfences the broker and elects it for leaderless partitions where possible. */
+/**
+ * Returns the records that unfence the broker and, where possible, elect it as the leader of
+ * partitions that have no leader.
+ */
 function unfencingRecords(state: ControllerState, broker: BrokerImage): MetadataRecord[] {
   const records: MetadataRecord[] = [change(broker, { fenced: false })]
   const moves = { leaving: new Set<number>(), joining: broker.id }

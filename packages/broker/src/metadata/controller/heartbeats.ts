@@ -37,7 +37,10 @@ export class BrokerHeartbeats {
     this.#checkedMs = nowMs
   }
 
-  /** Records a contact from the broker with this epoch. */
+  /**
+   * Renews the broker's session. If `brokerEpoch` differs from the epoch of the existing session,
+   * starts a new session instead.
+   */
   touch(brokerId: number, brokerEpoch: number, metadataOffset: number, nowMs: number): void {
     const session = this.#sessions.get(brokerId)
     if (session !== undefined && session.brokerEpoch === brokerEpoch) {

@@ -8,7 +8,10 @@ export interface ControllerOptions {
   readonly staticConfigs: ReadonlyMap<string, string>
   /** Number of producer ids allocated per block. */
   readonly producerIdBlockSize: number
-  /** Maximum records per operation; keeps a Raft entry within the quorum's size limit. */
+  /**
+   * The maximum number of metadata records that one controller operation may write. The limit keeps
+   * the operation's Raft entry within the quorum's size limit.
+   */
   readonly maxRecordsPerOperation: number
   /** Maximum partitions per topic. */
   readonly maxPartitionsPerTopic: number

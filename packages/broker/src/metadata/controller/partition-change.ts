@@ -29,8 +29,8 @@ export interface ElectionContext {
   readonly election: Election
   readonly config: ElectionConfig
   /**
-   * Whether the broker is active, or is unfenced by this change, and will still be active after the
-   * change.
+   * Whether the broker may be elected leader. This requires that the broker is active after this
+   * change: either it stays active, or this change unfences it.
    */
   mayLead(brokerId: number): boolean
 }
@@ -218,7 +218,8 @@ function uncleanLeader(partition: PartitionImage, context: ElectionContext): num
   const isNobodyElse = isr.length === 0 && elr.length === 0
   if (isNobodyElse && lastKnown !== undefined && context.mayLead(lastKnown)) return lastKnown
   if (context.election !== 'unclean') return undefined
-  // A replica that is still being added may be empty, so it comes last.
+  // A replica that a reassignment is still adding may have an empty log, so such a replica is
+  // elected only if there is no other candidate.
   const present = [...lastKnownElr, ...replicas].filter(id => context.mayLead(id))
   const isNew = (id: number) => partition.addingReplicas.includes(id) && !lastKnownElr.includes(id)
   return present.find(id => !isNew(id)) ?? present[0]

@@ -42,7 +42,7 @@ test.each([
   [{ 'share.auto.offset.reset': 'none' }, 'must be latest, earliest or by_duration'],
   [{ 'errors.deadletterqueue.topic.name': 'dead' }, "must start with 'dlq.'"],
   [{ 'klamm.backoff.topic': '__consumer_offsets' }, 'does not start with __'],
-  [{ 'klamm.priority.topics': 'a,a' }, 'different topic names, got a,a'],
+  [{ 'klamm.priority.topics': 'a,a' }, 'distinct topic names, got a,a'],
   [{ 'klamm.priority.topics': 'a,b', 'klamm.ordered': 'true' }, 'cannot be combined'],
   [{ 'errors.deadletterqueue.topic.name': 'dlq.a', 'klamm.priority.topics': 'a,b' }, 'NONE'],
 ])('the group configs %j result in: %s', (values, message) => {

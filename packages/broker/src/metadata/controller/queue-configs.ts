@@ -92,6 +92,6 @@ function groupConflict(values: Values): string | undefined {
   const got = excerpt(topics.join(','))
   return (
     `klamm.priority.topics must be a list of at most ${maxPriorityTopics} valid, ` +
-    `different topic names, got ${got}`
+    `distinct topic names, got ${got}`
   )
 }

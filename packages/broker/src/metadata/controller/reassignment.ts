@@ -1,5 +1,5 @@
 // Partition reassignment (KIP-455): new replicas are added first, and old ones are removed once all
-// new ones are in sync. See partition-change.ts for completion.
+// new ones are in sync. That last step is implemented in partition-change.ts.
 
 import { isReassigning, type PartitionImage } from '../image/partition.ts'
 import type { TopicImage } from '../image/topics.ts'

@@ -11,7 +11,10 @@ import type { ItemResult } from './types.ts'
 export interface ControllerState {
   readonly image: MetadataImage
   readonly options: ControllerOptions
-  /** Read-only for all operations except `heartbeat`, which records each broker's last contact. */
+  /**
+   * The broker sessions. Unlike `image`, they are updated directly by the operations that handle
+   * broker registrations, heartbeats and session expiry.
+   */
   readonly heartbeats: BrokerHeartbeats
 }
 

@@ -142,8 +142,8 @@ function problemWithCount(
     return refused('INVALID_PARTITIONS', message)
   }
   if (isInternalTopic(topic.name)) {
-    // For example, the __consumer_offsets partition that stores a group is derived from the group
-    // id and the partition count.
+    // The partition count of an internal topic must not change. For example, the __consumer_offsets
+    // partition that stores a group is derived from the group id and the partition count.
     const message =
       `The number of partitions of the internal topic ${topic.name} cannot be changed: ` +
       'existing keys would map to different partitions.'

@@ -128,7 +128,7 @@ export interface NamedQuotaEntity {
 export interface QuotaAlteration extends NamedQuotaEntity {
   readonly changes: readonly {
     readonly key: string
-    /** Undefined removes the quota. */
+    /** The new value of the quota, or undefined to remove the quota. */
     readonly value: number | undefined
   }[]
 }
@@ -154,9 +154,9 @@ export interface DeletedAcls extends ItemResult {
 
 export interface CredentialAlteration {
   readonly user: string
-  /** Not yet validated. */
+  /** The name of the SCRAM mechanism, which has not been validated yet. */
   readonly mechanism: string
-  /** Undefined deletes the credential. */
+  /** The new credential, or undefined to delete the existing credential. */
   readonly credential: ScramCredential | undefined
 }
 
@@ -212,7 +212,7 @@ export interface AlteredPartition {
 }
 
 export interface AlterPartitionReply {
-  /** Top-level error; if set, `topics` is empty. */
+  /** The top-level error. Unless it is NONE, `topics` is empty. */
   readonly error: ErrorName
   readonly topics: readonly {
     readonly topicId: TopicId
@@ -231,7 +231,7 @@ export interface LostReplicasRequest {
 }
 
 export interface LostReplicasReply {
-  /** Top-level error; if set, `topics` is empty. */
+  /** The top-level error. Unless it is NONE, `topics` is empty. */
   readonly error: ErrorName
   readonly topics: readonly {
     readonly topicId: TopicId
@@ -289,7 +289,10 @@ export interface ElectedPartition extends ItemResult {
   readonly partitionIndex: number
 }
 
-/** The target replicas of a partition (KIP-455); undefined cancels a reassignment in progress. */
+/**
+ * The target replicas of a partition (KIP-455). If `replicas` is undefined, the reassignment in
+ * progress is cancelled.
+ */
 export interface Reassignment {
   readonly topicName: string
   readonly partitionIndex: number

@@ -11,7 +11,7 @@ import {
 import type { AclRecord, MetadataRecord, RemoveAclRecord } from '../records/records.ts'
 import { PersistentMap } from './persistent-map.ts'
 
-/** The ACLs of one pattern, by `ruleKey`; never empty. */
+/** The ACLs that have the same resource pattern, keyed by `ruleKey`. The map is never empty. */
 type Rules = ReadonlyMap<string, Acl>
 
 const noRules: Rules = new Map()

@@ -18,7 +18,7 @@ export interface MetadataChanges {
   readonly after: MetadataImage
   /** Sorted by topic id. A topic that was deleted and recreated appears as two changes. */
   readonly topics: readonly (Change<TopicImage> & { readonly topicId: TopicId })[]
-  /** Sorted by id. */
+  /** The brokers that were added, changed or removed, sorted by id. */
   readonly brokers: readonly (Change<BrokerImage> & { readonly brokerId: number })[]
   /** Resources whose dynamic configs differ. */
   readonly configs: readonly { readonly type: ConfigResourceType; readonly name: string }[]

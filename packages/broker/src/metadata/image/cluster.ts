@@ -19,7 +19,7 @@ export interface BrokerImage {
   readonly incarnationId: string
   readonly endpoints: readonly Endpoint[]
   readonly features: readonly FeatureRange[]
-  /** Called rack in the Kafka protocol. */
+  /** The broker's zone, which the Kafka protocol calls its rack. */
   readonly zone: string | undefined
   readonly fenced: boolean
   readonly inControlledShutdown: boolean
@@ -44,7 +44,10 @@ export class ClusterImage {
     return this.brokers.get(brokerId)?.fenced === false
   }
 
-  /** Neither fenced nor in controlled shutdown, so the broker can lead and join an ISR. */
+  /**
+   * Whether the broker is neither fenced nor in controlled shutdown. Only such a broker can become
+   * a leader or join an ISR.
+   */
   isActive(brokerId: number): boolean {
     const broker = this.brokers.get(brokerId)
     return broker !== undefined && !broker.fenced && !broker.inControlledShutdown
@@ -54,7 +57,7 @@ export class ClusterImage {
     return [...this.brokers.keys()].sort((a, b) => a - b)
   }
 
-  /** Sorted by id. */
+  /** Returns the metadata records that rebuild the broker registrations, sorted by broker id. */
   toRecords(): MetadataRecord[] {
     return this.sortedIds().map(id => {
       const broker = present(this.brokers.get(id), 'broker is missing from the metadata image')
@@ -113,8 +116,8 @@ export class ClusterDelta {
 
   replayChange(record: BrokerChangeRecord): void {
     const brokers = this.#mutable()
-    const before = present(brokers.get(record.brokerId), 'broker change for an unknown broker')
-    assert(before.epoch === record.brokerEpoch, 'broker change has the wrong broker epoch')
+    const before = present(brokers.get(record.brokerId), 'cannot update an unregistered broker')
+    assert(before.epoch === record.brokerEpoch, 'cannot update the broker: wrong broker epoch')
     brokers.set(record.brokerId, {
       ...before,
       fenced: record.fenced ?? before.fenced,

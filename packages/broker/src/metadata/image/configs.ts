@@ -8,7 +8,10 @@ import { type MapDifference, PersistentMap } from './persistent-map.ts'
 /** The values that were set for one resource; never empty. */
 export interface ResourceConfigs {
   readonly type: ConfigResourceType
-  /** For a broker, its id; the empty name is the cluster-wide default. */
+  /**
+   * The resource's name. For a broker resource, this is the broker id, or the empty string for the
+   * cluster-wide default.
+   */
   readonly name: string
   readonly values: ReadonlyMap<string, string>
 }
@@ -44,7 +47,9 @@ export class ConfigsImage {
     return changes.size === 0 ? this : new ConfigsImage(this.#byResource.with(changes))
   }
 
-  /** Sorted by resource and name. */
+  /**
+   * Returns the metadata records that rebuild these configs, sorted by resource and config name.
+   */
   toRecords(): MetadataRecord[] {
     const records: MetadataRecord[] = []
     for (const { type, name: resourceName, values } of this.resources()) {

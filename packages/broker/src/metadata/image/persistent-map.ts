@@ -10,7 +10,10 @@ const fewestBuckets = 16
 
 type Bucket<V> = ReadonlyMap<string, V>
 
-/** The difference between two maps at one key; undefined means absent. */
+/**
+ * The difference between two maps at one key. `before` or `after` is undefined if that map does not
+ * contain the key.
+ */
 export interface MapDifference<V> {
   readonly key: string
   readonly before: V | undefined
@@ -79,7 +82,10 @@ export class PersistentMap<V> {
     return keys.sort()
   }
 
-  /** The keys whose values differ in `after`, compared by identity. Shared buckets are skipped. */
+  /**
+   * Returns the keys whose values differ between this map and `after`. Values are compared by
+   * object identity, and buckets that both maps share are skipped.
+   */
   differences(after: PersistentMap<V>): MapDifference<V>[] {
     const found: MapDifference<V>[] = []
     if (this === after) return found
@@ -129,7 +135,10 @@ function compare<V>(
   if (before !== after) found.push({ key, before, after })
 }
 
-/** FNV-1a over UTF-16 units; `count` is a power of two. */
+/**
+ * Returns the bucket index for `key`, using an FNV-1a hash of its UTF-16 code units. The bucket
+ * count must be a power of two.
+ */
 function bucketOf(key: string, count: number): number {
   let hash = 0x811c9dc5
   for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193)

@@ -6,7 +6,10 @@ import { PersistentMap } from './persistent-map.ts'
 
 /** The quotas of one entity, such as a user or a client id. `limits` is never empty. */
 export interface EntityQuotas {
-  /** In the order of `quotaEntityTypes`. */
+  /**
+   * The parts that identify the entity (user, client id, IP address), in the order of
+   * `quotaEntityTypes`.
+   */
   readonly entity: readonly QuotaEntityPart[]
   /** The quota values by their Kafka name, for example `producer_byte_rate`. */
   readonly limits: ReadonlyMap<string, number>
@@ -43,7 +46,7 @@ export class QuotasImage {
     return changes.size === 0 ? this : new QuotasImage(this.#byEntity.with(changes))
   }
 
-  /** Sorted by entity and name. */
+  /** Returns the metadata records that rebuild these quotas, sorted by entity and quota name. */
   toRecords(): MetadataRecord[] {
     return this.all().flatMap(({ entity, limits }) =>
       [...limits.keys()].sort().map((key): MetadataRecord => {

@@ -22,7 +22,7 @@ import { type MapDifference, PersistentMap } from './persistent-map.ts'
 export interface TopicImage {
   readonly id: TopicId
   readonly name: string
-  /** By partition index, without gaps. */
+  /** The topic's partitions. A partition's position in this array is its partition index. */
   readonly partitions: readonly PartitionImage[]
 }
 
@@ -70,7 +70,7 @@ export class TopicsImage {
     return this.#byId.get(topicId)?.partitions[partitionIndex]
   }
 
-  /** In no particular order. */
+  /** Returns all topics, in no particular order. */
   values(): Iterable<TopicImage> {
     return this.#byId.values()
   }
@@ -87,7 +87,10 @@ export class TopicsImage {
     return this.#byId.differences(after.#byId)
   }
 
-  /** Returns this image with `topics` (by id) applied; an undefined value removes its topic. */
+  /**
+   * Returns a new image in which the given topics, keyed by id, are added or replaced. An undefined
+   * value removes the topic with that id.
+   */
   with(topics: ReadonlyMap<TopicId, TopicImage | undefined>): TopicsImage {
     if (topics.size === 0) return this
     const ids = new Map<string, TopicId | undefined>()
@@ -103,7 +106,10 @@ export class TopicsImage {
     return new TopicsImage(this.#byId.with(topics), this.#idByName.with(ids), partitionCount)
   }
 
-  /** Sorted by name. */
+  /**
+   * Returns the metadata records that rebuild the topics and their partitions, sorted by topic
+   * name.
+   */
   toRecords(): MetadataRecord[] {
     const records: MetadataRecord[] = []
     for (const name of this.sortedNames()) {
@@ -160,7 +166,7 @@ export class TopicsDelta {
 
   replayPartitionChange(record: PartitionChangeRecord): void {
     const { partitions } = this.#mutable(record.topicId)
-    const before = present(partitions[record.partitionIndex], 'change to an unknown partition')
+    const before = present(partitions[record.partitionIndex], 'cannot change an unknown partition')
     partitions[record.partitionIndex] = partitionAfter(before, record)
   }
 

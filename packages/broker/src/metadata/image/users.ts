@@ -28,7 +28,7 @@ export class UsersImage {
    * until the first user is created.
    */
   readonly decoyKey: string
-  /** Computed lazily. */
+  /** The cached value of `profiles`, which is computed on first use. */
   #profiles: readonly ScramProfile[] | undefined
 
   constructor(credentials: PersistentMap<UserCredential>, decoyKey: string) {
@@ -49,14 +49,16 @@ export class UsersImage {
     return this.#credentials.get(keyOf(user, mechanism))?.credential
   }
 
-  /** Undefined if the user has no credentials. */
+  /**
+   * The user's SCRAM mechanisms and iteration counts, or undefined if the user has no credentials.
+   */
   profileOf(user: string): ScramProfile | undefined {
-    const way: { [M in ScramMechanismName]?: number } = {}
+    const profile: { [M in ScramMechanismName]?: number } = {}
     for (const mechanism of scramMechanisms) {
       const credential = this.credentialOf(user, mechanism)
-      if (credential !== undefined) way[mechanism] = credential.iterations
+      if (credential !== undefined) profile[mechanism] = credential.iterations
     }
-    return Object.keys(way).length === 0 ? undefined : way
+    return Object.keys(profile).length === 0 ? undefined : profile
   }
 
   /** The distinct combinations of mechanisms and iteration counts among all users. */
@@ -64,8 +66,8 @@ export class UsersImage {
     if (this.#profiles === undefined) {
       const found = new Map<string, ScramProfile>()
       for (const { user } of this.#credentials.values()) {
-        const way = this.profileOf(user)
-        if (way !== undefined) found.set(JSON.stringify(way), way)
+        const profile = this.profileOf(user)
+        if (profile !== undefined) found.set(JSON.stringify(profile), profile)
       }
       this.#profiles = [...found.keys()]
         .sort()
@@ -74,7 +76,7 @@ export class UsersImage {
     return this.#profiles
   }
 
-  /** Sorted by mechanism and user. */
+  /** Returns all credentials, sorted by mechanism and user. */
   all(): UserCredential[] {
     return this.#credentials
       .sortedKeys()

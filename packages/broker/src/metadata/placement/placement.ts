@@ -44,8 +44,9 @@ interface Candidate {
 }
 
 /**
- * Greedy: each replica goes to the least loaded candidate; see `isBetter`. Brokers without a zone
- * count as one zone. Deterministic for a given `random`.
+ * Places the replicas greedily: each replica is assigned to the least loaded broker (see
+ * `isBetter`). All brokers without a zone are treated as one zone. The result is deterministic for
+ * a given `random`.
  */
 export function placeReplicas(request: PlacementRequest, random: Random): Placement {
   const { partitionCount, replicationFactor, brokers } = request

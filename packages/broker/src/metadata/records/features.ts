@@ -15,7 +15,10 @@ export const clientQuotasLevel = 1
 export const aclsLevel = 2
 export const usersLevel = 2
 
-/** The minimum `klammVersion` level for the `klamm.*` configs, tagged fields and APIs of queues. */
+/**
+ * The minimum `klammVersion` level for Klamm's queue features: their `klamm.*` configs, tagged
+ * fields and APIs.
+ */
 export const queuesLevel = 3
 
 /**

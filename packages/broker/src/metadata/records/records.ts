@@ -34,11 +34,14 @@ export interface RegisterBrokerRecord {
   readonly brokerId: number
   /** Greater than every broker epoch before it. */
   readonly brokerEpoch: number
-  /** Generated on every process start; same text form as topic ids. */
+  /**
+   * An id that the broker generates each time its process starts. It has the same text form as a
+   * topic id.
+   */
   readonly incarnationId: string
   readonly endpoints: readonly Endpoint[]
   readonly features: readonly FeatureRange[]
-  /** Called rack in the Kafka protocol. */
+  /** The broker's zone, which the Kafka protocol calls its rack. */
   readonly zone: string | undefined
   readonly fenced: boolean
   readonly inControlledShutdown: boolean
@@ -121,10 +124,12 @@ export type ConfigResourceType = 'topic' | 'broker' | 'group' | 'clientMetrics'
 export interface ConfigRecord {
   readonly kind: 'config'
   readonly resourceType: ConfigResourceType
-  /** For a broker, its id; the empty name is the cluster-wide default. */
+  /**
+   * For a broker resource, this is the broker id, or the empty string for the cluster-wide default.
+   */
   readonly resourceName: string
   readonly name: string
-  /** Undefined resets the config to its default. */
+  /** The new value, or undefined to reset the config to its default. */
   readonly value: string | undefined
 }
 
@@ -149,10 +154,13 @@ export interface QuotaEntityPart {
 /** Sets or removes one quota of one quota entity (KIP-546). */
 export interface ClientQuotaRecord {
   readonly kind: 'clientQuota'
-  /** In the order of `quotaEntityTypes`. */
+  /**
+   * The parts that identify the entity (user, client id, IP address), in the order of
+   * `quotaEntityTypes`.
+   */
   readonly entity: readonly QuotaEntityPart[]
   readonly key: string
-  /** Undefined removes the quota. */
+  /** The new value of the quota, or undefined to remove the quota. */
   readonly value: number | undefined
 }
 
@@ -186,7 +194,7 @@ export interface ScramCredentialRecord {
   readonly kind: 'scramCredential'
   readonly user: string
   readonly mechanism: ScramMechanismName
-  /** Undefined deletes the user's credential for this mechanism. */
+  /** The new credential, or undefined to delete the user's credential for this mechanism. */
   readonly credential: ScramCredential | undefined
 }
 

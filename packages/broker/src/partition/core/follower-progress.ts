@@ -11,7 +11,9 @@ const diskFullLagMs = 5_000
 
 /** A fetch from a follower whose log matches the leader's up to the fetch offset. */
 export interface FetchedState {
-  /** Incarnation of the follower that sent the fetch. */
+  /**
+   * The broker epoch of the follower that sent the fetch. It changes when the follower restarts.
+   */
   readonly brokerEpoch: number
   /** The follower durably holds every record before this offset. */
   readonly fetchOffset: number
@@ -52,7 +54,7 @@ export class FollowerProgress {
     this.#lastCaughtUpMs = caughtUpMs ?? Number.NEGATIVE_INFINITY
   }
 
-  /** -1 if the follower has not fetched in this leader epoch. */
+  /** The follower's broker epoch, or -1 if the follower has not fetched in this leader epoch. */
   get brokerEpoch(): number {
     return this.#brokerEpoch
   }
@@ -62,7 +64,7 @@ export class FollowerProgress {
     return this.#logEndOffset
   }
 
-  /** -1 if unknown. */
+  /** The follower's log start offset, or -1 if it is unknown. */
   get logStartOffset(): number {
     return this.#logStartOffset
   }

@@ -29,7 +29,10 @@ export interface IsrProposal {
 
 export interface IsrMember {
   readonly brokerId: number
-  /** The member's broker epoch when it was seen in sync; -1 if it has not fetched yet. */
+  /**
+   * The member's broker epoch at the time when the leader saw it in sync, or -1 if the member has
+   * not fetched yet.
+   */
   readonly brokerEpoch: number
 }
 
@@ -44,8 +47,8 @@ const maxRetryDelayMs = 1000
 
 /**
  * Errors that prove that the controller did not apply the proposal, although the proposal was based
- * on the controller's current partition state. Only after these errors may the leader drop the
- * members that the proposal would add from the maximal ISR.
+ * on the controller's current partition state. The maximal ISR includes the members that a pending
+ * proposal would add. Only after one of these errors may the leader remove those members again.
  */
 const notAppliedErrors: ReadonlySet<ProposalError> = new Set([
   'INELIGIBLE_REPLICA',

@@ -37,9 +37,9 @@ export interface FollowerFetch {
 /** The part of a Fetch response for this partition. */
 export interface FetchedPartition {
   readonly error: ErrorName
-  /** -1 if absent. */
+  /** The leader's high watermark, or -1 if the response does not include it. */
   readonly highWatermark: number
-  /** -1 if absent. */
+  /** The leader's log start offset, or -1 if the response does not include it. */
   readonly logStartOffset: number
   readonly divergingEpoch: EpochEnd | undefined
   /** The headers of the fetched batches, in order. The caller has already checked their CRCs. */

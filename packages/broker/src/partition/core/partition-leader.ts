@@ -217,7 +217,8 @@ export class PartitionLeader {
       hasDiskSpace: fetch.hasDiskSpace !== false,
       nowMs: fetch.nowMs,
     })
-    // A follower with a full disk keeps fetching but makes no progress.
+    // A follower with a full disk keeps fetching but makes no progress, so check now whether it
+    // must be removed from the ISR.
     if (fetch.hasDiskSpace === false) this.#maybeShrinkIsr()
     // Propose the ISR expansion before advancing the high watermark, because the high watermark
     // must wait for a joining replica as soon as it is proposed (KIP-497).
@@ -228,7 +229,8 @@ export class PartitionLeader {
   }
 
   /**
-   * A follower's log start offset can be higher than ours only because an earlier leader deleted
+   * Advances the log start offset to a follower's, but not beyond the high watermark. A follower's
+   * log start offset can be higher than this leader's only because an earlier leader deleted
    * records while this replica was offline. Those records must not reappear.
    */
   #adoptLogStart(followersStart: number): void {
@@ -296,10 +298,11 @@ export class PartitionLeader {
   }
 
   /**
-   * Call when the controller rejected the proposal or did not respond. Ignored if the proposal is
-   * no longer pending. A proposal may reach the controller late, twice or after its own retry. But
-   * the controller accepts at most one proposal per partition epoch, and none in an epoch in which
-   * it rejected a member. So a rejection proves that no attempt has taken effect or ever will.
+   * Call when the controller rejected the proposal or did not respond. The call is ignored if the
+   * proposal is no longer pending. A proposal may reach the controller late, twice or after its own
+   * retry. But the controller accepts at most one proposal per partition epoch, and none in an
+   * epoch in which it rejected a proposed member as ineligible. Such a rejection therefore proves
+   * that no copy of the proposal has taken effect or ever will.
    */
   isrProposalFailed(error: ProposalError, proposal: IsrProposal): void {
     const next = this.#isr.refused(error, proposal)
@@ -391,7 +394,10 @@ export class PartitionLeader {
     return undefined
   }
 
-  /** Whether the follower is eligible for the ISR and fetches with its current epoch (KIP-903). */
+  /**
+   * Whether the follower's broker is eligible for the ISR, and its last fetch carried the broker
+   * epoch with which it is currently registered (KIP-903).
+   */
   #isEligible(follower: FollowerProgress): boolean {
     const registered = this.#eligibleBrokers.get(follower.brokerId)
     return registered !== undefined && registered === follower.brokerEpoch

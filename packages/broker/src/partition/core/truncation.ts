@@ -68,8 +68,8 @@ export function truncationOffset(
   leaderEnd: EpochEnd,
 ): number {
   const localEnd = epochs.endOffsetFor(leaderEnd.leaderEpoch, logEndOffset)
-  // All local records are from the leader's epoch `leaderEnd.leaderEpoch` or earlier, and the local
-  // epoch cache has no end offset for that epoch.
+  // The local epoch cache has no end offset for `leaderEnd.leaderEpoch`, which means that all local
+  // records are from earlier epochs.
   if (localEnd === undefined) return Math.min(leaderEnd.endOffset, logEndOffset)
   const offset =
     localEnd.leaderEpoch === leaderEnd.leaderEpoch
