@@ -67,7 +67,7 @@ export interface BatchRejection {
   readonly recordErrors: readonly RecordError[]
 }
 
-/** Lets the index of a topic that stores scheduled jobs control produce requests and compaction. */
+/** Hooks that let a topic's index of scheduled jobs control produce requests and compaction. */
 export interface ScheduleHooks {
   /**
    * Compaction must stop at this offset: the stored schedule index needs all later records and
@@ -179,7 +179,7 @@ export class Partition {
     return state === undefined ? this.#isFullyReplicated : state.isr.length >= state.replicas.length
   }
 
-  /** See PartitionOptions. */
+  /** An error message for clients if the disk is too full or too slow; otherwise undefined. */
   diskRejection(appender: Appender): string | undefined {
     return this.#options.diskRejection(appender)
   }
@@ -235,16 +235,17 @@ export class Partition {
     if (this.#follower !== undefined && this.#follower.leaderEpoch >= leaderEpoch) return false
     if (this.#leader !== undefined && this.#leader.leaderEpoch >= leaderEpoch) return false
     this.#leaveRole('NOT_LEADER_OR_FOLLOWER')
-    // A replica that was down during an unclean election may find the partition already marked as
-    // recovered, yet it must truncate the committed records that the election lost. So any replica
-    // outside the ISR and ELR may do so; the members of those sets hold all committed records.
-    const isCountedOn = [...isr, ...elr].includes(this.#options.brokerId)
+    // A replica that was down during an unclean election must truncate the committed records that
+    // the election lost, even if the partition is already marked as recovered. So any replica
+    // outside the ISR and ELR may truncate committed records. This is safe because the members of
+    // those sets hold all committed records.
+    const isInIsrOrElr = [...isr, ...elr].includes(this.#options.brokerId)
     this.#follower = new PartitionFollower({
       leaderEpoch,
       offsets: this.#offsets(),
       epochs: this.log.epochs,
       firstOpenOffset: () => this.log.transactions.firstOpenOffset,
-      lossIsAccepted: leaderRecoveryState === 'recovering' || !isCountedOn,
+      lossIsAccepted: leaderRecoveryState === 'recovering' || !isInIsrOrElr,
     })
     return true
   }

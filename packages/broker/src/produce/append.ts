@@ -1,6 +1,6 @@
-// One append on the leader, in two steps. `admitBatch` checks the header and the checksum.
-// `appendAdmitted` checks the leader and the producer's sequence and assigns offsets. The records
-// are validated in between, which may take a while: see produce-queue.ts.
+// Appends a batch on the leader, in two steps. `admitBatch` checks the header and the checksum.
+// `appendAdmitted` checks leadership and the producer's sequence number, and assigns offsets.
+// Between the steps, the records are validated, which may take a while: see produce-queue.ts.
 
 import { assert, present } from '@klamm/base'
 import {
@@ -22,7 +22,7 @@ import { runRecordTask, type TaskOutcome, type ValidateTask } from '../records/r
 import { validateAppend } from './core/append-validator.ts'
 
 export interface AppendOptions {
-  /** -1, 0 or 1, as in Produce. */
+  /** The `acks` setting of the Produce request: -1 (all), 0 or 1. */
   readonly acks: number
   readonly origin: 'client' | 'coordinator'
   readonly zstdIsAllowed: boolean
@@ -72,7 +72,7 @@ export interface Admitted {
   readonly options: AppendOptions
   readonly batch: Uint8Array
   readonly header: BatchHeader
-  /** From the topic config at the time the batch arrived. */
+  /** Whether the topic was configured to use LogAppendTime when the batch arrived. */
   readonly isLogAppendTime: boolean
   /** Undefined if the records are accepted without validation. */
   readonly task: ValidateTask | undefined
@@ -163,8 +163,8 @@ export function appendAdmitted(
 ): AppendOutcome {
   if (validated.error !== 'NONE') return validated
   const { partition, leader, options } = admitted
-  // A topic that stores scheduled jobs always uses LogAppendTime, and this topic may have become
-  // one since the batch arrived.
+  // A topic that stores scheduled jobs always uses LogAppendTime, and this topic may have been
+  // configured to store them since the batch arrived.
   const isLogAppendTime = admitted.isLogAppendTime || partition.schedule !== undefined
   const settled = checkLeader(partition, leader, options) ?? checkProducer(admitted, proof)
   if (settled !== undefined) return settled

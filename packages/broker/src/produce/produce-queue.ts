@@ -43,9 +43,10 @@ export class ProduceQueue {
   }
 
   /**
-   * Calls `done` once, in the same tick as the append or the rejection. Returns undefined if `done`
-   * was already called, else a promise that resolves when it is. A queued batch is appended even if
-   * its connection closes: a producer with acks=0 does not wait for a response.
+   * Appends or rejects the batch, and calls `done` once, in that same tick. Returns undefined if
+   * `done` has already been called; otherwise returns a promise that resolves when `done` is
+   * called. A queued batch is appended even if its connection closes, because a producer with
+   * acks=0 does not wait for a response.
    */
   append(
     partition: Partition,

@@ -14,9 +14,7 @@ import {
 import { maxPendingVerifications, verificationTimeoutMs } from '../limits.ts'
 import type { Partition } from '../partition/partition.ts'
 
-/**
- * The transaction that a producer says its batch belongs to, before the coordinator verifies it.
- */
+/** The transaction named by a producer's request, not yet verified by the coordinator. */
 export interface TransactionClaim {
   readonly transactionalId: string
   readonly producerId: number

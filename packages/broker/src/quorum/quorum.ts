@@ -57,8 +57,8 @@ export interface QuorumOptions {
 const commitPollMs = 20
 
 /**
- * When the Raft log is compacted, it retains as many entries before the snapshot as are typically
- * written between two snapshots, but at most this many.
+ * The maximum number of entries before the snapshot that Raft log compaction retains. Up to this
+ * limit, it retains as many entries as are typically written between two snapshots.
  */
 const maxKeptEntries = 1_000
 const typicalEntryBytes = 1_000

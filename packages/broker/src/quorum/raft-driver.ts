@@ -164,10 +164,10 @@ export class RaftDriver implements AsyncDisposable {
   }
 
   /** Feeds an input to the node. An exception stops the broker instead of reaching the caller. */
-  #input(tell: (nowMs: number) => void): void {
+  #input(input: (nowMs: number) => void): void {
     if (this.#isStopped) return
     try {
-      tell(this.#options.clock.monotonicMs())
+      input(this.#options.clock.monotonicMs())
     } catch (error) {
       this.#fail(error)
       return
@@ -232,8 +232,8 @@ export class RaftDriver implements AsyncDisposable {
 
   /**
    * Schedules the node's next wake-up. There is a single timer, which is rescheduled only if it
-   * must fire earlier. If the deadline was postponed in the meantime, the timer therefore fires
-   * before the deadline; this happens often.
+   * must fire earlier. So if the node's deadline moves later, which happens often, the timer fires
+   * before the deadline.
    */
   #setTimer(): void {
     if (this.#isStopped) return

@@ -17,7 +17,10 @@ export function frameOf(packet: Packet): readonly Uint8Array[] {
   return [head, body]
 }
 
-/** Logs and returns undefined if the frame is malformed. `frame` starts with the API key. */
+/**
+ * Decodes a frame that starts at the API key. If it is malformed, logs a warning and returns
+ * undefined.
+ */
 export function packetOf(frame: Uint8Array, log: Logger): Packet | undefined {
   try {
     return decodePacket(frame.subarray(2))

@@ -27,7 +27,7 @@ export class WriteWatch implements Disposable {
   readonly #options: WriteWatchOptions
   #timer: Timer | undefined
   #inFlight = 0
-  /** Checks since a write last completed. */
+  /** The number of checks since a write last completed. */
   #idleChecks = 0
   #isStopped = false
 

@@ -12,8 +12,8 @@ export interface AccountOptions {
   readonly changed: TokenBucket | undefined
   /**
    * Maximum throttle time per response, in ms. It is capped because throttling also delays any
-   * heartbeats that the client sends on the same connection. Usage that this time does not make up
-   * for causes the next request to be throttled too.
+   * heartbeats that the client sends on the same connection. If the client is still over its quota
+   * after this time, its next request is throttled too.
    */
   readonly maxThrottleMs: number
 }
@@ -54,7 +54,7 @@ export class ClientAccount {
     return this.#throttleMs(waitMs)
   }
 
-  /** Records created or deleted partitions. */
+  /** Charges created or deleted partitions to the client's controller mutation quota. */
   changed(partitionCount: number, nowMs: number): void {
     this.#options.changed?.take(partitionCount, nowMs)
   }

@@ -3,9 +3,9 @@
 import type { ClientAccount } from './client-account.ts'
 
 /**
- * If the client's API version supports this quota, requests that come after the quota is exceeded
- * are rejected, and the client retries later. An older client's request succeeds, and the client is
- * throttled afterwards.
+ * Applies the controller mutation quota to one request. If the client's API version supports this
+ * quota, a request that arrives while the quota is exceeded is rejected, and the client retries
+ * later. An older client's request succeeds, and the client is throttled afterwards.
  */
 export class PartitionChanges {
   readonly #account: ClientAccount | undefined

@@ -1,4 +1,4 @@
-// Carries out, on the log, the action that the follower state machine chose for a fetch response.
+// Updates the log as the follower state machine decided after receiving a fetch response.
 
 import { unreachable } from '@klamm/base'
 import { readBatches } from '@klamm/protocol'

@@ -55,7 +55,7 @@ const backoffMs = 100
 const diskFullPauseMs = 1_000
 /** How often to check whether the disk has caught up with the pending writes. */
 const writeBacklogPollMs = 20
-/** See FetchPlannerOptions. */
+/** How long to delay a fetch for partitions that are still processing their last response. */
 const busyWaitMs = 100
 /**
  * The maximum number of partitions that one request adds to the fetch session. This limits how long
@@ -70,7 +70,7 @@ export class Fetcher implements AsyncDisposable {
   readonly #planner: FetchPlanner
   readonly #partitions = new Map<string, Partition>()
   readonly #scope: TaskScope
-  /** Signalled when a partition becomes ready. */
+  /** Signaled when a partition becomes ready for its next fetch. */
   readonly #partitionReady: Notifier
   /** Whether a request is in flight and the leader has not yet been asked to answer it early. */
   #mayBeParked = false
@@ -100,7 +100,8 @@ export class Fetcher implements AsyncDisposable {
   add(partition: Partition, leaderEpoch: number): void {
     this.#partitions.set(partition.key, partition)
     this.#planner.add(partition, leaderEpoch, this.#options.clock.monotonicMs())
-    // If this replica was the leader, it may still be flushing its tail. Fetch only after that.
+    // If this replica was just the leader, it may still be flushing the last records that it
+    // appended. Fetch only after they are durable.
     partition.whenDurable(partition.log.logEndOffset, () => this.#ready(partition))
   }
 
@@ -229,8 +230,8 @@ export class Fetcher implements AsyncDisposable {
   #request(request: Omit<SessionFetchRequest, 'hasMore'>, maxWaitMs: number) {
     const { brokerId, brokerEpoch, hasDiskSpace } = this.#options
     const { maxBytes, partitionMaxBytes } = this.#options.fetchLimits
-    // The leader does not admit a follower to the ISR without its broker epoch. So a fetch without
-    // one would keep this replica out of the ISR until that fetch's `maxWaitMs` has passed.
+    // The leader admits a follower to the ISR only if the follower's fetch includes a broker epoch.
+    // A fetch without one would keep this replica out of the ISR until its `maxWaitMs` has passed.
     assert(brokerEpoch() >= 0, 'cannot fetch from a leader: this broker has no broker epoch')
     const asked = Map.groupBy(request.partitions, ({ topicId }) => topicId)
     const forgotten = Map.groupBy(request.forgotten, ({ topicId }) => topicId)

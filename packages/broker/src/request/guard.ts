@@ -85,7 +85,8 @@ async function completed<Services>(
 ): Promise<Answer> {
   const response = await answer
   if (response === noResponse) {
-    // Without a response, closing the connection is the only way to report the denial.
+    // A Produce request with acks=0 gets no response, so the only way to report the denial is to
+    // close the connection.
     if (refused.length > 0) throw new CloseConnection('produce with acks=0: authorization failed')
     return response
   }

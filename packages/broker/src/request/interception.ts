@@ -8,8 +8,8 @@ export interface Interception {
   /** Delays the response or the disconnect, in ms. */
   readonly delayMs?: number | undefined
   /**
-   * Closes the connection. `request`: before the request runs. `answer`: after the request has run,
-   * instead of sending the response.
+   * If set, the connection is closed: with `request`, before the request runs; with `answer`, after
+   * the request has run, instead of sending the response.
    */
   readonly loses?: 'request' | 'answer' | undefined
 }

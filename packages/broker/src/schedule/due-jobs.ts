@@ -356,7 +356,10 @@ function keyOf({ priority, partition }: Destination): string {
   return `${priority} ${partition}`
 }
 
-/** Resolves when `endOffset` is committed, or with an error name when the signal aborts. */
+/**
+ * Resolves with NONE once the records before `endOffset` are committed. Resolves with an error name
+ * if that cannot happen on this broker, or if `signal` aborts.
+ */
 function whenCommitted(partition: Partition, endOffset: number, signal: AbortSignal) {
   const { promise, resolve } = Promise.withResolvers<ErrorName>()
   const cancel = partition.whenCommitted(endOffset, resolve)

@@ -10,8 +10,8 @@ import type { Changes, StoredTable } from './core/layered-table.ts'
 /** When the format changes, use a new name and drop the environments with the earlier names. */
 const environmentName = 'schedule-1'
 /**
- * Sized for a few million jobs, because when a memory map grows the old mapping is kept too, which
- * inflates resident memory.
+ * The environment is sized for a few million jobs from the start, because when LMDB grows its
+ * memory map, the old mapping is kept too, which inflates resident memory.
  */
 const environmentOptions = { isDerived: true, expectedBytes: 512 * 1024 * 1024 }
 
@@ -77,7 +77,7 @@ export class IndexStore implements AsyncDisposable {
     this.#catalogChanges.set(prefix, '')
   }
 
-  /** Deletes the tables of logs that were deleted or moved while the broker was down. */
+  /** Deletes the tables of logs that were deleted or reassigned while the broker was down. */
   deleteOthers(isKept: (logId: string) => boolean): void {
     this.#load()
     for (const logId of [...this.#tables.keys()]) if (!isKept(logId)) this.delete(logId)

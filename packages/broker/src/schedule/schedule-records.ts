@@ -36,7 +36,10 @@ export interface KeyedRecord extends StoredRecord {
   readonly key: Uint8Array
 }
 
-/** A partition of a schedule topic's target topic, or of one of the target's priority topics. */
+/**
+ * A partition that due jobs are produced to. It belongs either to the target topic or to one of
+ * that topic's priority topics.
+ */
 export interface Destination {
   readonly priority: JobPriority
   readonly partition: number

@@ -105,7 +105,8 @@ export class ScheduleReplica implements ScheduleHooks {
       return { error: 'REQUEST_TIMED_OUT', message: indexIsBehindMessage, recordErrors: [] }
     }
     if (checked.error !== 'NONE') return checked
-    // Append these tombstones first, so that they are committed no later than the producer's batch.
+    // Append the tombstones that end deduplication windows first, so that they are committed no
+    // later than the producer's batch.
     const ended = checked.endedWindows.map(tombstone)
     if (ended.length > 0) appendOwnRecords(this.partition, ended, 1, wallMs)
     return checked.batch

@@ -32,7 +32,7 @@ export interface AppendRules {
   readonly compressionType: 'producer' | 'uncompressed' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
   /** Whether cleanup.policy includes compact, in which case every record must have a key. */
   readonly isCompacted: boolean
-  /** record.validation.enable */
+  /** record.validation.enable: whether the records inside a batch are validated. */
   readonly validatesRecords: boolean
   /** max.decompressed.message.bytes: the size limit for one record in a compressed batch. */
   readonly maxDecompressedMessageBytes: number
@@ -184,7 +184,8 @@ function recordValidation(
   header: BatchHeader,
   { rules, origin, wallMs }: AppendContext,
 ): RecordValidation | undefined {
-  // A coordinator's records are well formed; its control batches are never parsed.
+  // A coordinator's batch needs no validation: its records are well formed, and its control batches
+  // are never parsed.
   if (origin === 'coordinator') return undefined
   const isCreateTime = rules.messageTimestampType === 'CreateTime'
   const range = isCreateTime ? timestampRange(rules, wallMs) : anyTimestamp

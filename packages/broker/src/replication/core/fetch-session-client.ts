@@ -1,5 +1,6 @@
-// The client side of a fetch session (KIP-227): collects the changes to the partitions that a
-// follower wants, so that the cost of a request is proportional to the changes since the last one.
+// The client side of a fetch session (KIP-227). It tracks changes to the set of partitions that a
+// follower fetches, so that the cost of a request is proportional to the number of changes since
+// the previous request.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import { initialEpoch, nextSessionEpoch, noSession } from '../../fetch/core/fetch-session.ts'

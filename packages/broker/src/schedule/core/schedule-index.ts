@@ -54,7 +54,7 @@ export interface ListPosition {
 }
 
 export interface ScheduleCounts {
-  /** All jobs and cron schedules, including the blocked ones. */
+  /** The number of jobs and cron schedules, including those that their target topic rejected. */
   readonly jobs: number
   readonly cron: number
   readonly blocked: number

@@ -35,7 +35,7 @@ import type { Access } from '../authorization/access.ts'
 
 /** The value of one record of the audit log, as JSON. */
 export interface AuditEvent {
-  /** In ms since 1970. */
+  /** The time of the event, in ms since the Unix epoch. */
   readonly time: number
   /** Id of the broker that handled the request. */
   readonly broker: number
