@@ -31,7 +31,7 @@ export const owner: Principal = { type: 'Owner', name: 'CLUSTER' }
  */
 export const brokerPrincipal: Principal = { type: 'Broker', name: 'CLUSTER' }
 
-/** The client that a request came from, also when a broker forwarded it. */
+/** The client that a request came from, even if another broker forwarded the request. */
 export interface Sender {
   readonly principal: Principal
   readonly remoteAddress: string

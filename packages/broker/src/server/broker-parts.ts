@@ -195,7 +195,7 @@ export class BrokerParts implements AsyncDisposable {
     await this.#all.disposeAsync()
   }
 
-  /** Takes time linear in the number of segments. */
+  /** Returns the broker's disk metrics. Takes time linear in the number of segments. */
   diskReport(): BrokerReport['disk'] {
     const { isFull, expansions } = this.disk
     return { ...this.disk.usage(), isFull, expansions }

@@ -31,8 +31,8 @@ export class StateStore {
   #loaded: { readonly state: SharePartitionState; readonly stored: LoadedShareState } | undefined
   #lease = new DeliveryLease()
   /**
-   * Set while the delivery lease is being renewed. Writes are repeated until a write completes
-   * before the expiry of the lease that the write requested.
+   * Set while the delivery lease is being renewed. A write requests a lease of a certain duration.
+   * If that lease has already expired when the write completes, the write is repeated.
    */
   #renewal: PromiseWithResolvers<void> | undefined
   #storedStartOffset = 0

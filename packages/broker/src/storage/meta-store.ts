@@ -91,7 +91,7 @@ export class MetaStore {
   readonly #environment: Environment
   #meta: Meta
 
-  /** See `openMetaStore`. */
+  /** Use `openMetaStore` instead of calling this constructor directly. */
   constructor(environment: Environment, meta: Meta, isNew: boolean) {
     this.#environment = environment
     this.#meta = meta

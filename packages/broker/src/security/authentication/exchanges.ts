@@ -36,9 +36,9 @@ export type CheckToken = (
 
 /** How a listener validates credentials that are not in the metadata. Default: it rejects them. */
 export interface TokenChecks {
-  /** For OAUTHBEARER. */
+  /** Validates the bearer tokens of the OAUTHBEARER mechanism. */
   readonly checkToken?: CheckToken | undefined
-  /** For AWS_MSK_IAM, whose token is the client's JSON message. */
+  /** Validates the tokens of the AWS_MSK_IAM mechanism. A token is the client's JSON message. */
   readonly checkIamMessage?: CheckToken | undefined
 }
 

@@ -40,7 +40,7 @@ export class PrincipalRules {
     this.#rules = rules
   }
 
-  /** Returns the rules, or an error message. */
+  /** Parses a value of ssl.principal.mapping.rules. Returns an error message if it is invalid. */
   static parse(text: string): PrincipalRules | string {
     const rules: (Rule | undefined)[] = []
     ruleSyntax.lastIndex = 0

@@ -1,8 +1,8 @@
 // The SASL authentication state of a connection, and the requests allowed in each phase (KIP-43,
 // KIP-152, KIP-368). Independent of the mechanism: `SaslSession` reports success or failure.
 //
-//   greeting ──SaslHandshake──▶ exchange ──proven──▶ open ──SaslHandshake──▶ exchange …
-//       └───────────refused────────┴──refused──▶ over ◀───────refused───────────┘
+//   greeting ──SaslHandshake──▶ exchange ──success──▶ open ──SaslHandshake──▶ exchange …
+//       └───────────failure────────┴──failure──▶ over ◀───────failure────────────┘
 
 import { assert } from '@klamm/base'
 import { anonymous, type Principal } from '../principal.ts'

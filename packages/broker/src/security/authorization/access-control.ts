@@ -12,7 +12,7 @@ import type { AclPolicy } from './authorizer.ts'
 
 export interface AccessControlOptions {
   readonly image: () => MetadataImage
-  /** Returns this broker's config layers for an image. */
+  /** Returns the sources of this broker's configs, given a metadata image. */
   readonly layersOf: (image: MetadataImage) => BrokerLayers
 }
 
@@ -27,7 +27,7 @@ const maxDecisions = 200_000
 export class AccessControl implements AccessSource {
   readonly #options: AccessControlOptions
   readonly #byRequester = new Map<string, Access>()
-  /** Decisions cached since the cache was last cleared. */
+  /** The number of decisions cached since the cache was last cleared. */
   #decisionCount = 0
   /** The image from which the rules were derived. */
   #image: MetadataImage | undefined

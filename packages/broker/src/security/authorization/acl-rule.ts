@@ -23,7 +23,7 @@ export interface AccessRow<S extends ApiSchema = ApiSchema> {
   /** Removes from the response any data that the client may not see. */
   filterResponse?(
     response: ResponseOf<S>,
-    question: AclContext,
+    context: AclContext,
     request: RequestOf<S>,
   ): ResponseOf<S>
   /** Describes further permissions that `filterResponse` or the handler itself checks. */

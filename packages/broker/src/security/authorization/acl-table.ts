@@ -278,9 +278,9 @@ export const accessTable = {
   DescribeSchedule: row(DescribeSchedule, {
     whole: {
       text: 'Describe Topic; Read Topic, for entries',
-      refusal(asked, question, request) {
-        const hasEntries = asked.partitions.some(each => each.maxEntries > 0 || each.ids.length > 0)
-        return topic(hasEntries ? 'read' : 'describe').refusal(asked.topic, question, request)
+      refusal(item, context, request) {
+        const hasEntries = item.partitions.some(each => each.maxEntries > 0 || each.ids.length > 0)
+        return topic(hasEntries ? 'read' : 'describe').refusal(item.topic, context, request)
       },
     },
   }),

@@ -12,9 +12,9 @@ import {
 
 /** The principal and host of a request. */
 export interface Requester {
-  /** For example `User:alice`. */
+  /** The client's principal, for example `User:alice`. */
   readonly principal: string
-  /** A second principal of the same client: the rules for either one apply, DENY included. */
+  /** A second principal of the same client. ACLs for both principals apply, including DENY. */
   readonly alias?: string | undefined
   /** An address without a port. */
   readonly host: string

@@ -25,9 +25,9 @@ export interface RequiredAcl<T, Request = unknown> {
   /** A human-readable description in Kafka's terms, such as `Read Topic`. */
   readonly text: string
   /**
-   * Returns the authorization error for the request item `asked`, or undefined if it is allowed.
+   * Returns the authorization error for one item of a request, or undefined if it is allowed.
    */
-  refusal(asked: T, question: AclContext, request: Request): ErrorName | undefined
+  refusal(item: T, context: AclContext, request: Request): ErrorName | undefined
 }
 
 const authorizationErrors: Readonly<Record<AclResourceType, ErrorName>> = {
@@ -46,13 +46,13 @@ const authorizationErrors: Readonly<Record<AclResourceType, ErrorName>> = {
 export function need<T, Request = unknown>(
   operation: AclOperation,
   type: AclResourceType,
-  nameOf: (asked: T, question: AclContext, request: Request) => string | undefined,
+  nameOf: (item: T, context: AclContext, request: Request) => string | undefined,
 ): RequiredAcl<T, Request> {
   return {
     text: textOf(operation, type),
-    refusal(asked, question, request) {
-      const name = nameOf(asked, question, request)
-      if (name === undefined || question.access.may(operation, type, name)) return undefined
+    refusal(item, context, request) {
+      const name = nameOf(item, context, request)
+      if (name === undefined || context.access.may(operation, type, name)) return undefined
       return authorizationErrors[type]
     },
   }
@@ -78,9 +78,9 @@ export function topic(operation: AclOperation): RequiredAcl<string | RequestedTo
   return need(operation, 'topic', nameOf)
 }
 
-function nameOf(asked: string | RequestedTopic, { access }: AclContext): string | undefined {
-  if (typeof asked === 'string') return asked
-  const { name, topicName = '', topic = topicName, topicId = zeroUuid } = asked
+function nameOf(item: string | RequestedTopic, { access }: AclContext): string | undefined {
+  if (typeof item === 'string') return item
+  const { name, topicName = '', topic = topicName, topicId = zeroUuid } = item
   return topicId === zeroUuid ? (name ?? topic) : access.topicName(topicId)
 }
 
@@ -93,16 +93,16 @@ export function withAuditTopicCheck(
 ): RequiredAcl<string | RequestedTopic> {
   return {
     text: changing.text,
-    refusal(asked, question, request) {
-      const refusal = changing.refusal(asked, question, request)
-      if (refusal !== undefined || nameOf(asked, question) !== auditTopic) return refusal
-      return manageAcls.refusal(asked, question, request)
+    refusal(item, context, request) {
+      const refusal = changing.refusal(item, context, request)
+      if (refusal !== undefined || nameOf(item, context) !== auditTopic) return refusal
+      return manageAcls.refusal(item, context, request)
     },
   }
 }
 
 export function group(operation: AclOperation): RequiredAcl<string | { readonly groupId: string }> {
-  return need(operation, 'group', asked => (typeof asked === 'string' ? asked : asked.groupId))
+  return need(operation, 'group', item => (typeof item === 'string' ? item : item.groupId))
 }
 
 const readGroup = group('read')
@@ -117,10 +117,10 @@ export const subscription: RequiredAcl<{
   readonly subscribedTopicNames: readonly string[] | null
 }> = {
   text: `${readGroup.text}; ${describeTopic.text}`,
-  refusal(asked, question, request) {
-    let refusal = readGroup.refusal(asked, question, request)
-    for (const name of asked.subscribedTopicNames ?? []) {
-      refusal ??= describeTopic.refusal(name, question, request)
+  refusal(item, context, request) {
+    let refusal = readGroup.refusal(item, context, request)
+    for (const name of item.subscribedTopicNames ?? []) {
+      refusal ??= describeTopic.refusal(name, context, request)
     }
     return refusal
   },
@@ -131,10 +131,10 @@ export const transactionalOffsets: RequiredAcl<{
   readonly groupId: string
 }> = {
   text: `Write TransactionalId; ${readGroup.text}`,
-  refusal(asked, question, request) {
-    const mayWrite = question.access.may('write', 'transactionalId', asked.transactionalId)
+  refusal(item, context, request) {
+    const mayWrite = context.access.may('write', 'transactionalId', item.transactionalId)
     return mayWrite
-      ? readGroup.refusal(asked, question, request)
+      ? readGroup.refusal(item, context, request)
       : authorizationErrors.transactionalId
   },
 }
@@ -151,10 +151,10 @@ export function configs(
   const others = cluster(operation)
   return {
     text: `${ofTopic.text}, ${ofGroup.text} or ${others.text}`,
-    refusal({ resourceType, resourceName }, question, request) {
+    refusal({ resourceType, resourceName }, context, request) {
       const type = configResourceTypes.get(resourceType)
       const { refusal } = type === 'topic' ? ofTopic : type === 'group' ? ofGroup : others
-      return refusal(resourceName, question, request)
+      return refusal(resourceName, context, request)
     },
   }
 }
@@ -182,14 +182,14 @@ export function alteredConfigs(which: 'some' | 'all'): RequiredAcl<AlteredResour
   const ofTopic = withAuditTopicCheck(topic('alterConfigs'))
   return {
     text: altering.text,
-    refusal(asked, question, request) {
-      const { resourceType, resourceName, configs } = asked
+    refusal(item, context, request) {
+      const { resourceType, resourceName, configs } = item
       const type = configResourceTypes.get(resourceType)
-      if (type === 'topic') return ofTopic.refusal(resourceName, question, request)
-      const refusal = altering.refusal(asked, question, request)
+      if (type === 'topic') return ofTopic.refusal(resourceName, context, request)
+      const refusal = altering.refusal(item, context, request)
       if (refusal !== undefined || type !== 'broker') return refusal
       const decides = which === 'all' || configs.some(({ name }) => accessConfigs.has(name))
-      return decides ? manageAcls.refusal(asked, question, request) : undefined
+      return decides ? manageAcls.refusal(item, context, request) : undefined
     },
   }
 }
@@ -213,18 +213,18 @@ export function withWrittenTopics<T>(
 ): RequiredAcl<T & ConfiguredResource> {
   return {
     text: `${configuring.text}; ${writeTopic.text} for any topic named in a config`,
-    refusal(asked, question, request) {
-      let refusal = configuring.refusal(asked, question, request)
-      for (const { name, value } of asked.configs) {
+    refusal(item, context, request) {
+      let refusal = configuring.refusal(item, context, request)
+      for (const { name, value } of item.configs) {
         const target = value?.trim()
         if (!target) continue
         if (name === 'klamm.schedule.target') {
-          refusal ??= readTopic.refusal(asked.resourceName ?? asked.name ?? '', question, request)
+          refusal ??= readTopic.refusal(item.resourceName ?? item.name ?? '', context, request)
           for (const each of [target, `${target}.high`, `${target}.low`]) {
-            refusal ??= writeTopic.refusal(each, question, request)
+            refusal ??= writeTopic.refusal(each, context, request)
           }
         } else if (groupDefinitions.get(name)?.isWrittenTopic) {
-          refusal ??= writeTopic.refusal(target, question, request)
+          refusal ??= writeTopic.refusal(target, context, request)
         }
       }
       return refusal
@@ -237,19 +237,19 @@ const shareKey = 2
 
 /** Requires Describe on the group or transactional id. Only brokers look up share coordinators. */
 export function coordinator<T>(
-  keyOf: (asked: T, question: AclContext) => string | undefined,
+  keyOf: (item: T, context: AclContext) => string | undefined,
 ): RequiredAcl<T, { readonly keyType: number }> {
   const ofGroup = need<T>('describe', 'group', keyOf)
   const ofTransaction = need<T>('describe', 'transactionalId', keyOf)
-  const ofShare = need<T>('clusterAction', 'cluster', (asked, question) =>
-    keyOf(asked, question) === undefined ? undefined : clusterResource,
+  const ofShare = need<T>('clusterAction', 'cluster', (item, context) =>
+    keyOf(item, context) === undefined ? undefined : clusterResource,
   )
   return {
     text: `${ofGroup.text}, ${ofTransaction.text} or ${ofShare.text}`,
-    refusal(asked, question, request) {
-      if (request.keyType === shareKey) return ofShare.refusal(asked, question, request)
+    refusal(item, context, request) {
+      if (request.keyType === shareKey) return ofShare.refusal(item, context, request)
       const { refusal } = request.keyType === transactionalKey ? ofTransaction : ofGroup
-      return refusal(asked, question, request)
+      return refusal(item, context, request)
     },
   }
 }
@@ -271,18 +271,18 @@ export const producerId: RequiredAcl<{ readonly transactionalId: string | null }
 export function transactionalId(
   operation: AclOperation,
 ): RequiredAcl<string | { readonly transactionalId: string }> {
-  return need(operation, 'transactionalId', asked =>
-    typeof asked === 'string' ? asked : asked.transactionalId,
+  return need(operation, 'transactionalId', item =>
+    typeof item === 'string' ? item : item.transactionalId,
   )
 }
 
 /** From v4 on, AddPartitionsToTxn is sent by brokers (KIP-890). */
 export const addsPartitions: RequiredAcl<{ readonly v3AndBelowTransactionalId: string }> = {
   text: 'Write TransactionalId (up to v3); ClusterAction Cluster (from v4)',
-  refusal({ v3AndBelowTransactionalId }, question, request) {
+  refusal({ v3AndBelowTransactionalId }, context, request) {
     const { refusal } =
-      question.apiVersion >= 4 ? cluster('clusterAction') : transactionalId('write')
-    return refusal(v3AndBelowTransactionalId, question, request)
+      context.apiVersion >= 4 ? cluster('clusterAction') : transactionalId('write')
+    return refusal(v3AndBelowTransactionalId, context, request)
   },
 }
 
@@ -290,9 +290,9 @@ export const addsPartitions: RequiredAcl<{ readonly v3AndBelowTransactionalId: s
 export function either<T>(first: RequiredAcl<T>, second: RequiredAcl<T>): RequiredAcl<T> {
   return {
     text: `${first.text} or ${second.text}`,
-    refusal(asked, question, request) {
-      if (first.refusal(asked, question, request) === undefined) return undefined
-      return second.refusal(asked, question, request)
+    refusal(item, context, request) {
+      if (first.refusal(item, context, request) === undefined) return undefined
+      return second.refusal(item, context, request)
     },
   }
 }

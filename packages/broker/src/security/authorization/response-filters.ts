@@ -52,15 +52,15 @@ export function filterCreated(
  */
 export function filterOffsets(
   response: OffsetFetchResponse,
-  question: AclContext,
+  context: AclContext,
   request: OffsetFetchRequest,
 ): OffsetFetchResponse {
   return {
     ...response,
-    topics: filterTopics(response.topics, request.topics === null, question),
+    topics: filterTopics(response.topics, request.topics === null, context),
     groups: response.groups.map((group, i) => ({
       ...group,
-      topics: filterTopics(group.topics, request.groups[i]?.topics === null, question),
+      topics: filterTopics(group.topics, request.groups[i]?.topics === null, context),
     })),
   }
 }
@@ -74,12 +74,12 @@ interface CommittedTopic {
 function filterTopics<T extends CommittedTopic>(
   topics: readonly T[],
   isAll: boolean,
-  question: AclContext,
+  context: AclContext,
 ): readonly T[] {
-  const refused = (asked: T) => describing.refusal(asked, question, undefined) !== undefined
-  if (isAll) return topics.filter(asked => !refused(asked))
-  return topics.map(asked =>
-    refused(asked) ? { ...asked, partitions: deniedPartitions(asked) } : asked,
+  const refused = (item: T) => describing.refusal(item, context, undefined) !== undefined
+  if (isAll) return topics.filter(item => !refused(item))
+  return topics.map(item =>
+    refused(item) ? { ...item, partitions: deniedPartitions(item) } : item,
   )
 }
 

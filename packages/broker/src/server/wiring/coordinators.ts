@@ -77,8 +77,9 @@ export function createTopicCreator(
     clock: env.clock,
     log: env.log,
     controller,
-    // Count the voters too: otherwise a client that connects before the second broker registers
-    // would get a single-replica topic.
+    // Count the configured voters as well as the registered brokers. Otherwise, if a client
+    // connects before the second broker registers, the internal topic would be created with a
+    // single replica.
     clusterSize: () => Math.max(options.voters.length, image().cluster.brokers.size),
     specs: new Map([
       ...internalTopicSpecs(options.config),

@@ -47,8 +47,8 @@ export function createReplication(
     staticConfigs: options.config,
     hasDiskSpace: () => disk.rejection('follower') === undefined,
     isBehind: () => disk.isBehind,
-    // A broker stays fenced until it has reported its lost replicas, so it cannot have been elected
-    // leader before then.
+    // A broker stays fenced until it has reported the replicas that it found lost at startup. Until
+    // then it cannot have been elected leader, so there is no need to ask the controller.
     isUpToDate: async signal => !later.partitions.mayUnfence || confirmNotFenced(signal),
     fetchLimits: sizes.replicaFetch,
     throttleWindowSeconds: times.replicationWindowSeconds,

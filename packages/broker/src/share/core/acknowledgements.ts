@@ -58,7 +58,7 @@ export function parseAcknowledgements(
       while (to < types.length && types[to] === types[from]) to += 1
       const type = typeNames[types[from] ?? -1]
       if (type === undefined || (type === 'renew' && !isRenewAck)) {
-        const allowed = isRenewAck ? '0 to 4' : '0 to 3 (4 needs isRenewAck)'
+        const allowed = isRenewAck ? '0 to 4' : '0 to 3 (4 is allowed only if isRenewAck is set)'
         const text = `the acknowledge type must be ${allowed}, got ${types[from]}`
         return { error: 'INVALID_REQUEST', message: text }
       }
@@ -76,7 +76,10 @@ export function parseAcknowledgements(
 function problemOf(batch: AcknowledgementBatch, previousEnd: number): string | undefined {
   const { firstOffset, lastOffset, acknowledgeTypes: types } = batch
   if (firstOffset < previousEnd || lastOffset < firstOffset) {
-    return `acknowledged offsets must ascend from ${previousEnd}, got ${firstOffset} to ${lastOffset}`
+    return (
+      `acknowledged offsets must be in ascending order and at least ${previousEnd}, ` +
+      `got ${firstOffset} to ${lastOffset}`
+    )
   }
   if (types.length === 1 || types.length === lastOffset - firstOffset + 1) return undefined
   return `offsets ${firstOffset} to ${lastOffset} must have one acknowledge type, or one per offset, got ${types.length}`

@@ -3,8 +3,8 @@
 // starves.
 
 /**
- * A skipped topic is read first once higher-priority topics have delivered this many times a
- * fetch's `maxRecords`.
+ * A skipped topic is read first once the number of records delivered from higher-priority topics
+ * reaches this multiple of the fetch's `maxRecords`.
  */
 const maxSkippedFetches = 10
 

@@ -75,7 +75,7 @@ export function appendSpan(spans: Span[], first: number, end: number): void {
 /** Returns the ranges that replace `range`, in order and within its offsets. */
 export type Change = (range: RecordRange) => readonly RecordRange[]
 
-/** Invariant: the ranges ascend, are disjoint and not empty. */
+/** Invariant: the ranges are in ascending order, do not overlap, and are not empty. */
 export class RecordRanges {
   #list: RecordRange[] = []
 

@@ -30,9 +30,9 @@ export interface ShareLog {
   readonly endOffset: number
   /** False once the current request has used up its budget for reading batches; see `keyHash`. */
   readonly mayRead: boolean
-  /** The batches with a record in [from, to), from the index alone. */
+  /** Lists the batches that have a record in [from, to). Reads only the batch index. */
   batches(from: number, to: number): Iterable<LogBatch>
-  /** A hash of the record's key, `noKey` or `noRecord`. Reads the batch. */
+  /** Reads the batch and returns a hash of the record's key, or else `noKey` or `noRecord`. */
   keyHash(offset: number): number
   /** The record's `klamm.attempts` header, or 0. Reads the batch. */
   earlierAttempts(offset: number): number

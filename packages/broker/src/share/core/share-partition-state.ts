@@ -97,7 +97,7 @@ export class SharePartitionState {
     return this.#hasChanges
   }
 
-  /** When the next lock expires or back-off ends, or Infinity. */
+  /** The next time at which a lock expires or a back-off ends; Infinity if there is none. */
   nextDueMs(nowMs: number): number {
     let nextMs = Number.POSITIVE_INFINITY
     for (const { state, dueMs } of this.#ranges.list) {
@@ -264,7 +264,7 @@ export class SharePartitionState {
     const { type, first, end } = acknowledgement
     const error = 'INVALID_RECORD_STATE'
     if (type === 'renew' && !rules.allowsRenewal) {
-      return { error, message: 'renewal is disabled by share.renew.acknowledge.enable' }
+      return { error, message: 'lock renewal is disabled by share.renew.acknowledge.enable' }
     }
     // As in Kafka, acknowledging a record below the start offset succeeds and does nothing. But
     // with a back-off topic the acknowledgement fails, because the record may have moved to that

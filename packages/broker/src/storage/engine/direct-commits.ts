@@ -53,8 +53,9 @@ export class DirectCommits {
     if (startMs < this.#notBeforeMs) return false
     commit()
     const tookMs = this.#clock.monotonicMs() - startMs
-    // A slow commit suggests that the kernel is throttling writes to a slow disk, so the time spent
-    // on the thread pool grows quadratically: a commit of 100 ms causes a pause of 10 s.
+    // A slow commit suggests that the kernel is throttling writes to a slow disk. So later commits
+    // use the thread pool for a period that grows with the square of this commit's duration: for 10
+    // s after a commit of 100 ms.
     this.#pause(tookMs * Math.max(pauseFactor, tookMs))
     return true
   }

@@ -97,7 +97,7 @@ interface Found<T> {
   readonly checked: T
 }
 
-/** A leaf and its range of keys. Its entries are read again on demand. */
+/** A B-tree leaf page and its range of keys. The page's entries are read again on demand. */
 interface Span {
   readonly page: number
   readonly first: number

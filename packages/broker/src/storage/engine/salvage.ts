@@ -138,7 +138,7 @@ export function* copyIntact(
 
 interface KeyRange {
   readonly first: number
-  /** Exclusive. */
+  /** The key after the last key of the range. */
   readonly end: number
 }
 

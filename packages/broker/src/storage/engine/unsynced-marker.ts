@@ -13,7 +13,10 @@ import { isObject, parse } from './directory-lock.ts'
 export interface FlushPoint {
   /** Empty if there is no segment yet. */
   readonly segment: string
-  /** See `LmdbPages.rightEdge`. Empty if no part of the segment is known to be flushed. */
+  /**
+   * The B-tree pages from the segment's root to its last leaf, saved when it was flushed; see
+   * `LmdbPages.rightEdge`. Empty if no part of the segment is known to be flushed.
+   */
   readonly edge: readonly Buffer[]
 }
 

@@ -105,7 +105,7 @@ export class BatchChunk {
     return this.#first
   }
 
-  /** Exclusive. */
+  /** The row number after the last live row. */
   get end(): number {
     return this.#end
   }
@@ -286,7 +286,7 @@ export class BatchChunk {
     return this.#double(row, rowDouble.baseOffset)
   }
 
-  /** Inclusive. */
+  /** The offset of the last record in the row's batch. */
   lastOffset(row: number): number {
     if (this.isEvicted && row === this.#end - 1) return this.summary.lastOffset
     return this.#double(row, rowDouble.baseOffset) + this.#signedWord(row, rowWord.lastOffsetDelta)

@@ -35,7 +35,7 @@ export class BatchIndex {
     return this.#chunks[0]?.first ?? 0
   }
 
-  /** Greater than every valid position. */
+  /** A position greater than that of every batch in the index. */
   get end(): number {
     return this.#chunks.length * chunkRows
   }
@@ -100,7 +100,7 @@ export class BatchIndex {
     return this.#chunk(n).baseOffset(n & rowMask)
   }
 
-  /** Inclusive. */
+  /** The offset of the last record in the batch at position `n`. */
   lastOffset(n: number): number {
     return this.#chunk(n).lastOffset(n & rowMask)
   }
@@ -151,8 +151,8 @@ export class BatchIndex {
   }
 
   /**
-   * Sum of the fingerprints of the batches in [from, to); see `fingerprintOf`. With `isRecorded`,
-   * only batches that are already part of a commit count.
+   * Sum of the fingerprints of the batches in [from, to); see `fingerprintOf`. If `isRecorded` is
+   * true, the sum includes only batches that have already been added to a commit.
    */
   fingerprint(from: number, to: number, isRecorded = false): number {
     let sum = 0
