@@ -63,7 +63,7 @@ export function properties(switches: readonly string[], texts: readonly string[]
 /** The start or end of a partition, or a timestamp in ms since 1970. */
 export type OffsetSpec = 'earliest' | 'latest' | number
 
-/** Describes the accepted values of a `OffsetSpec`, for use in help texts. */
+/** Describes the accepted values of an `OffsetSpec`, for use in help texts. */
 export const offsetSpecHelp =
   'start (or earliest), end (or latest), a time such as 2026-01-31T12:00, or an age such as 15m'
 

@@ -1,5 +1,5 @@
-// Reads a `client.properties` as Kafka's tools do: Java's properties syntax, values trimmed, and
-// references to Kafka's built-in config providers (KIP-297) resolved.
+// Reads a `client.properties` file as Kafka's tools do: parses Java's properties syntax, trims the
+// values, and resolves references to Kafka's built-in config providers (KIP-297).
 
 import { join } from 'node:path'
 import { ConfigError } from '@klamm/base/env'

@@ -1,4 +1,5 @@
-// The charts of a run as one HTML file, which contains uPlot and needs no network.
+// Renders the charts of a benchmark run as a single HTML file. The file embeds the uPlot chart
+// library, so it can be viewed offline.
 
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'

@@ -25,8 +25,9 @@ interface Pending {
 type PacerSettings = Pick<LoadSettings, 'rate' | 'maxInFlight' | 'recordBytes'>
 
 /**
- * Timers have a resolution of 1 ms. A record is sent up to that much early and is measured from its
- * actual send time, so that the timer's delay is not added to every latency.
+ * Timers have a resolution of 1 ms, so a record may be sent up to this much ahead of schedule. The
+ * latency of such a record is measured from its actual send time. This keeps the timer's delay from
+ * being added to every latency.
  */
 const earlyMs = 1
 /** Limits for one `send` call. Larger calls would not reduce the time per record any further. */
@@ -43,7 +44,10 @@ export class Pacer {
   readonly #meter: Meter
   readonly #sink: Sink
   readonly #nextTurn: NextTurn
-  /** The incomplete sends, by first sequence number. End-to-end runs have one entry per record. */
+  /**
+   * The `send` calls that are not complete yet, keyed by their first sequence number. If latency is
+   * measured end to end, there is one entry per record instead.
+   */
   readonly #pending = new Map<number, Pending>()
   #inFlight = 0
   #next = 0
@@ -81,7 +85,10 @@ export class Pacer {
     this.#recordLatencies(this.#next, { count, sentMs: nowMs })
   }
 
-  /** Stops waiting for the records in flight, and records their time so far as their latency. */
+  /**
+   * Stops waiting for the records in flight. The time that each has waited so far is recorded as
+   * its latency.
+   */
   abandon(message: string | undefined): void {
     if (message !== undefined && this.#inFlight > 0) {
       this.#meter.failed(new KafkaError('ERR_DELIVERY_TIMEOUT', message), this.#inFlight)
@@ -92,7 +99,10 @@ export class Pacer {
     }
   }
 
-  /** Marks the record or send with this sequence number as complete. Ignores a redelivery. */
+  /**
+   * Marks the entry of `#pending` with this sequence number as complete. Does nothing if it is
+   * already complete, as happens when a record is delivered twice.
+   */
   markComplete(sequence: number): void {
     const pending = this.#remove(sequence)
     if (pending === undefined) return

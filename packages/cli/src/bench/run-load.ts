@@ -10,7 +10,7 @@ import { type Load, workloads } from './workloads.ts'
 export interface LoadHost {
   readonly kafka: Kafka
   readonly clock: Clock
-  /** Ends the run early. */
+  /** Aborting this signal ends the run early. */
   readonly signal: AbortSignal
   /** Called when the clients are connected. The load starts when the returned promise resolves. */
   ready(): Promise<void>

@@ -17,7 +17,7 @@ export interface TimelinePoint {
 }
 
 export interface BenchResult {
-  /** The measured time, and the records completed in it. */
+  /** The length of the measurement phase, and the number of records completed during it. */
   readonly seconds: number
   readonly records: number
   readonly recordsPerSecond: number
@@ -40,7 +40,7 @@ export class Totals {
   readonly #latencies = newHistogram()
   readonly #errors = new Map<string, ErrorCount>()
   readonly #timeline: TimelinePoint[] = []
-  /** By end time: the intervals that not all threads have reported yet. */
+  /** The intervals that some threads have not reported yet, keyed by the interval's end time. */
   readonly #incomplete = new Map<number, Interval[]>()
   /** Sums over all threads. */
   readonly #measured = { ms: 0, records: 0, bytes: 0, unsent: 0 }

@@ -149,7 +149,7 @@ async function queue(context: LoadContext): Promise<Load> {
     async ({ name }) => (name === 'first' ? firstJob.resolve() : pacer.markComplete(Number(name))),
     { concurrency: settings.concurrency },
   )
-  // A worker that has not left its group would prevent the deletion of the queue.
+  // Give the worker time to leave its group, because the queue cannot be deleted until it has.
   stack.defer(() => worker.close({ timeoutMs: 1_000 }))
   worker.on('error', error => {
     if (KafkaError.is(error) && error.fatal) fail(error)

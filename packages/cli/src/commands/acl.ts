@@ -61,14 +61,14 @@ function principalOf(user: string): string {
 
 /** Collects the operations of a repeatable, comma-separated option. */
 function parseOperations(text: string, before: Acl['operation'][] = []): Acl['operation'][] {
-  const said = text.split(',').map(word => {
+  const parsed = text.split(',').map(word => {
     const found = aclOperations.find(operation => operation.toLowerCase() === word.toLowerCase())
     if (found === undefined) {
       throw new InvalidArgumentError(`must be one of ${aclOperations.join(', ')}, got '${word}'`)
     }
     return found
   })
-  return [...before, ...said]
+  return [...before, ...parsed]
 }
 
 /** The operations that Kafka checks on these resource types; other ACLs would have no effect. */

@@ -160,8 +160,8 @@ async function brokerProblems(admin: Admin, limit: AdminCallOptions): Promise<st
 }
 
 /**
- * Fetches from the health endpoint the reason why each crashed broker failed, by broker id. Only
- * the supervisor process (`klamm up`) has this information.
+ * Asks the health endpoint why each crashed broker failed, and returns the reasons by broker id.
+ * Only the supervisor process (`klamm up`) has this information.
  */
 async function crashReasons(clusterId: string, page: string): Promise<Map<number, string>> {
   const late = new AbortController()

@@ -45,7 +45,7 @@ export function consoleCommand(): Command {
     )
     .option(
       '--no-token',
-      'do not require the access token (random, or KLAMM_CONSOLE_TOKEN) when users must log in',
+      'if users must log in, do not also require the access token (random, or KLAMM_CONSOLE_TOKEN)',
     )
     .option(
       '--allowed-host <name>',

@@ -1,4 +1,4 @@
-// klamm consume: the records of a topic, one per line.
+// klamm consume: prints the records of a topic, one per line.
 
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { nonNegativeInteger, offsetSpecHelp, parseOffsetSpec, properties } from '../arguments.ts'
@@ -77,7 +77,7 @@ function withOptions(command: Command): Command {
       'stop when no record has arrived for this long',
       nonNegativeInteger,
     )
-    .option('-g, --group <group>', 'join this consumer group and commit the printed records')
+    .option('-g, --group <group>', 'join this consumer group and commit offsets of printed records')
     .addOption(
       new Option(
         '--print <what>',

@@ -1,4 +1,4 @@
-// klamm produce: each line of standard input is a record.
+// klamm produce: sends each line of standard input to a topic as one record.
 
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { nonNegativeInteger, pair, properties } from '../arguments.ts'

@@ -92,7 +92,7 @@ export interface ExpectedBatch {
   readonly crc: number
 }
 
-/** Start of the bytes that the crc covers. */
+/** The byte position in a batch at which the data covered by the CRC starts. */
 const checkedFrom = batchField.attributes
 
 /** Throws StorageError `corrupt` unless the bytes are the batch that was appended (STO-2). */
@@ -123,7 +123,7 @@ export function checkedPart(
   return bytes.subarray(at + checkedFrom, at + size)
 }
 
-/** Whether the header of the batch at `at` has this offset and this checksum. */
+/** Whether the header of the batch at byte position `at` has the given base offset and CRC. */
 export function hasOffsetAndCrc(
   bytes: Uint8Array,
   { baseOffset, crc }: Pick<ExpectedBatch, 'baseOffset' | 'crc'>,

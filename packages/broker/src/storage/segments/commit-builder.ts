@@ -13,7 +13,7 @@ import { layOut } from './value-layout.ts'
 
 export interface Commit {
   readonly puts: readonly Put[]
-  /** The encoded index record, which is also the first put. */
+  /** The encoded index record, which is also the value of the first element of `puts`. */
   readonly record: Uint8Array
   /** Total size of all key-value writes in the commit. */
   readonly bytes: number
@@ -116,7 +116,7 @@ export class CommitBuilder {
   }
 
   #writeBatch(writer: IndexRecordWriter, item: Appended): void {
-    // A batch that was truncated or deleted while queued is not recorded.
+    // A batch that was truncated or deleted while it was queued gets no row in the index record.
     if (item.isDead) return
     const { state, chunk, row, endOffset } = item
     const recorded = this.#recorded(state.number)

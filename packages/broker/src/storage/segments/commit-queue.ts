@@ -20,11 +20,15 @@ import { type Segment, type Segments, segmentName } from './segments.ts'
 const maxCommitsInFlight = 2
 
 /**
- * Maximum queue entries per commit, unless `whenEmpty` is pending. Bounds the index record's size.
+ * The maximum number of queue entries in one commit, which limits the size of its index record. The
+ * limit is lifted while a `whenEmpty` call is waiting for the queue to drain.
  */
 const maxCommitItems = 16_384
 
-/** The next segment is opened once the active one is this full, as opening takes a few ms. */
+/**
+ * The next segment is opened in advance once the active segment has reached this fraction of
+ * `segmentBytes`, because opening a segment takes a few milliseconds.
+ */
 const preopenThreshold = 0.75
 
 /**
@@ -47,10 +51,10 @@ export interface CommitQueueOptions {
   readonly maxQueuedBytes: number
   /** The recovered segment to continue writing to, if any. */
   readonly active: Segment | undefined
-  /** The id of an empty segment that was opened in advance before a crash. */
+  /** The id of an empty segment that had been opened in advance when the broker last stopped. */
   readonly ahead: number | undefined
   readonly nextSegmentId: number
-  /** Free disk space. */
+  /** Returns the free disk space in bytes. */
   readonly freeBytes: () => number
   /** Called with each commit before it is written. Must not change any log. */
   readonly onBuilt: (commit: Commit) => void
@@ -120,8 +124,8 @@ export class CommitQueue {
   }
 
   /**
-   * The number of the last item queued. Batches that have been removed from a log so far must stay
-   * on disk until that item is durable.
+   * The number of the last item queued. A batch that has been removed from a log by now must stay
+   * on disk until that item is durable, because the removal itself may still be in the queue.
    */
   get lastItem(): number {
     return this.#lastItem
@@ -141,7 +145,7 @@ export class CommitQueue {
     this.#push(item)
   }
 
-  /** Resolves when the change is durable. The caller may safely ignore a rejection. */
+  /** Queues a change and resolves when it is durable. The caller need not handle a rejection. */
   change(
     kind: Change['kind'],
     state: LogState,
@@ -168,8 +172,8 @@ export class CommitQueue {
   }
 
   /** Rolls the active segment if it matches the predicate. Returns whether a roll was started. */
-  sealIf(isSo: (active: Segment) => boolean): boolean {
-    if (this.#isSealing || this.#active === undefined || !isSo(this.#active)) return false
+  sealIf(predicate: (active: Segment) => boolean): boolean {
+    if (this.#isSealing || this.#active === undefined || !predicate(this.#active)) return false
     this.#isSealing = true
     this.#pump()
     return true
@@ -187,9 +191,9 @@ export class CommitQueue {
   }
 
   /**
-   * Calls `capture` at the next moment when every change is part of a commit, and no code that uses
-   * the store is on the call stack. Until then each commit takes the whole queue. Rejects if the
-   * queue fails.
+   * Calls `capture` as soon as every queued change has been added to a commit and no code that uses
+   * the store is on the call stack. Until then, each commit includes all queued items, regardless
+   * of the size limits. Rejects if the queue fails.
    */
   whenEmpty<T>(capture: () => T): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>()
@@ -295,8 +299,8 @@ export class CommitQueue {
     const { segments, builder, log } = this.#options
     if (sealed !== undefined) {
       segments.sealed(sealed)
-      // Flush the sealed segment now, to bound the work of the final flush at a clean shutdown if
-      // commits are not flushed individually.
+      // Flush the sealed segment now. If commits are not flushed individually, this limits the
+      // amount of data that remains to be flushed at a clean shutdown.
       if (this.#flusher === undefined) {
         segments
           .environment(sealed.id)
@@ -339,7 +343,7 @@ export class CommitQueue {
   #take(): Queued[] {
     const taken: Queued[] = []
     let bytes = 0
-    /** Items up to this number must go into the same commit. */
+    /** All items up to this item number must be included in this commit, even if it is full. */
     let upTo = this.#takesAll() ? this.#lastItem : 0
     for (;;) {
       const next = this.#queue.peek()
@@ -443,8 +447,8 @@ function newDone(): PromiseWithResolvers<void> {
 }
 
 /**
- * A change may depend on queued batches that a later change removed. Such batches are never
- * written, so the two changes must share a commit. Returns the later change's number, or 0.
+ * Returns the number of the later item that removed queued batches on which `item` depends, or 0.
+ * Those batches are never written, so `item` and the later item must be in the same commit.
  */
 function undoneBy(item: Queued): number {
   if (item.kind === 'batch' || item.kind === 'create' || item.kind === 'delete') return 0
@@ -469,7 +473,7 @@ function rejectChanges(queued: readonly Queued[], error: unknown): void {
   for (const item of queued) if (item.kind !== 'batch') item.done.reject(error)
 }
 
-/** Updates all states before calling any listener, so that listeners see every log up to date. */
+/** Marks items durable. Listeners are called last, so that they see every log up to date. */
 function notify(queued: readonly Queued[]): void {
   const grown = new Set<LogState>()
   for (const item of queued) {

@@ -21,7 +21,7 @@ export class Fifo<T> {
     if (item === undefined) return undefined
     this.#items[this.#head] = undefined
     this.#head += 1
-    // Compact only when at least half of the array is consumed: amortized constant time.
+    // Compacting only after half of the array has been dequeued keeps the amortized cost constant.
     if (this.#head >= 64 && this.#head * 2 >= this.#items.length) {
       this.#items = this.#items.slice(this.#head)
       this.#head = 0

@@ -1,7 +1,7 @@
 // Saves the changes of the batch indexes in the background, as checkpoints. Saved rows can be
 // evicted from memory, and startup replays only the index records after the last checkpoint.
 //
-//   wait until the commit queue is empty → capture → wait until the segments are flushed → commit
+//   drain the commit queue → collect the changes → wait for the segment flush → save the changes
 //
 // Writes and segment removals never wait for a checkpoint: see load-store.ts.
 

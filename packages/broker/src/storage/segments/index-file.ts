@@ -18,7 +18,7 @@ import { sequenceKey, sequenceOfKey } from './segments.ts'
 import type { LogSnapshot } from './store-api.ts'
 
 export const indexName = 'index'
-/** An empty environment whose existence tells the next start to rebuild the index. */
+/** The name of an empty LMDB environment. If it exists at startup, the index is rebuilt. */
 const corruptMarkerName = 'index-corrupt'
 
 /**
@@ -50,7 +50,7 @@ type SavedSegment = readonly [
 
 export interface SavedLog extends RecordedState {
   readonly id: string
-  /** The headers that are retained for batches below the log start offset, as index rows. */
+  /** The batch headers that are retained below the log start offset, encoded as index rows. */
   readonly retainedHeaders: Uint8Array
   readonly snapshot: LogSnapshot | undefined
 }
@@ -96,8 +96,8 @@ export class IndexFile {
   }
 
   /**
-   * Throws StorageError `io`, even for a corrupt page, because the code `corrupt` would take a
-   * replica offline.
+   * Reads the rows of an index page. If the page is corrupt, this throws a StorageError with the
+   * code `io` rather than `corrupt`, because `corrupt` would take the replica offline.
    */
   readPage({ id, rowCount, crc }: Page): Float64Array {
     const rows = new Float64Array(rowCount * rowDoubles)
@@ -162,14 +162,14 @@ export class IndexFile {
 }
 
 /**
- * Returns the put that stores the header, or deletes it if `header` is undefined. An index without
- * a header is ignored at startup.
+ * Returns the write operation that stores the header, or that deletes the header if `header` is
+ * undefined. An index without a header is ignored at startup.
  */
 export function headerPut(header: SavedHeader | undefined): Put {
   return sealedPut(keyOf('header', 0), header)
 }
 
-/** Returns the put that stores a log's entry, or deletes the entry if `log` is undefined. */
+/** Returns the write that stores a log's entry, or deletes the entry if `log` is undefined. */
 export function logPut(number: number, log: SavedLog | undefined): Put {
   return sealedPut(keyOf('log', number), log)
 }

@@ -13,7 +13,9 @@ import type { Segments } from './segments.ts'
 import type { StoreSizes } from './store-api.ts'
 
 const defaultCacheBytes = 16 * 1024 * 1024
-/** The memory of a cached page besides its rows: an ArrayBuffer and three views. */
+/**
+ * The memory that a cached page uses in addition to its rows, for an ArrayBuffer and three views.
+ */
 const pageOverheadBytes = 512
 /**
  * Limits the number of rows that one checkpoint copies in order to merge chunks. Without a limit,
@@ -22,11 +24,11 @@ const pageOverheadBytes = 512
  */
 const mergedRows = { least: 262_144, perUnsavedRow: 6 }
 
-/** The callbacks from the index pages to the running segment store. */
+/** The callbacks through which `IndexPages` communicates with the running segment store. */
 export interface PagesListener {
   /**
-   * The number of the last change in the commit queue. A segment whose batches are released now is
-   * not removed until that change is durable.
+   * Returns the number of the last item in the commit queue. A segment whose batches stop being
+   * live now is not removed until that item is durable.
    */
   lastItem(): number
   /** Called when removed chunks are waiting for a call of `releaseDiscarded`. */
@@ -56,7 +58,7 @@ export class IndexPages implements PageSource {
   readonly #cached = new Map<BatchChunk, number>()
   #cachedBytes = 0
   #loadCount = 0
-  /** Chunks whose rows or bounds differ from the saved ones. */
+  /** Chunks whose rows, or whose range of rows in use, have changed since they were saved. */
   readonly #changed = new Map<BatchChunk, BatchIndex>()
   /** Removed chunks whose segments still count their batches as live. */
   readonly #discarded = new Fifo<BatchChunk>()
@@ -79,8 +81,8 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Throws StorageError `io`, not `corrupt`, if the page is corrupt, since the log's batches may
-   * still be intact.
+   * Reads a chunk's rows from disk. If the page is corrupt, this throws a StorageError with the
+   * code `io` rather than `corrupt`, since the log's batches may still be intact.
    */
   load(chunk: BatchChunk): Float64Array {
     const page = present(chunk.page, 'cannot load an index chunk that was never saved')
@@ -100,7 +102,7 @@ export class IndexPages implements PageSource {
     this.#changed.set(chunk, index)
   }
 
-  /** Call when rows were modified or copied. */
+  /** Marks a chunk as changed. Call this when the chunk's rows were modified or copied. */
   rewritten(chunk: BatchChunk, index: BatchIndex): void {
     this.#uncache(chunk)
     this.#changed.set(chunk, index)
@@ -162,9 +164,9 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Adds all changes to `puts`. Must not be called while any row is still queued. Call the returned
-   * function after the puts are committed and before the next save: it allows the saved rows to be
-   * evicted.
+   * Adds the writes for all changed chunks to `puts`. Must not be called while any indexed batch is
+   * still in the commit queue. Call the returned function after the writes are committed and before
+   * the next save: it allows the saved rows to be evicted from memory.
    */
   save(puts: Put[]): () => void {
     for (const id of this.#freedIds) puts.push(...pageDeletes(id))

@@ -96,7 +96,7 @@ export interface IndexRecordHeader {
   readonly segmentId: number
   readonly isCheckpoint: boolean
   readonly commitNumber: number
-  /** The key of the record. */
+  /** The key under which the index record is stored in its segment. */
   readonly sequence: number
   readonly valueCount: number
   readonly valueBytes: number
@@ -297,7 +297,7 @@ export class IndexRecord {
     return this.number(row, rowDouble.baseOffset)
   }
 
-  /** Exclusive. */
+  /** Returns the offset after the last record of the batch that the row describes. */
   endOffset(row: number): number {
     return this.baseOffset(row) + (this.#word(row, rowWord.lastOffsetDelta) | 0) + 1
   }
@@ -310,12 +310,12 @@ export class IndexRecord {
     return fingerprintOf(this.baseOffset(row), this.#word(row, rowWord.crc))
   }
 
-  /** The key of the value that holds the batch of a row. */
+  /** Returns the key under which the segment stores the batch that the row describes. */
   valueSequence(row: number): number {
     return this.header.sequence + 1 + this.#word(row, rowWord.valueIndex)
   }
 
-  /** For each value of the commit, the batches that it consists of. */
+  /** Returns the batches of the commit, grouped by the key-value store value that holds them. */
   batchesByValue(): PlacedBatch[][] {
     const values = Array.from({ length: this.header.valueCount }, (): PlacedBatch[] => [])
     for (let row = 0; row < this.rowCount; row++) {

@@ -31,8 +31,8 @@ const checkpointRowsPerLog = 16
  */
 const spillFactor = 4
 /**
- * Disk space that must stay free for the logs after an index write, beyond the space allowed for
- * page padding.
+ * The disk space that must remain free for the logs after an index write. `hasSpaceFor` adds this
+ * margin to its allowance for the write itself and for page padding.
  */
 const spareBytes = 4 * 1024 * 1024
 

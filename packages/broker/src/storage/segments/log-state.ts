@@ -32,7 +32,7 @@ export interface RecoveredState {
 /** A range of consecutive positions in an index. */
 export interface Range {
   readonly from: number
-  /** Exclusive. */
+  /** The position after the last one in the range. */
   readonly to: number
 }
 
@@ -96,7 +96,7 @@ export class LogState {
     return this.#cleanEndOffset
   }
 
-  /** Position of the first batch of the log. */
+  /** The position in the batch index of the log's first batch. */
   get first(): number {
     return this.index.findPosition(this.#startOffset)
   }
@@ -110,7 +110,7 @@ export class LogState {
     return this.#sizeBytes
   }
 
-  /** The commit queue number of the change that deleted this incarnation; 0 if not deleted. */
+  /** The number of the commit queue item that deleted this log, or 0 if it was not deleted. */
   get deletedBy(): number {
     return this.#deletedBy
   }
@@ -236,7 +236,10 @@ export class LogState {
     }
   }
 
-  /** Drops batches below the log start offset that are already part of a commit. */
+  /**
+   * Removes from the index the batches below the log start offset, except those that are still in
+   * the commit queue.
+   */
   trim(): void {
     const { index, first } = this
     index.removeBefore(index.firstQueued(first))

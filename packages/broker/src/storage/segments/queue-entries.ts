@@ -14,7 +14,7 @@ export class Appended {
   /** Location of the batch's row in the log's index. Changes when chunks are merged. */
   chunk: BatchChunk
   row: number
-  /** Exclusive. */
+  /** The offset after the batch's last record. */
   readonly endOffset: number
   /**
    * The batch's bytes: a view of the request buffer in which the batch arrived (the view keeps that
@@ -25,8 +25,9 @@ export class Appended {
   readonly sizeInBytes: number
   isDurable = false
   /**
-   * The commit queue number of the change that truncated this batch away or deleted its log, or 0
-   * while the batch is in the log. After that change, `row` is unused or belongs to another batch.
+   * The number of the commit queue item that removed this batch, by truncating or deleting its log,
+   * or 0 while the batch is in the log. After the removal, `row` is unused or belongs to another
+   * batch.
    */
   undoneBy = 0
   /** Which of the commit's values holds this batch; set while the commit is built. */
@@ -49,9 +50,10 @@ export class Appended {
   }
 
   /**
-   * Evicts the batch; later reads go to its segment. The bytes must be released explicitly. When a
-   * queue's array grows, the old backing array still refers to this object, and V8 treats that old
-   * array as live until a full GC.
+   * Evicts the batch from memory; later reads go to its segment on disk. `bytes` is cleared
+   * explicitly because this object may outlive the eviction: when a queue's array grows, the old
+   * backing array still refers to this object, and V8 treats that old array as live until a full
+   * GC.
    */
   evict(): void {
     this.chunk.detachBatch(this.row, this)

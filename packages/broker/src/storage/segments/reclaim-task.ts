@@ -9,7 +9,7 @@ export interface ReclaimOptions {
   readonly clock: Clock
   readonly random: Random
   readonly store: Pick<SegmentStore, 'appendedBytes' | 'reclaim' | 'setQuiet'>
-  /** The remaining free bytes if the disk counts as full; otherwise undefined. */
+  /** Returns the remaining free bytes if the disk is considered full, and otherwise undefined. */
   readonly availableBytes: () => number | undefined
   readonly onFailure: (error: unknown) => void
 }

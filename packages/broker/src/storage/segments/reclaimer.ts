@@ -11,9 +11,15 @@ import type { StoredLog } from './stored-log.ts'
 
 /** The number of bytes moved per reclaim step. They are read from disk synchronously. */
 const stepBytes = 1024 * 1024
-/** Index records scanned per step; blocks the event loop for a few ms. */
+/**
+ * The maximum number of index records scanned per reclaim step. Scanning this many blocks the event
+ * loop for a few ms.
+ */
 const stepRecords = 1_000
-/** Index pages loaded per step. With many logs, each row of a record may need another page. */
+/**
+ * The maximum number of index pages loaded per reclaim step. With many logs, each row of an index
+ * record may require a different page to be loaded.
+ */
 const stepPages = 64
 
 /** A segment that is being emptied. */
@@ -36,11 +42,14 @@ export interface ReclaimerOptions {
 
 type Moves = Map<StoredLog, readonly BatchInfo[]>
 
-/** Minimum dead bytes for a segment to be worth emptying, even on a full disk. */
+/** The minimum size of a segment's deleted batches for a full disk to justify emptying it. */
 const wastefulBytes = 4 * 1024 * 1024
 const wastefulShare = 0.1
 
-/** Minimum dead bytes for a segment to be worth emptying while little is being appended. */
+/**
+ * While little is being appended, a segment is worth emptying if it consists mostly of deleted
+ * batches and they total at least this many bytes.
+ */
 const mostlyDeadBytes = 8 * 1024 * 1024
 
 /**
@@ -67,7 +76,7 @@ export function worstSegment(
   return availableBytes !== undefined && isWasteful(worst) ? worst : undefined
 }
 
-/** Whether a segment has enough dead bytes to be emptied when the disk is full. */
+/** Whether a segment holds enough bytes of deleted batches to be emptied when the disk is full. */
 export function isWasteful({ bytes, liveBytes }: Segment): boolean {
   const wasted = bytes - liveBytes
   return wasted >= wastefulBytes && wasted >= bytes * wastefulShare
@@ -96,9 +105,9 @@ export class Reclaimer {
   }
 
   /**
-   * Moves a few batches out of one of these sealed segments. See `worstSegment` for
-   * `availableBytes`. If `isQuiet`, any mostly dead segment qualifies too. Resolves to true if
-   * there may be more to do.
+   * Moves a few batches out of one of the given sealed segments. See `worstSegment` for
+   * `availableBytes`. If `isQuiet` is true (little is being appended), any segment that consists
+   * mostly of deleted batches qualifies too. Resolves to true if there may be more to do.
    */
   async step(segments: readonly Segment[], availableBytes: number | undefined, isQuiet: boolean) {
     // Wait until the index pages of deleted batches are released. Until then, segments still count
@@ -106,9 +115,9 @@ export class Reclaimer {
     if (this.#options.pages.hasDiscarded) return false
     const victim = this.#victimOf(segments, availableBytes, isQuiet && availableBytes === undefined)
     if (victim === undefined) return false
-    // Pause if the segment's live batches no longer fit. Free space may shrink, for example because
-    // other brokers on this disk are reclaiming too. Pausing leaves those brokers enough space to
-    // finish, which frees more space for this broker.
+    // Pause if the segment's live batches no longer fit into the free disk space. That space may
+    // shrink, for example because other brokers on this disk are reclaiming too. Pausing leaves
+    // those brokers enough space to finish, which frees more space for this broker.
     if (victim.segment.liveBytes > (availableBytes ?? Number.POSITIVE_INFINITY)) return false
     try {
       const moves = findMoves(victim, this.#options)

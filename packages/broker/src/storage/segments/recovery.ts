@@ -35,7 +35,7 @@ export interface Recovered {
    * Set if the newest commits are missing: logs are consistent, but may lack their latest records.
    */
   readonly lostTail: StorageError | undefined
-  /** The newest non-empty segment; undefined if its end is unknown. */
+  /** The newest non-empty segment, or undefined if its last commits are corrupt or missing. */
   readonly active: Segment | undefined
   /** The id of the next segment, if it was opened in advance. */
   readonly ahead: number | undefined
@@ -68,7 +68,7 @@ export function lossOf({ lostTail, logs }: Recovered): StorageError | undefined 
 export interface RestoredLogs {
   readonly position: RecordPosition
   readonly table: LogTable
-  /** By log number. */
+  /** The state of each log, keyed by log number. */
   readonly states: Map<number, LogState>
 }
 
@@ -85,7 +85,10 @@ export interface RecoveryOptions {
    * gap among them counts as corruption.
    */
   readonly restored?: RestoredLogs | undefined
-  /** Called after each `spillBytes` of records, to move index rows out of memory. */
+  /**
+   * Called each time another `spillBytes` of index records have been replayed, to move index rows
+   * from memory to disk.
+   */
   readonly spill?: (() => Promise<void>) | undefined
   readonly spillBytes?: number | undefined
 }
@@ -165,7 +168,7 @@ class Recovery {
     if (record?.position.crc !== crc) {
       throw corruptSegmentError(
         segmentId,
-        `lacks the record at the index checkpoint (key ${sequence})`,
+        `lacks the index record at which the index checkpoint ends (key ${sequence})`,
       )
     }
     this.#advancePast(record)

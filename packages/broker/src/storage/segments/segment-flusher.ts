@@ -17,7 +17,7 @@ export interface Progress {
 }
 
 export interface SegmentFlusherOptions {
-  /** If undefined, there are no timed flushes. */
+  /** Schedules the delayed flushes. If undefined, only urgent and explicit flushes take place. */
   readonly clock: Pick<Clock, 'setTimer'> | undefined
   readonly onFlushed: (progress: Progress) => void
   readonly onFailure: (error: unknown) => void
@@ -26,14 +26,15 @@ export interface SegmentFlusherOptions {
 export class SegmentFlusher {
   readonly #options: SegmentFlusherOptions
   /**
-   * Environments whose newest commits are not covered by any flush started so far, oldest first.
+   * The LMDB environments (segments) that have commits not yet covered by any started flush, oldest
+   * first.
    */
   readonly #dirty = new Set<Environment>()
   #progress: Progress = { segmentId: -1, item: 0 }
   #timer: Timer | undefined
   #isDue = false
   #flushing: Promise<void> | undefined
-  /** Resolved when the next flush round to start has completed. */
+  /** Resolves when the next round of flushes, which has not started yet, has completed. */
   #nextRound: PromiseWithResolvers<void> | undefined
 
   constructor(options: SegmentFlusherOptions) {

@@ -1,4 +1,4 @@
-// Stores a broker's logs in shared, append-only segment environments, with one group commit.
+// Stores a broker's logs in shared, append-only segments (LMDB environments), using group commit.
 //
 //   append → index row, tail cache, queue → commit (values + index record) → durable
 //   read   → index row → tail cache, or segment: verified on every read
@@ -37,7 +37,7 @@ export {
 const mebibyte = 1024 * 1024
 const defaultSegmentBytes = 256 * mebibyte
 /**
- * The default size of the tail cache, which is larger than a follower's normal lag. Evicted batches
+ * The default size of the tail cache, chosen to exceed a follower's normal lag. Evicted batches
  * that are not yet garbage collected can take up to twice this much memory.
  */
 const defaultCacheBytes = 16 * mebibyte
@@ -263,8 +263,8 @@ class Store implements SegmentStore {
 }
 
 /**
- * A flush has a fixed cost, which favors large commits. Without flushes, small commits have lower
- * latency.
+ * Returns the default commit size. With fsync, each commit pays the fixed cost of a flush, so
+ * commits are large. Otherwise they are smaller, which lowers latency.
  */
 function defaultCommitBytes(durability: Durability): number {
   return durability === 'fsync' ? 4 * mebibyte : mebibyte

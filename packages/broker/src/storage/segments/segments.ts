@@ -14,12 +14,12 @@ export function segmentName(id: number): string {
   return `${prefix}${`${id}`.padStart(10, '0')}`
 }
 
-/** Returns undefined if the environment is not a segment. */
+/** Parses the segment id from an environment's name. Returns undefined if it is not a segment. */
 export function segmentIdOf(name: string): number | undefined {
   return /^segment-\d{10}$/.test(name) ? Number(name.slice(prefix.length)) : undefined
 }
 
-/** Ids of the segments among the environments of an engine, ascending. */
+/** Returns the ids of the segments among the given environment names, in ascending order. */
 export function segmentIds(names: readonly string[]): number[] {
   const ids = names.map(name => segmentIdOf(name))
   return ids.filter(id => id !== undefined).sort((a, b) => a - b)
@@ -49,14 +49,14 @@ export interface Segment {
   readonly id: number
   /** The key of the segment's first index record. */
   readonly firstSequence: number
-  /** Total size of all values. */
+  /** The total size of all values stored in the segment: batches and index records. */
   bytes: number
   /** The number and size (including index rows) of the segment's live batches, over all logs. */
   liveCount: number
   liveBytes: number
   /**
-   * The commit queue number of the change that last removed a live batch from the segment. The
-   * segment is kept until that change is durable.
+   * The number of the commit queue item that last removed a live batch from the segment. The
+   * segment is not removed until that item is durable.
    */
   releasedBy: number
 }
@@ -108,7 +108,7 @@ export class Segments {
     return [...this.#segments.values()]
   }
 
-  /** Segments below `beforeId` that have live batches. */
+  /** Returns the segments that have live batches and an id below `beforeId`. */
   liveBefore(beforeId: number): Segment[] {
     return this.all.filter(({ id, liveCount }) => id < beforeId && liveCount > 0)
   }
@@ -129,8 +129,8 @@ export class Segments {
   }
 
   /**
-   * Counts a batch as no longer live. `change` is the commit queue number of the change that
-   * removed the batch.
+   * Records that a batch is no longer live. `change` is the number of the commit queue item that
+   * removed the batch from its log.
    */
   release(id: number, sizeInBytes: number, change: number): void {
     const segment = this.get(id)
@@ -157,7 +157,9 @@ export class Segments {
     })
   }
 
-  /** After recovery: removes the segments below `beforeId` that have no live batches. */
+  /**
+   * Called after recovery. Removes the segments with no live batches and an id below `beforeId`.
+   */
   dropDead(beforeId: number): void {
     for (const segment of this.#segments.values()) {
       if (segment.id < beforeId) this.sealed(segment)

@@ -20,7 +20,10 @@ export interface StoredBatchHeader {
   readonly crc: number
   /** Size of the whole batch, including the 12 bytes of base offset and length. */
   readonly sizeInBytes: number
-  /** The content of a transaction marker. Indexed so that recovery does not read batches. */
+  /**
+   * The content of a transaction marker. It is stored in the index so that recovery does not have
+   * to read the batches.
+   */
   readonly marker?: { readonly isCommit: boolean; readonly coordinatorEpoch: number } | undefined
   /** Whether a transactional data batch belongs to an aborted transaction; see `setAborted`. */
   readonly isAborted?: boolean | undefined
@@ -31,11 +34,11 @@ export interface StoredBatch {
   readonly header: StoredBatchHeader
 }
 
-/** An index entry. */
+/** A batch's header fields, as stored in the index. */
 export interface BatchInfo extends StoredBatchHeader {
-  /** Inclusive. */
+  /** The offset of the batch's last record. */
   readonly lastOffset: number
-  /** Inclusive; -1 if the batch has no sequence numbers. */
+  /** The sequence number of the batch's last record; -1 if the batch has no sequence numbers. */
   readonly lastSequence: number
 }
 
@@ -57,7 +60,9 @@ export class LogTruncatedError extends Error {
   override readonly name = 'LogTruncatedError'
 }
 
-/** State that the owner of a log has derived from its records before `offset`. */
+/**
+ * State that the user of a log, such as a replica, has derived from the records before `offset`.
+ */
 export interface LogSnapshot {
   readonly offset: number
   /** Plain data, which is stored as msgpack and must not be modified. */
@@ -181,7 +186,9 @@ export interface PartitionLog {
   readonly logStartOffset: number
   /** The durable log start offset: records deleted below it do not reappear after a power cut. */
   readonly durableStartOffset: number
-  /** Exclusive. Records below it are readable, but not necessarily durable. */
+  /**
+   * The offset after the last record. Records below it are readable, but not necessarily durable.
+   */
   readonly logEndOffset: number
   /**
    * The end of the durable records, exclusive. The high watermark, acknowledgements and fetch
@@ -272,7 +279,10 @@ export interface PartitionLog {
    * `snapshot`.
    */
   setAborted(baseOffset: number, isAborted: boolean): void
-  /** The batch that holds `offset`; undefined when that is in a gap. */
+  /**
+   * Returns the batch that contains `offset`, or undefined if no batch does, as in a compaction
+   * gap.
+   */
   batchAt(offset: number): BatchInfo | undefined
   /** Total size of the batches that end before `offset`. */
   bytesBefore(offset: number): number

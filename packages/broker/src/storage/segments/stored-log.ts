@@ -28,7 +28,7 @@ export interface StoredLogContext {
   /** Throws when the store is closed or has failed. */
   readonly ensureStoreOpen: () => void
   readonly onSnapshot: (logNumber: number, batchCount: number) => void
-  /** Creates a new incarnation of a log. */
+  /** Creates the state of a new, empty log with this id, which gets a new log number. */
   readonly create: (id: string, startOffset: number) => LogState
 }
 
@@ -39,7 +39,7 @@ export class StoredLog implements PartitionLog {
   /** Resolves when the last change is durable. Calls that change nothing return this promise. */
   #changed: Promise<void>
   #onDurable: ((durableEndOffset: number) => void) | undefined
-  /** Set while a replacement is not yet durable. */
+  /** Set while a `replace` call is waiting for its new batches to become durable. */
   #replacing: Promise<void> | undefined
 
   /** `created` resolves when the creation of the log is durable. */
@@ -50,7 +50,7 @@ export class StoredLog implements PartitionLog {
     this.#changed = created
   }
 
-  /** The log number of the current incarnation. */
+  /** The number that identifies this log in index records. It changes when `restart` is called. */
   get number(): number {
     return this.#state.number
   }
@@ -148,8 +148,8 @@ export class StoredLog implements PartitionLog {
     const n = index.findPosition(toOffset)
     // If truncation removes the batch that contains the log start offset, truncate the log fully
     // and start it at that batch's base offset.
-    const isHeld = n < index.end && index.baseOffset(n) < state.startOffset
-    if (isHeld) return this.restart(index.baseOffset(n))
+    const removesLogStart = n < index.end && index.baseOffset(n) < state.startOffset
+    if (removesLogStart) return this.restart(index.baseOffset(n))
     const before = index.previous(n)
     const endOffset = Math.max(
       before === undefined ? 0 : index.lastOffset(before) + 1,
@@ -262,8 +262,8 @@ export class StoredLog implements PartitionLog {
   batchAt(offset: number): BatchInfo | undefined {
     const { index, startOffset } = this.#state
     const n = index.findPosition(offset)
-    const isThere = offset >= startOffset && n < index.end && index.baseOffset(n) <= offset
-    return isThere ? index.info(n) : undefined
+    const isInBatch = offset >= startOffset && n < index.end && index.baseOffset(n) <= offset
+    return isInBatch ? index.info(n) : undefined
   }
 
   bytesBefore(offset: number): number {
@@ -364,7 +364,7 @@ function checkBatch(batch: Uint8Array, header: StoredBatchHeader): void {
   assert(header.sizeInBytes === batch.length, 'the bytes must be exactly one whole batch')
   assert(
     hasOffsetAndCrc(batch, header),
-    'the base offset or CRC in the batch differs from its header',
+    'the base offset or CRC in the batch bytes differs from the header passed with them',
   )
 }
 
@@ -403,7 +403,7 @@ function headersOf(
       const n = rows.findPosition(offset)
       return n < rows.end && rows.baseOffset(n) === offset
     })
-    assert(source !== undefined, 'no batch header to retain at this offset', () => `${offset}`)
+    assert(source !== undefined, 'cannot retain a header: batch not found', () => `${offset}`)
     headers.appendCopy(source, source.findPosition(offset))
   }
   return headers
