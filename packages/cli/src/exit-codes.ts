@@ -28,7 +28,10 @@ export function exitOf(error: KafkaErrorCode): 'notFound' | 'failed' {
   return missing.has(error) ? 'notFound' : 'failed'
 }
 
-/** Exits with this code and no further message: the command has already printed the reason. */
+/**
+ * Thrown to exit with a given code and no further message, after the command has printed the reason
+ * itself.
+ */
 export class Exit extends Error {
   override readonly name = 'Exit'
   readonly code: number

@@ -85,7 +85,10 @@ export async function clientOptionsOf(options: ConnectionOptions): Promise<Kafka
   }
 }
 
-/** --timeout in ms, if the user gave it. Without it, long-running commands wait out an outage. */
+/**
+ * Returns --timeout in ms if the user specified it, and otherwise undefined. Without an explicit
+ * timeout, long-running commands keep waiting during an outage.
+ */
 export function explicitTimeoutMs(command: Command): number | undefined {
   const isGiven = command.getOptionValueSourceWithGlobals('timeout') === 'cli'
   return isGiven ? command.optsWithGlobals<GlobalOptions>().timeout * 1_000 : undefined

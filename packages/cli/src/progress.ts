@@ -20,7 +20,10 @@ export const reassignmentsContinueNotice =
   'the reassignments continue in the cluster; manage them with `klamm reassign status`, ' +
   '`cancel` and `unthrottle`'
 
-/** `afterwards` is printed when Ctrl-C interrupts the command. */
+/**
+ * Creates a progress bar labelled `what`. If Ctrl-C interrupts the command, the text `afterwards`
+ * is printed before the process exits.
+ */
 export function progressOf(what: string, afterwards?: string): Progress {
   const { stderr } = process
   const clear = (): void => {

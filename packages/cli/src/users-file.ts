@@ -114,7 +114,7 @@ export function differences(users: readonly User[], stored: readonly string[]): 
     .filter(name => comment.test(name.trim()))
     .map(
       name =>
-        `the cluster has a user '${name}', which looks like a comment of the users file; ` +
+        `the cluster has a user '${name}', which looks like a comment in the users file; ` +
         "remove it with 'klamm user delete'",
     )
   if (missing.length > 0) {

@@ -26,7 +26,7 @@ function withEntityOptions(command: Command): Command {
     .option('--user <name>', "a user; '' for the default user quota")
     .option(
       '--client-id <id>',
-      "a client id, or '' for the default; combine with --user to limit it to that user",
+      "a client id, or '' for the default; with --user, only that user's clients with this id",
     )
     .option('--ip <address>', "an IP address; '' for the default")
 }

@@ -35,7 +35,9 @@ function list(): Command {
     .alias('list')
     .description('list all topics')
     .option('--internal', 'include internal topics')
-    .addOption(new Option('--exclude-internal', 'the default').conflicts('internal'))
+    .addOption(
+      new Option('--exclude-internal', 'omit internal topics (the default)').conflicts('internal'),
+    )
     .action((options: { readonly internal?: true }, command: Command) =>
       withAdmin(command, async (admin, globals) => {
         const found: TopicDescription[] = []

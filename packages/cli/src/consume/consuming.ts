@@ -1,7 +1,7 @@
 // One run of `klamm consume`. Writes records in chunks and marks them as processed only after they
-// are written, so a group commits only records that reached the output. If the process that reads
-// the output is slow, the consumer's batch handler blocks, which bounds memory use; heartbeats
-// continue meanwhile.
+// are written, so offsets are committed only for records that reached the output. If the process
+// that reads the output is slow, the consumer's batch handler blocks, which bounds memory use;
+// heartbeats continue meanwhile.
 
 import { Buffer } from 'node:buffer'
 import { ConfigError } from '@klamm/base/env'
@@ -121,7 +121,8 @@ export class Consuming {
   async #watchIdleness(signal: AbortSignal): Promise<void> {
     const { idleMs, joinTimeoutMs } = this.#settings
     if (idleMs === undefined) return
-    // A new group waits three seconds for more members, and no record can arrive meanwhile.
+    // Start the idle timeout after the join: a new group waits three seconds for more members, and
+    // no record can arrive meanwhile.
     if (this.#consumer.groupId !== undefined) {
       await Promise.race([this.#consumer.joined(), nodeClock.sleep(joinTimeoutMs, signal)])
       this.#idleSinceMs = Math.max(this.#idleSinceMs, nodeClock.monotonicMs())

@@ -43,7 +43,7 @@ export async function openConsumer(kafka: Kafka, admin: Admin, source: Source): 
   return consumer
 }
 
-/** Undefined when the topic does not exist. */
+/** Returns the topic's number of partitions, or undefined if the topic does not exist. */
 async function partitionCountOf(admin: Admin, topic: string): Promise<number | undefined> {
   const [outcome] = await admin.describeTopics([topic], { failures: 'return' })
   if (outcome?.error?.code === 'UNKNOWN_TOPIC_OR_PARTITION') return undefined

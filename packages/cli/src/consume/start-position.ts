@@ -6,7 +6,10 @@ import { InvalidArgumentError } from 'commander'
 import { namedOffsetSpec, type OffsetSpec, time } from '../arguments.ts'
 import { printStatus } from '../output.ts'
 
-/** A negative offset counts back from the end. */
+/**
+ * The position at which to start reading. A negative offset counts back from the end of the
+ * partition.
+ */
 export type Start = OffsetSpec | { readonly offset: number }
 
 /** Parses --offset, in the formats that Kafka's console consumer and kcat accept. */

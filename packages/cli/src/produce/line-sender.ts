@@ -25,7 +25,7 @@ export interface LineFailure {
   readonly error: KafkaError
 }
 
-/** Reading pauses while this many records, or bytes, wait for their acknowledgement. */
+/** Reading of the input pauses while this many records, or this many bytes, are unacknowledged. */
 const maxPendingRecords = 10_000
 const maxPendingBytes = 8 * 1024 * 1024
 
@@ -48,7 +48,7 @@ export class LineSender {
   #safeBytes = -1
   #sentAlone = 0
   #pendingBytes = 0
-  /** Records that were sent, but for which it is unknown whether they were stored. */
+  /** The number of records that were sent and may or may not have been stored. */
   #unconfirmed = 0
   #lastStoredLine = 0
   #wake: (() => void) | undefined
@@ -134,8 +134,8 @@ export class LineSender {
 }
 
 /**
- * An error from a broker means that the record was not stored, unless an earlier attempt got no
- * response.
+ * Whether a failed record may have been stored anyway. If a broker returned the error, the record
+ * was not stored, unless an earlier attempt to send it got no response.
  */
 function isOutcomeUnknown({ errno, mayBeStored }: KafkaError): boolean {
   return errno === undefined || mayBeStored

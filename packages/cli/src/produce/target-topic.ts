@@ -17,7 +17,7 @@ export interface SizeLimits {
   /** Names the limit from which `maxLineBytes` is derived, for the error message. */
   readonly reason: string
   readonly batchBytes: number
-  /** See `SenderOptions`. */
+  /** This field and the next two are passed to `LineSender`; see `SenderOptions`. */
   readonly safeBytes: number
   readonly maxSafeBytes: number
   readonly presumedBytes: number
@@ -38,7 +38,10 @@ export function sizeLimits(limitBytes: number | undefined, isCompressed: boolean
   }
 }
 
-/** Undefined if the config cannot be read: a producer may lack the DescribeConfigs ACL. */
+/**
+ * Returns the topic's max.message.bytes, or undefined if the config cannot be read, for example
+ * because the user lacks the DescribeConfigs ACL.
+ */
 export async function maxMessageBytesOf(admin: Admin, topic: string): Promise<number | undefined> {
   const resources = [{ type: 'topic', name: topic } as const]
   const [outcome] = await admin.describeConfigs({ resources }, { failures: 'return' })

@@ -150,7 +150,7 @@ class JobAdder {
     const added = `added ${counted(this.#added, 'job')} to ${this.#queue.name} before line ${firstLine}`
     const isUnsent = error.code === 'ERR_INVALID_ARGUMENT'
     printStatus(`klamm: ${lines}: ${error.message}`)
-    printStatus(`klamm: ${added}${isUnsent ? '' : `; jobs of ${lines} may have been added too`}`)
+    printStatus(`klamm: ${added}${isUnsent ? '' : `; jobs from ${lines} may have been added too`}`)
     throw new Exit(exitOf(error.code))
   }
 

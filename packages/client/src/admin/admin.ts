@@ -179,7 +179,7 @@ export class Admin implements AsyncDisposable {
     return topicOffsets.fetchTopicOffsetsByTimestamp(this.#core, topic, timestamp, options)
   }
 
-  /** Looks up an offset per query: earliest, latest, or by timestamp. */
+  /** Looks up one offset for each query: the earliest, the latest, or the offset at a timestamp. */
   listOffsets<O extends ManyOptions & topicOffsets.OffsetOptions = ManyOptions>(
     queries: readonly topicOffsets.OffsetQuery[],
     options?: O,

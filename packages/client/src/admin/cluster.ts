@@ -147,7 +147,7 @@ export function electLeaders<O extends ManyOptions>(
   options?: O,
 ): Promise<Results<O, TopicPartition, TopicPartition>> {
   const nameOf = ({ topic, partition }: TopicPartition): string =>
-    `electing a leader of ${topic}-${partition}`
+    `electing a leader for ${topic}-${partition}`
   const settings = { name: nameOf, isRetriable: shouldRetryElection }
   return settleMany(core, partitions, options, settings, async (pending, deadline) => {
     const timeoutMs = deadline.remainingMs()

@@ -31,7 +31,7 @@ export interface TopicDescription {
   readonly topic: string
   readonly topicId: Uuid
   readonly isInternal: boolean
-  /** Partition `n` at index `n`. */
+  /** The topic's partitions, indexed by partition number. */
   readonly partitions: readonly PartitionDescription[]
 }
 

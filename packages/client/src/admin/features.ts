@@ -87,8 +87,8 @@ export function updateFeatures<O extends ManyOptions>(
       pending.map(update => {
         // Since v2, the response has only a top-level error and no result per feature.
         const own = results.find(({ feature }) => feature === update.name)
-        const told = errorCode !== 0 || own === undefined ? { errorCode, errorMessage } : own
-        return [update, errorOf(told.errorCode, told.errorMessage, nameOf(update)) ?? update]
+        const result = errorCode !== 0 || own === undefined ? { errorCode, errorMessage } : own
+        return [update, errorOf(result.errorCode, result.errorMessage, nameOf(update)) ?? update]
       }),
     )
   })

@@ -120,7 +120,10 @@ export interface SetOffsetsRequest {
   readonly partitions: readonly OffsetToSet[]
 }
 
-/** Resolves with the offsets set. Rejects with UNKNOWN_MEMBER_ID while the group has members. */
+/**
+ * Sets a group's committed offsets, and resolves with the offsets that were set. Rejects with
+ * UNKNOWN_MEMBER_ID if the group has members.
+ */
 export async function setOffsets<O extends ManyOptions>(
   core: ClientCore,
   { groupId, topic, partitions }: SetOffsetsRequest,

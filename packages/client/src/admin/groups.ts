@@ -122,7 +122,10 @@ export interface GroupDescription {
   readonly protocolType: string
   /** The name of the group's assignor; empty if none has been chosen. */
   readonly protocol: string
-  /** In a KIP-848 group: rises when members, subscriptions or topics change. */
+  /**
+   * In a KIP-848 group: the group epoch, which is incremented when the group's members, their
+   * subscriptions or the subscribed topics change.
+   */
   readonly groupEpoch?: number | undefined
   /** In a KIP-848 group: the group epoch for which the target assignment was computed. */
   readonly assignmentEpoch?: number | undefined

@@ -20,19 +20,19 @@ export async function requestLeaders<K extends TopicPartition, T>(
   ask: (brokerId: number, share: readonly K[]) => Promise<ReadonlyMap<K, T | KafkaError>>,
 ): Promise<Map<K, T | KafkaError>> {
   const leaders = await leadersOf(core, partitions, deadline)
-  const led: K[] = []
+  const withLeader: K[] = []
   const results = new Map<K, T | KafkaError>()
   for (const [partition, leader] of leaders) {
     if (KafkaError.is(leader)) results.set(partition, leader)
-    else led.push(partition)
+    else withLeader.push(partition)
   }
-  const shares = groupedBy(led, partition => leaders.get(partition) as number)
-  const doubt = (share: readonly K[]): void => {
+  const shares = groupedBy(withLeader, partition => leaders.get(partition) as number)
+  const invalidate = (share: readonly K[]): void => {
     for (const topic of unique(share.map(each => each.topic))) core.metadata.invalidate(topic)
   }
-  const answers = await requestEach(shares, ask, doubt)
+  const answers = await requestEach(shares, ask, invalidate)
   for (const [partition, answer] of answers) {
-    if (KafkaError.is(answer) && isLeaderError(answer)) doubt([partition])
+    if (KafkaError.is(answer) && isLeaderError(answer)) invalidate([partition])
     results.set(partition, answer)
   }
   return results

@@ -59,8 +59,8 @@ export interface ManySettings<K> {
 }
 
 /**
- * Makes one attempt for the pending keys, and resolves with a value or an error for each. If it
- * rejects, the attempt has failed for all keys.
+ * Makes one attempt for the items (`keys`) that are still pending, and resolves with a value or an
+ * error for each. If the promise rejects, the attempt has failed for all of them.
  */
 export type Attempt<K, T> = (
   keys: readonly K[],

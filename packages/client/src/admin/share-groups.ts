@@ -22,7 +22,10 @@ export interface ShareGroupDescription {
   readonly groupId: string
   /** `Stable` or `Empty`. */
   readonly state: string
-  /** Rises when members, subscriptions or topics change. */
+  /**
+   * The group epoch, which is incremented when the group's members, their subscriptions or the
+   * subscribed topics change.
+   */
   readonly groupEpoch: number
   /** The group epoch for which the assignment was computed. */
   readonly assignmentEpoch: number

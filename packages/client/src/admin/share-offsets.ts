@@ -97,7 +97,10 @@ export interface SetShareOffsetsRequest {
   readonly partitions: readonly ShareOffsetToSet[]
 }
 
-/** Resolves with the offsets set. Rejects with NON_EMPTY_GROUP while the group has members. */
+/**
+ * Sets a share group's start offsets, and resolves with the offsets that were set. Rejects with
+ * NON_EMPTY_GROUP if the group has members.
+ */
 export async function setShareOffsets<O extends ManyOptions>(
   core: ClientCore,
   { groupId, topic, partitions }: SetShareOffsetsRequest,

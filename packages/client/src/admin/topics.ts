@@ -225,7 +225,7 @@ export function createPartitions<O extends ManyOptions>(
 ): Promise<Results<O, string, string>> {
   const byName = new Map(topicPartitions.map(each => [each.topic, each]))
   const settings = {
-    name: (name: string) => `partitions of ${name}`,
+    name: (name: string) => `adding partitions to ${name}`,
     isRetriable: isRetriableByController,
   }
   const names = [...byName.keys()]
@@ -242,7 +242,8 @@ export function createPartitions<O extends ManyOptions>(
     const request = core.brokers.request('any', CreatePartitions, body, { signal, timeoutMs })
     const results = new Map<string, string | KafkaError>()
     for (const { name, errorCode, errorMessage } of (await request).results) {
-      const error = errorOf(errorCode, errorMessage, `partitions of ${name}`, { topic: name })
+      const action = `adding partitions to ${name}`
+      const error = errorOf(errorCode, errorMessage, action, { topic: name })
       if (error === undefined && !validateOnly) core.metadata.invalidate(name)
       results.set(name, error ?? name)
     }

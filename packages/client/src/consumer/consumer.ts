@@ -57,7 +57,10 @@ export interface GroupMetadataOptions extends SignalOptions {
   readonly of?: Message<unknown, unknown> | Batch<unknown, unknown> | undefined
 }
 
-/** The key of a method that is internal to this package. */
+/**
+ * The key of the package-internal `Consumer` method that closes the consumer without waiting for
+ * the handler that called it.
+ */
 export const closeWithoutCaller = Symbol('closeWithoutCaller')
 
 /**
@@ -234,7 +237,10 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     else this.#overrides.seeks.set(`${target.topic}-${target.partition}`, target)
   }
 
-  /** Pauses delivery from these partitions, even if assigned later. Running handlers finish. */
+  /**
+   * Pauses delivery from these partitions, including those that are assigned only later. Handlers
+   * that are already running are not interrupted.
+   */
   pause(topicPartitions: readonly TopicPartitions[]): void {
     this.#setPaused(topicPartitions, true)
   }

@@ -21,7 +21,10 @@ export interface OffsetToCommit extends TopicPartition {
   readonly metadata?: string | undefined
 }
 
-/** An offset and the id of its topic. `zeroUuid` means whichever topic has that name now. */
+/**
+ * An offset and the id of its topic. If the id is `zeroUuid`, the offset applies to whichever topic
+ * currently has the name in `topic`.
+ */
 export interface TopicOffset extends OffsetToCommit {
   readonly topicId: Uuid
 }

@@ -27,8 +27,8 @@ export interface CommitOwner extends TopicPartition {
   /** The offset committed at the coordinator; -1 if there is none. */
   committed: number
   /**
-   * The value that `fetch.seekEpoch` had when the commit of the offset in `committed` was
-   * requested.
+   * The value of `fetch.seekEpoch` at the time when `committed` was queued for commit. A different
+   * current value means that there has been a seek or an offset reset since then.
    */
   committedSeekEpoch: number
 }

@@ -84,10 +84,10 @@ export class PartitionReader<K, V> {
   }
 
   /**
-   * Returns the buffered messages, usually as whole batches, until the batches that were read total
-   * `maxBytes`. Returns undefined if no message is buffered. `batchDone` marks the messages as
-   * processed. An unreadable record causes an error only after the messages before it have been
-   * returned.
+   * Returns the buffered messages, usually from whole record batches. Stops adding batches once
+   * their total size reaches `maxBytes`. Returns undefined if no message is buffered. Call
+   * `batchDone` to mark the messages as processed. An unreadable record causes an error only after
+   * the messages before it have been returned.
    */
   nextBatch(maxBytes: number): Message<K, V>[] | undefined {
     this.#catchUp()
