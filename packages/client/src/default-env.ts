@@ -20,7 +20,7 @@ import type { KafkaOptions } from './options.ts'
 
 export { nodeClock, systemRandom, type TrackedTask, trackedTask }
 
-/** Node's implementations, except where `options.env` overrides them. */
+/** Returns a `ClientEnv` with Node's implementations, except where `options.env` overrides them. */
 export function environmentOf(options: KafkaOptions, connectionTimeoutMs: number): ClientEnv {
   const { env = {}, logger = 'silent' } = options
   return {

@@ -1,6 +1,6 @@
-// The state of a consumer from one start to the following stop. It connects the consumer's
-// components, and forwards metadata changes and fetch progress between them. `RebalanceListener`
-// handles rebalances, and `OffsetCommitter` handles commits.
+// `Engine` holds the state of a consumer from when it starts until it stops. The engine connects
+// the consumer's components, and forwards metadata changes and fetch progress between them.
+// `RebalanceListener` handles rebalances, and `OffsetCommitter` handles commits.
 
 import { TaskScope } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
@@ -36,10 +36,10 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
   readonly delivery: Delivery<K, V>
   readonly driver: FetchDriver
   readonly assignment: Assignment<K, V>
-  /** Undefined without a `groupId`. */
+  /** Undefined if the consumer has no `groupId`. */
   readonly committer: OffsetCommitter<K, V> | undefined
   readonly listener: RebalanceListener<K, V>
-  /** Undefined with manual assignment. */
+  /** Undefined if partitions are assigned manually. */
   readonly group: GroupDriver | undefined
   /** Aborts when consumption ends, for whatever reason. */
   readonly stopping = new AbortController()

@@ -13,7 +13,7 @@ import type { MessageOwner } from './message.ts'
  */
 export type OwnedState = 'active' | 'revoking' | 'removed'
 
-/** The callbacks from a partition to its consumer. */
+/** The callbacks through which an `OwnedPartition` calls its consumer. */
 export interface PartitionCallbacks<K, V> {
   commitMessage(partition: OwnedPartition<K, V>, offset: number, leaderEpoch: number): Promise<void>
   /** A batch was processed, which may free buffer space for another fetch. */

@@ -86,10 +86,10 @@ export async function finishHandlers<K, V>(
 }
 
 /**
- * The part of `stop` that a handler can await when it calls `stop` itself: waits for the other
- * handlers to return and then commits processed messages, each step within `limitMs`. A handler
- * that called `stop` without awaiting it also gets time to return, unless `abandonsCallers` is set.
- * Never rejects.
+ * Performs the part of `stop` that a handler can await when the handler itself called `stop`. Waits
+ * for the other handlers to return and then commits the offsets of processed messages. Each of
+ * these two steps is limited to `limitMs`. A handler that called `stop` without awaiting it also
+ * gets time to return, unless `abandonsCallers` is set. Never rejects.
  */
 export async function finishOtherHandlers<K, V>(
   engine: Engine<K, V>,
@@ -158,8 +158,8 @@ function commitIfAllowed<K, V>(
 
 /**
  * Resolves when every handler that called `stop` has either returned or is awaiting that call, or
- * after `limitMs`. The returned promise must have only one listener; otherwise `isAwaiting` cannot
- * follow the chain of awaits back to the handler.
+ * after `limitMs`. The returned promise must be awaited in only one place; otherwise `isAwaiting`
+ * cannot follow the chain of awaits back to the handler.
  */
 async function whenReturnedOrAwaiting(
   callers: readonly Caller[],

@@ -108,8 +108,8 @@ export class RecordErrors {
 }
 
 /**
- * Builds the record batch for the dead-letter topic. Its record has the original key, value and
- * headers, plus headers that describe where the record came from and the error.
+ * Builds the record batch for the dead-letter topic. The batch's one record has the original key,
+ * value and headers, plus headers that describe the error and where the original record came from.
  */
 function deadLetterOf(failure: RecordFailure, wallMs: number): Uint8Array {
   const { topic, partition, offset, error, key, value, headers, timestamp } = failure

@@ -161,9 +161,10 @@ export class RunLoop<K, V> {
       }
       if (fetch.version === version) fetch.done(message.offset + 1, message.leaderEpoch)
       if (yielder.isDue()) await yielder.yieldNow()
-      // Enter a new async context, so that a timer left behind by a finished handler is not
-      // mistaken for the next handler. Doing this for each message would reduce throughput, so it
-      // is done only when the yielder has just read the clock.
+      // Enter a new async context, so that the callback of a timer set by an earlier handler call
+      // is not mistaken for code of the next handler call. Doing this for each message would reduce
+      // throughput, so it is done only when `yielder` has just read the clock, which happens at
+      // most about once per millisecond.
       if (yielder.hasReadClock) task.enter()
     }
   }

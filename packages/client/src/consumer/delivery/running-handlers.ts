@@ -3,7 +3,7 @@
 
 import { type TrackedTask, trackedTask } from '../../default-env.ts'
 
-/** The members of a partition object that are needed to wait for the partition's handler. */
+/** The partition properties that are needed to wait for a partition's handler to return. */
 export interface HandledPartition {
   readonly key: string
   readonly isBusy: boolean
@@ -48,8 +48,8 @@ class Wait {
 export class RunningHandlers {
   readonly #handlers = new Map<TrackedTask, Handler>()
   /**
-   * Keyed by `topic-partition`, because a running handler still blocks its partition after the
-   * partition is lost and reassigned.
+   * Keyed by `topic-partition` rather than by partition object. A partition that is lost and then
+   * reassigned gets a new object, but a handler that is still running continues to block it.
    */
   readonly #waits = new Map<string, Wait>()
   #hasCalledStop = false

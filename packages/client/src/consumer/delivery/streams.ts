@@ -85,8 +85,8 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
       )
     }
     this.#source.finish()
-    // Enter a new async context, as `RunLoop` does, so that a timer left behind by a finished
-    // iteration of the application's loop is not mistaken for the next iteration.
+    // Enter a new async context, as `RunLoop` does, so that the callback of a timer set by an
+    // earlier iteration of the application's loop is not mistaken for code of the next iteration.
     if (this.#yielder.hasReadClock) this.#enterAgain()
     if (!this.#abort.signal.aborted && !this.#isEnded && !this.#yielder.isDue()) {
       try {
@@ -123,10 +123,10 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
   }
 
   /**
-   * Returns an iterator result with a `value` getter. The getter marks the async context of the
-   * code that reads the value (the application's loop body) as this stream's `TrackedTask`. Doing
-   * this in the first `next` call instead would also mark code that started the loop without
-   * awaiting it.
+   * Returns an iterator result with a `value` getter. The getter associates this stream's
+   * `TrackedTask` with the async context of the code that reads the value, which is the body of the
+   * application's loop. Doing this in the first `next` call instead would be wrong: code that
+   * started the loop without awaiting it would then appear to be part of the loop body.
    */
   #entering(value: T): IteratorYieldResult<T> {
     const read = (): T => {

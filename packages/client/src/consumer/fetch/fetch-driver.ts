@@ -1,5 +1,6 @@
-// Sends the requests of the fetch state machine and feeds it the responses. It makes no decisions
-// of its own: `poll` does all pending work, and is called whenever the state may have changed.
+// Sends the requests of the fetch state machine and passes the responses back to it. The driver
+// makes no decisions of its own: `poll` does all pending work, and is called whenever the state may
+// have changed.
 
 import { zeroUuid } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
@@ -107,7 +108,7 @@ export class FetchDriver {
       const response = await core.brokers.request(plan.brokerId, Fetch, this.#request(plan), {
         signal,
         // An express fetch (see `FetchPlan.isExpress`) uses another connection, so that it does not
-        // queue behind the long-polling session fetch.
+        // queue behind the fetch session's long-polling request.
         lane: plan.isExpress ? 'main' : 'fetch',
         timeoutMs: core.options.requestTimeoutMs + maxWaitMs,
         maxVersion: plan.request.usesTopicIds ? undefined : lastVersionByName,

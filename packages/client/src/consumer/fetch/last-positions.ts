@@ -1,7 +1,7 @@
 // The last positions of partitions that are no longer assigned, with their topic ids. When such a
-// partition is assigned again, the id shows whether the topic was re-created meanwhile. An "unknown
-// topic" error does not prove that the topic was deleted, because a broker with stale metadata
-// returns the same error.
+// partition is assigned again, the id shows whether the topic was re-created meanwhile. The id is
+// needed because an "unknown topic" error does not prove that the topic was deleted: a broker with
+// stale metadata returns the same error.
 
 import { type Uuid, zeroUuid } from '@klamm/base'
 import { maxLastPositions } from '../../limits.ts'

@@ -28,8 +28,8 @@ interface StartOffsetsOptions {
   readonly groupId: string | undefined
   readonly isMember: boolean
   /**
-   * True with `partitions: 'all'`. Such a consumer reads new partitions even if the reset policy is
-   * `none`.
+   * True if the consumer is configured with `partitions: 'all'`. Such a consumer reads new
+   * partitions even if the reset policy is `none`.
    */
   readonly readsAll: boolean
   readonly resetPolicy: (topic: string) => ResetPolicy

@@ -108,9 +108,9 @@ export abstract class GroupDriver<E = unknown> {
   }
 
   /**
-   * Leaves the group, except that a static member of a classic group sends no request. Resolves
-   * when the coordinator has responded or the signal aborts. The caller must have stopped all
-   * partitions first.
+   * Leaves the group. A static member of a classic group sends no request to do so. Resolves when
+   * the coordinator has responded or the signal aborts. The caller must first stop consuming all
+   * partitions.
    */
   async leave(signal: AbortSignal): Promise<void> {
     this.#left ??= Promise.withResolvers()

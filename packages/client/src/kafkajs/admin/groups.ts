@@ -60,8 +60,8 @@ export interface FetchOffsetsQuery {
   /** Default: all topics for which the group has committed offsets. */
   topics?: string[]
   /**
-   * Replaces the placeholder offsets `-1` (end of the log) and `-2` (start of the log), which
-   * KafkaJS's `resetOffsets` commits, with real offsets, and commits those.
+   * If true, the placeholder offsets that KafkaJS's `resetOffsets` commits (`-1` for the end of the
+   * log, `-2` for its start) are replaced with real offsets, which are then committed.
    */
   resolveOffsets?: boolean
 }
@@ -191,7 +191,9 @@ export async function deleteGroups(
   return groupIds.map(groupId => ({ groupId, errorCode: 0 }))
 }
 
-/** Reports an unknown group as `Dead`, as the older brokers that KafkaJS targets did. */
+/**
+ * Reports an unknown group as `Dead`. KafkaJS was written for older brokers, which did the same.
+ */
 export function groupOf(outcome: Outcome<string, Described>): GroupDescription {
   const { key: groupId, value: group, error } = outcome
   if (error?.code === 'GROUP_ID_NOT_FOUND') return { ...deadGroup, groupId }

@@ -44,7 +44,7 @@ export interface Cluster {
   findGroupCoordinatorMetadata(group: { groupId: string }): never
 }
 
-/** `coreOf` returns the connected client core, or undefined while disconnected. */
+/** `coreOf` returns the consumer's `ClientCore`, or undefined while it is disconnected. */
 export function createCluster(coreOf: () => ClientCore | undefined): Cluster {
   const demand = (): ClientCore => {
     const core = coreOf()

@@ -1,4 +1,5 @@
-// The options, inputs and effects of the fetch state machine.
+// The options, inputs and effects of the fetch state machine. Effects are the actions that the
+// state machine returns for its driver to perform.
 
 import type { Uuid } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -44,8 +45,9 @@ export interface FetchPlan {
   readonly id: number
   readonly brokerId: number
   /**
-   * True for an extra request for partitions that the long-polling session fetch does not include.
-   * It is sent outside the session, on another connection, and returns without waiting for data.
+   * True if this is an express fetch: an extra request for partitions that the fetch session's
+   * long-polling request does not include. An express fetch is sent outside the session, on another
+   * connection, and returns without waiting for data.
    */
   readonly isExpress: boolean
   readonly request: SessionRequest

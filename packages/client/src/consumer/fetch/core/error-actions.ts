@@ -18,7 +18,7 @@ export type FetchAction =
   | 'pass'
   | 'fail'
 
-/** This many consecutive malformed responses are a fatal error. */
+/** The number of consecutive malformed responses that causes a fatal error. */
 export const maxMalformedResponses = 5
 
 type Table = ReadonlyMap<ErrorName, FetchAction>

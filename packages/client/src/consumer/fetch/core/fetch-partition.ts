@@ -45,8 +45,8 @@ export class FetchPartition {
   /** The id of the topic being read. It changes when the topic is re-created. */
   topicId = zeroUuid
   /**
-   * The topic was re-created and no record of the new one has been delivered yet: any offset that
-   * the application holds belongs to the deleted topic.
+   * True if the topic was re-created and no record of the new topic has been delivered yet. Any
+   * offset that the application holds then belongs to the deleted topic.
    */
   isRecreated = false
   /** -1 if there is no leader. */
@@ -66,9 +66,9 @@ export class FetchPartition {
   /** The id of the in-flight fetch that includes this partition, if any. */
   inFlightFetchId: number | undefined
   /**
-   * The id of the long-polling session fetch that was in flight when an express fetch (see
-   * `FetchPlan.isExpress`) found no new records for this partition. No further express fetch
-   * includes the partition until that session fetch completes.
+   * The id of the fetch session's long-polling request that was in flight when an express fetch
+   * (see `FetchPlan.isExpress`) found no new records for this partition. The partition is omitted
+   * from express fetches until that long-polling request completes.
    */
   caughtUpDuring: number | undefined
   /** The size of the next batch, if it did not fit in the last fetch. */

@@ -133,8 +133,8 @@ class TransactionFilter {
 }
 
 /**
- * Whether a control batch is an abort marker. Its first record is never compressed, and its key is
- * a version followed by a type, which is 0 for abort.
+ * Whether a control batch is an abort marker. The first record of a control batch is never
+ * compressed. That record's key is a version followed by a type, which is 0 for an abort.
  */
 function isAbortMarker(batch: Uint8Array): boolean {
   let at: number = batchHeaderBytes

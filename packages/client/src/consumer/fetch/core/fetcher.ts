@@ -139,7 +139,7 @@ export class Fetcher {
       if (known === undefined) byBroker.set(fetchBrokerId, [partition])
       else known.push(partition)
     }
-    // The budget may not be enough for all brokers, so they get their shares of it in order,
+    // The memory budget may not be enough for all brokers, so it is allocated to them in order,
     // starting with the broker that has gone longest without a fetch.
     const due = [...byBroker]
       .map(([brokerId, partitions]) => ({ brokerId, partitions, broker: this.#broker(brokerId) }))
@@ -294,8 +294,8 @@ export class Fetcher {
       const { partition } = planned
       if (partition.inFlightFetchId !== plan.id) continue
       partition.inFlightFetchId = undefined
-      // If an express fetch found no records, exclude this partition from further express fetches
-      // until the in-flight session fetch completes.
+      // If an express fetch (see `FetchPlan.isExpress`) found no records, omit this partition from
+      // further express fetches until the fetch session's in-flight request completes.
       const isCaughtUp = plan.isExpress && partition.fetchOffset === planned.fetchOffset
       partition.caughtUpDuring = isCaughtUp ? sessionFetchId : undefined
     }

@@ -99,7 +99,7 @@ export class Positions {
     partition.leaderId = leaderId
     if (leaderEpoch >= 0) partition.leaderEpoch = leaderEpoch
     partition.readReplicaId = -1
-    // Earlier failures were with another leader, so cancel the backoff.
+    // The earlier failures occurred with the previous leader, so cancel the backoff.
     if (partition.retryAtMs < Number.POSITIVE_INFINITY) partition.retryAtMs = 0
     if (isNewEpoch) this.#validate(partition)
   }
@@ -197,8 +197,8 @@ export class Positions {
   }
 
   /**
-   * Handles log truncation, which was detected because the leader epoch of the last fetched record
-   * ends before the consumer's fetch offset in the leader's log.
+   * Handles log truncation. Truncation is detected when, in the leader's log, the leader epoch of
+   * the last fetched record ends before the consumer's fetch offset.
    */
   #truncated(
     partition: FetchPartition,
@@ -264,8 +264,8 @@ export class Positions {
 }
 
 /**
- * Whether the cached leader epoch is lower than the epoch of the records already read. Such a
- * leader cannot validate the position.
+ * Whether the leader epoch in the cached metadata is lower than the leader epoch of the records
+ * already read. The cached leader is then out of date and cannot validate the position.
  */
 function hasStaleLeader({ fetchEpoch, leaderEpoch, failures }: FetchPartition): boolean {
   return fetchEpoch > leaderEpoch && failures < maxStaleLeaderRetries

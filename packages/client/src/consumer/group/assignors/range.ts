@@ -13,8 +13,9 @@ import { partitionsOf, type TopicPartition } from './partitions.ts'
 import { type IsSameRack, rackMatcher } from './rack-locality.ts'
 
 /**
- * Equivalent to Java's RangeAssignor. With several racks the ranges may have gaps, because as many
- * partitions as possible go to a member in the rack of a replica (KIP-881).
+ * Equivalent to Java's RangeAssignor. With several racks, a member's partitions may not be
+ * contiguous, because as many partitions as possible are assigned to a member in the same rack as
+ * one of their replicas (KIP-881).
  */
 export const range: Assignor = { name: 'range', isCooperative: false, assign }
 

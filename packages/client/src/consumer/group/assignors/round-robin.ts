@@ -14,8 +14,8 @@ import { partitionsOf, type TopicPartition } from './partitions.ts'
 export const roundRobin: Assignor = { name: 'roundrobin', isCooperative: false, assign }
 
 /**
- * The same algorithm under the name of KafkaJS's only assignor, so that this client can be in the
- * same group as KafkaJS consumers.
+ * The round-robin assignor under the name that KafkaJS uses for its only assignor, so that this
+ * client can be in the same group as KafkaJS consumers.
  */
 export const kafkaJsRoundRobin: Assignor = {
   name: 'RoundRobinAssigner',

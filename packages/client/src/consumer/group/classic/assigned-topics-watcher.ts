@@ -31,7 +31,9 @@ export class AssignedTopicsWatcher implements Disposable {
     this.#onMetadataChange({ changed: known, gone: [] })
   }
 
-  /** Stops watching: a new assignment is being computed, or another member is the leader. */
+  /**
+   * Stops watching. Called when a new assignment is being computed or another member is the leader.
+   */
   unwatch(): void {
     this.#partitionCounts = undefined
     this.#watch.update([])

@@ -58,8 +58,8 @@ export class ClassicRequests {
   }
 
   /**
-   * Sends JoinGroup, calling `protocols` at the time of sending. The response arrives once all
-   * members have joined.
+   * Sends JoinGroup. `protocols` is called just before the request is sent. The response arrives
+   * once all members have joined.
    */
   async join(
     memberId: string,

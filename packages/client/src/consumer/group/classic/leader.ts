@@ -174,8 +174,8 @@ export interface Ownership {
 }
 
 /**
- * Encodes a member's JoinGroup subscription for one assignor. `now` holds the partitions it still
- * owns. `last` is its last assignment, which an eager sticky assignor needs.
+ * Encodes a member's JoinGroup subscription for one assignor. `now` holds the partitions that the
+ * member still owns. `last` is the member's last assignment, which an eager sticky assignor needs.
  */
 export function subscriptionFor(
   assignor: PatientAssignor,

@@ -6,7 +6,7 @@ interface HeartbeatTimings {
   readonly heartbeatIntervalMs: number
 }
 
-/** This many intervals without an acknowledged heartbeat count as a stall. */
+/** Heartbeats are reported as stalled if none is acknowledged for this many heartbeat intervals. */
 const stallIntervals = 3
 
 /**

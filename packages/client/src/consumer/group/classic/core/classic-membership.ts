@@ -24,7 +24,7 @@ const maxUnansweredLeaveRequests = 2
 /** The member fails if it gets this many UNKNOWN_SERVER_ERRORs before it becomes stable. */
 const maxUnknownErrors = 5
 
-/** Invariant: at most one in-flight request has a response that can change the member's state. */
+/** Invariant: at most one request whose response can change the member's state is in flight. */
 export class ClassicMembership {
   readonly #options: ClassicOptions
   readonly #backoff: Backoff
@@ -268,7 +268,8 @@ export class ClassicMembership {
    */
   leave(): void {
     if (this.#state === 'left' || this.#state === 'leaving') return
-    // A dynamic member leaves even after a failure, or the group would wait for it to time out.
+    // A dynamic member sends LeaveGroup even after a failure, because the group would otherwise
+    // have to wait for the member's session to time out.
     if (this.#state === 'failed' && this.#options.groupInstanceId !== undefined) return
     this.#joinAtMs = undefined
     this.#token += 1

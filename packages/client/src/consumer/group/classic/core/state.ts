@@ -3,8 +3,8 @@
 //    idle → (revoking) → joining → (assigning) → syncing → (releasing) → stable → …
 //
 // Eager members revoke all partitions in `revoking`, before they join. Cooperative members keep
-// theirs, learn from the SyncGroup response which to revoke, do so in `releasing`, and rejoin so
-// that those can be reassigned (KIP-429).
+// their partitions while joining. They revoke only those missing from the SyncGroup response, in
+// `releasing`, and then rejoin so that the revoked partitions can be reassigned (KIP-429).
 
 /** `left` and `failed` are final. */
 export type ClassicState =

@@ -1,6 +1,7 @@
 // State machine of one member of a KIP-848 consumer group. The coordinator computes the assignment
-// and sends it in heartbeat responses. The member revokes the partitions that are no longer in it,
-// takes the new ones, and acknowledges both by listing its partitions in the next heartbeat.
+// and sends it in heartbeat responses. The member revokes the partitions that are no longer
+// assigned to it, starts consuming the new ones, and acknowledges both changes by listing its
+// partitions in the next heartbeat.
 
 import { assert, Backoff, type Random } from '@klamm/base'
 import type { Partitions } from '../../assignors/partitions.ts'

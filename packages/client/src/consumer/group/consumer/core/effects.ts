@@ -68,8 +68,8 @@ export type ConsumerEffect =
   /** Send ConsumerGroupHeartbeat, and pass the result to `onLeaveResponse`. */
   | { readonly kind: 'leave'; readonly request: Heartbeat }
   /**
-   * Refresh the metadata, because the assignment contains a topic id that the client does not know
-   * as the id of any subscribed topic.
+   * Refresh the metadata, because the assignment contains a topic id that does not match the known
+   * id of any subscribed topic.
    */
   | { readonly kind: 'refreshMetadata' }
   /** Another member holds this member's instance id; joining is retried. */

@@ -14,8 +14,8 @@ import {
 import type { PartitionsOfTopic, SubscribedTopics } from './effects.ts'
 
 /**
- * Invariant: if a partition is owned, `#topicIds` maps its topic name to the id of the topic that
- * it was assigned from, not to the id of a re-created topic.
+ * Invariant: for each owned partition, `#topicIds` holds the id that the topic had when the
+ * partition was assigned, not the id of a re-created topic of the same name.
  */
 export class Reconciliation {
   #topics: SubscribedTopics = new Map()
