@@ -39,8 +39,9 @@ export const maxResponseBytes = 256 * 1024 * 1024
 export const maxEagerlyDecodedHeaders = 64
 
 /**
- * The number of headers at which a consumer ends a batch for `eachBatch`. It is also the maximum
- * number of headers that a consumer decodes for a record that it cannot deserialize.
+ * A consumer stops adding messages to a batch for `eachBatch` once the batch has this many headers.
+ * This is also the maximum number of headers that a consumer decodes for a record that it cannot
+ * deserialize.
  */
 export const maxDecodedHeaders = 1_000_000
 

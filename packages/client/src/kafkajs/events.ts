@@ -53,7 +53,7 @@ export class Events<P extends object> {
     if (listeners === undefined || listeners.size === 0) return
     const event = { id: this.#count++, type: name, timestamp: this.#clock.wallMs(), payload }
     const failed = (error: unknown): void => {
-      this.#logger.error('a listener failed', { eventName: name, error: String(error) })
+      this.#logger.error('an event listener threw', { eventName: name, error: String(error) })
     }
     for (const listener of [...listeners]) {
       try {

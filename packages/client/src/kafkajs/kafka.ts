@@ -14,7 +14,7 @@ export class Kafka {
   readonly #shared: Shared
 
   /**
-   * Does not connect or validate the options. An unsupported option causes a
+   * Does not connect, and does not validate the options. An unsupported option causes a
    * KafkaJSNonRetriableError when a client connects.
    */
   constructor(config: KafkaConfig) {

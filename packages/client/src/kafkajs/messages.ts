@@ -66,7 +66,10 @@ function kafkaMessage(message: OurMessage): KafkaMessage {
   return received
 }
 
-/** Decodes `headers` only when the application reads them, because they may need gigabytes. */
+/**
+ * Decodes `headers` only when the application reads them, because decoding a huge number of headers
+ * may need gigabytes of memory.
+ */
 function withHeadersOnDemand(received: Received, headers: Headers): KafkaMessage {
   let decoded: IHeaders | undefined
   return {

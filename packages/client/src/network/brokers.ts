@@ -97,7 +97,7 @@ export class Brokers implements AsyncDisposable {
   readonly #ids = new Map<string, number>()
   /** Addresses of brokers that have dropped out of the cluster metadata. */
   readonly #left = new Set<string>()
-  /** Connection attempts in progress for requests that any broker can serve, by connection type. */
+  /** Connection attempts in progress for requests that any broker can serve, keyed by `Lane`. */
   readonly #searches = new Map<Lane, Promise<Channel>>()
   #closed: KafkaError | undefined
 
@@ -274,7 +274,10 @@ export class Brokers implements AsyncDisposable {
     }
   }
 
-  /** Returns the channel to a broker, connected or not. Throws KafkaError. */
+  /**
+   * Returns the `Channel` to a broker, whether or not it is connected. Throws KafkaError if the
+   * client is closed or the broker's address is unknown.
+   */
   #channelTo(brokerId: number, lane: Lane): Channel {
     const known = this.#channelsById.get(brokerId)
     if (known?.[lane] !== undefined) return known[lane]

@@ -143,7 +143,8 @@ export class Connection {
   async handshake(makeCall: () => Call): Promise<void> {
     let response = await this.#requestVersions(makeCall(), handshakeVersion)
     if (response.errorCode === errorCodes.UNSUPPORTED_VERSION) {
-      // The response is v0 and, since Kafka 2.4, lists the supported versions (KIP-511).
+      // This error response has the v0 format. Since Kafka 2.4, it lists the versions of
+      // ApiVersions that the broker supports (KIP-511).
       const range = rangesOf(response).get(ApiVersions.key)
       const version = Math.min(range?.maxVersion ?? 0, handshakeVersion)
       response = await this.#requestVersions(makeCall(), version)
@@ -157,8 +158,8 @@ export class Connection {
   }
 
   /**
-   * Throws if the connection is closed. A response and the close may arrive together, and the
-   * caller that awaited the response would otherwise miss the close.
+   * Throws if the connection is closed. The connection may close just as a response arrives, and
+   * without this check the caller that awaited the response would not notice the close.
    */
   requireOpen(): void {
     if (this.#isClosed)

@@ -56,6 +56,6 @@ function noneReady(errors: readonly unknown[]): unknown {
   if (errors.length === 1) return errors[0]
   const texts = errors.map(error => (error instanceof Error ? error.message : `${error}`))
   return new KafkaError('ERR_CONNECTION', `no broker can be reached: ${texts.join('; ')}`, {
-    cause: new AggregateError(errors, 'every attempt failed'),
+    cause: new AggregateError(errors, 'every connection attempt failed'),
   })
 }

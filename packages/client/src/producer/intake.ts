@@ -127,7 +127,7 @@ export class Intake implements Disposable {
     this.removeFinished()
   }
 
-  /** Removes the `send()` calls that have no records left to append from the waiting lists. */
+  /** Removes from the waiting lists the `send()` calls that have no records left to append. */
   removeFinished(): void {
     for (const { waiting } of this.#topics.values()) this.#removeFinishedFrom(waiting)
     this.#removeFinishedFrom(this.#queue)

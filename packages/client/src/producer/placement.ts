@@ -9,8 +9,8 @@ import type { TopicState } from './topic-state.ts'
 type Scratch = { -readonly [K in keyof RecordToPlace]: RecordToPlace[K] }
 
 /**
- * `place` returns undefined on success, the partitioner's error, or `unknownPartition` if a record
- * names a partition that is not in the cached metadata.
+ * `place` returns undefined on success. On failure it returns the partitioner's error, or
+ * `unknownPartition` if a record names a partition that is not in the cached metadata.
  */
 export class Placement {
   readonly #partitioner: Partitioner

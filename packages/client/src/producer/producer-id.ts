@@ -83,7 +83,7 @@ export class ProducerIdRequester {
         if (!KafkaError.is(error)) throw error
         const { code, message, retriable } = error
         const failure = { code, message: hintFor(code, message), cause: error }
-        // A malformed response may be transient corruption, so retry.
+        // A malformed response may be the result of transient corruption, so retry.
         if (!retriable && code !== 'ERR_PROTOCOL') {
           this.#accumulator.notIdentified(failure)
           return

@@ -28,7 +28,7 @@ export function fieldBytes<T>(
   throw new KafkaError(
     'ERR_SERIALIZATION',
     `the ${field} of a record for ${topic} is ${kindOf(data)}: ` +
-      'give the producer a serializer for it',
+      `the producer needs a ${field} serializer to send it`,
     { topic },
   )
 }

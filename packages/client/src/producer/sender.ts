@@ -75,7 +75,7 @@ export class Sender implements Disposable {
       .catch((error: unknown) => this.#onInternalError(error))
   }
 
-  /** Asks for a producer id now. Rejects with KafkaError. */
+  /** Requests a producer id now. Rejects with KafkaError. */
   identify(signal: AbortSignal): Promise<void> {
     return this.#identification.request(signal)
   }
@@ -213,7 +213,7 @@ export class Sender implements Disposable {
     this.#accumulator.shipmentDone(shipment)
     const nowMs = this.#core.env.clock.monotonicMs()
     const { code, message } = error
-    // A malformed response may be transient corruption, so retry.
+    // A malformed response may be the result of transient corruption, so retry.
     const retriable = error.retriable || code === 'ERR_PROTOCOL'
     const failure = { code, message, cause: error, retriable, wasSent }
     for (const { queue, batch } of shipment.batches) {

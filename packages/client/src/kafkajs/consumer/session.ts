@@ -1,5 +1,6 @@
-// The state of one `run` call of a KafkaJS consumer. It runs Klamm's own consumer until that is
-// stopped or crashes permanently, and restarts it after retriable crashes.
+// `Session` holds the state of one `run` call of a KafkaJS consumer. It runs Klamm's own consumer
+// until the session is stopped or the consumer crashes permanently, and restarts the consumer after
+// retriable crashes.
 
 import { closeWithoutCaller, Consumer as OurConsumer } from '../../consumer/consumer.ts'
 import type { ConsumerOptions } from '../../consumer/consumer-options.ts'

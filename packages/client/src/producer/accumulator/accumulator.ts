@@ -41,7 +41,7 @@ const maxAgeDifferenceMs = 1_000
 export class Accumulator<S extends RecordSink, T> {
   readonly #options: AccumulatorOptions<S, T>
   readonly #queues = new Map<string, PartitionQueue<S, T>[]>()
-  /** Non-empty queues, with the most recently drained last. */
+  /** The non-empty partition queues, ordered so that the most recently drained queue comes last. */
   readonly #active = new Set<PartitionQueue<S, T>>()
   readonly #shipping: Shipping<S, T>
   readonly #memory: Memory
@@ -253,8 +253,8 @@ export class Accumulator<S extends RecordSink, T> {
   }
 
   /**
-   * Drops each unsent batch for which none of the `send()` calls that supplied its records is still
-   * waiting.
+   * Drops each unsent batch whose records all come from `send()` calls that are no longer waiting
+   * for a result.
    */
   dropUnwanted(isGone: (owner: T) => boolean): void {
     for (const queue of [...this.#active]) {

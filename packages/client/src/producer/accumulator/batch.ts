@@ -100,12 +100,13 @@ export class Batch<S extends RecordSink, T> {
   ambiguity: Ambiguity | undefined = undefined
   /** True if the last attempt was rejected because of its producer id, epoch or sequence number. */
   isOutOfSequence = false
-  /** A later batch with the same producer id and epoch was acknowledged. */
+  /** True if a later batch with the same producer id and epoch was acknowledged. */
   isFollowed = false
   /** True if the acknowledgement of a later batch has proved that this batch is committed. */
   isStored = false
   /**
-   * An earlier batch was dropped, so this batch's sequence may not be the one the broker expects.
+   * True if an earlier batch was dropped, so that this batch's sequence number may not be the one
+   * that the broker expects.
    */
   followsGap = false
   /**
@@ -131,7 +132,7 @@ export class Batch<S extends RecordSink, T> {
   }
 
   /**
-   * Records which `send()` call (`owner`) the record just appended came from, and the record's
+   * Notes the origin of the record that was just appended: its `send()` call (`owner`) and its
    * index among that call's messages (`place`).
    */
   add(owner: T, place: number): void {

@@ -165,8 +165,8 @@ export class PartitionQueue<S extends RecordSink, T> {
   }
 
   /**
-   * Whether the partition had gone so long without an acknowledgement when `batch` was created that
-   * the broker may have expired this producer's state.
+   * Whether the broker may have expired this producer's state, because the partition had received
+   * no acknowledgement for more than `provenForMs` when `batch` was created.
    */
   wasIdleBefore(batch: Batch<S, T>): boolean {
     return batch.createdAtMs - this.#proof.atMs > provenForMs

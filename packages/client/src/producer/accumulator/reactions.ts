@@ -114,8 +114,8 @@ export function isBeforeAppend(error: ErrorName): boolean {
 
 /**
  * Whether the error proves that the leader appended the batch. REQUEST_TIMED_OUT does not prove it,
- * because Klamm also returns that error, without appending, when a request exceeds its limit on
- * decompression work.
+ * because a Klamm broker also returns that error, without appending, when a request exceeds the
+ * broker's limit on decompression work.
  */
 export function isAfterAppend(code: FailureCode | undefined): boolean {
   return code === 'NOT_ENOUGH_REPLICAS_AFTER_APPEND'

@@ -26,8 +26,9 @@ export function nextRetry<B extends AnyBatch>(started: readonly B[]): B | undefi
 }
 
 /**
- * Updates the batches that precede `acknowledged`: marks that a later batch has been acknowledged,
- * and marks as stored those for which that acknowledgement is proof.
+ * Updates the batches that precede `acknowledged`. Sets `isFollowed` on those with the same
+ * producer id and epoch, and also sets `isStored` if the acknowledgement proves that the earlier
+ * batch was stored.
  */
 export function noteAcknowledged(started: readonly AnyBatch[], acknowledged: AnyBatch): void {
   for (const earlier of started) {

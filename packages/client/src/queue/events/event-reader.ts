@@ -41,8 +41,8 @@ export class EventReader {
   #isRewinding = false
   #wantedMs = never
   /**
-   * The next read to the end of the log, which all pending `cover()` calls share. It starts when
-   * the previous read ends.
+   * The next read, which continues to the end of the log and is shared by all pending `cover()`
+   * calls. It starts when the previous read ends.
    */
   #next: Promise<void> | undefined
   #last: Promise<unknown> = Promise.resolve()
