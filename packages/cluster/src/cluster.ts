@@ -31,7 +31,10 @@ export type ClusterMembers = Pick<
 /** The dependencies for restarting crashed brokers. */
 export type Supervision = Pick<SupervisorOptions, 'clock' | 'random' | 'log'>
 
-/** Bounds the failure list, which a crash loop would otherwise grow forever. */
+/**
+ * The maximum length of the list of failures. Without a limit, a crash loop would make the list
+ * grow forever.
+ */
 const maxFailures = 100
 
 /** How long `close` waits for open consumers, and then for open producers, in ms. */
@@ -53,7 +56,9 @@ export class Cluster implements AsyncDisposable {
   /** The broker starts that are in progress. `close` waits for them. */
   readonly #starting = new Set<Promise<void>>()
   readonly #paused = new WeakSet<NodeHandle>()
-  /** Nodes that were stopped or killed on request, which is not a failure. */
+  /**
+   * Nodes that were stopped or killed on request, so that their exit is not treated as a failure.
+   */
   readonly #stoppedOnRequest = new WeakSet<NodeHandle>()
   readonly #clients = new OpenClients(nodeClock)
   readonly #supervisor: Supervisor | undefined
@@ -178,7 +183,10 @@ export class Cluster implements AsyncDisposable {
     this.#server = undefined
   }
 
-  /** The base URL of metrics and health, such as `http://127.0.0.1:9404`; undefined if disabled. */
+  /**
+   * The base URL of the metrics and health endpoints, such as `http://127.0.0.1:9404`. Undefined if
+   * they are not being served.
+   */
   get metricsUrl(): string | undefined {
     return this.#server?.url
   }
@@ -278,7 +286,8 @@ export class Cluster implements AsyncDisposable {
     try {
       await this.#launch(brokerId)
     } catch (error) {
-      // Unregister the broker that never ran, so that it is not a member at the next cluster start.
+      // The new broker failed to start. Unregister it, so that it is not a member the next time the
+      // cluster starts.
       this.#options.delete(brokerId)
       await this.#members.remove(brokerId)
       throw error
@@ -302,7 +311,8 @@ export class Cluster implements AsyncDisposable {
     await emptyBroker(admin, brokerId)
     await this.#supervisor?.release(brokerId)
     if (this.#nodes.has(brokerId)) await this.stop(brokerId)
-    // Drain again: new replicas may have been placed on the broker before it stopped.
+    // Move replicas off the broker a second time, because new replicas may have been assigned to it
+    // before it stopped.
     await emptyBroker(admin, brokerId)
     await forgetBroker(admin, brokerId)
     this.#options.delete(brokerId)
@@ -441,7 +451,10 @@ export class Cluster implements AsyncDisposable {
     return brokerId !== undefined && this.#nodes.has(brokerId) ? brokerId : undefined
   }
 
-  /** Detaches a node for stopping. Returns undefined if it has crashed and awaits a restart. */
+  /**
+   * Removes a broker's node from the running nodes and returns it, so that the caller can stop it.
+   * Returns undefined if the broker has crashed and is waiting to be restarted.
+   */
   async #removeForStop(brokerId: number): Promise<NodeHandle | undefined> {
     const wasBroken = await this.#supervisor?.release(brokerId)
     if (wasBroken && !this.#nodes.has(brokerId)) return undefined

@@ -14,7 +14,10 @@ import { controlPartitions } from './topics.ts'
 export class JobCanceller {
   readonly #context: QueueContext
   readonly #producer: Producer
-  /** The cancellations below this offset are older than every waiting job. */
+  /**
+   * The cancellations below this offset in the control topic are older than every waiting job, so
+   * workers no longer need them.
+   */
   #firstNeeded = 0
   /** The offset after the last cancellation that this object knows of. */
   #end: number | undefined
@@ -28,7 +31,10 @@ export class JobCanceller {
     this.#producer = producer
   }
 
-  /** Resolves with false if the schedule topic held no record with this key. */
+  /**
+   * Deletes a delayed job by writing a tombstone. Resolves with false if the schedule topic held no
+   * record with this key.
+   */
   async removeScheduled(key: string): Promise<boolean> {
     const tombstone = { topic: this.#context.topics.later, partition: 0, key, value: null }
     return (await this.#producer.enqueue(tombstone)).isDropped !== true
@@ -83,8 +89,8 @@ export class JobCanceller {
     const end = await offsetAt(core, at, 'latest')
     this.#end = Math.max(this.#end ?? 0, end)
     if (!this.#isFull) return
-    // Count the jobs only when the limit seems reached: counting is expensive, and needs more
-    // permissions than cancelling does.
+    // Look up the oldest waiting job only when the limit appears to be reached, because
+    // `countDueJobs` is expensive and needs more permissions than cancelling does.
     const { oldestWaitingAt } = await countDueJobs(this.#context)
     const first = oldestWaitingAt === undefined ? -1 : await offsetAt(core, at, oldestWaitingAt)
     this.#firstNeeded = first === -1 ? this.#end : first

@@ -50,9 +50,10 @@ export class JobProducer<Data> {
   }
 
   /**
-   * Returns the wall time to record for a cancellation, a redrive, or a new job with a `jobId`. A
-   * cancellation applies to the jobs added up to and including its time, so a job that is added in
-   * the same millisecond after a cancellation is stamped with the next millisecond.
+   * Returns the wall-clock time to record for a cancellation, a redrive, or a new job with a
+   * `jobId`. A cancellation applies to all jobs with that id that were added at or before its
+   * timestamp. A job that is added after a cancellation but in the same millisecond is therefore
+   * stamped with the next millisecond.
    */
   stamp(isCancel: boolean): number {
     const earliest = this.#lastStamp + (this.#isLastCancel && !isCancel ? 1 : 0)

@@ -23,8 +23,8 @@ export const eventRetentionMs = hourMs
 export const eventRetentionBytes = 64 * 1024 * 1024
 
 /**
- * Retention of the control topic. It must keep a cancellation until a worker reaches the cancelled
- * job.
+ * The retention time of the control topic. The topic must retain a cancellation until a worker
+ * fetches the cancelled job.
  */
 export const controlRetentionMs = 30 * dayMs
 
@@ -89,10 +89,11 @@ export const maxThreads = 256
 
 export const maxConcurrency = 100_000
 
-/** The longest delay of Node's timers. */
+/** The longest delay that Node's timers support. */
 export const maxTimerMs = 2 ** 31 - 1
 
 /**
- * The maximum `limit` option of the methods that list jobs, which hold all listed jobs in memory.
+ * The largest allowed `limit` option of the methods that list jobs. These methods hold all listed
+ * jobs in memory.
  */
 export const maxListed = 10_000

@@ -23,8 +23,8 @@ import type { OffsetRange } from './offset-ranges.ts'
 const fetchBytes = 1024 * 1024
 
 /**
- * Maximum decompressed bytes returned from one fetch, which could otherwise expand to many
- * gigabytes.
+ * The maximum number of decompressed bytes returned from one fetch. Without this limit, compressed
+ * batches could expand to many gigabytes.
  */
 const maxPageBytes = 16 * 1024 * 1024
 
@@ -168,8 +168,8 @@ export function pageOf({ batches }: ReturnType<typeof fetchedRecords>, from: num
       }
     } catch (error) {
       if (!(error instanceof RecordsError)) throw error
-      // End the page here, as if it were full: the unreadable batch may already have been
-      // decompressed up to the size limit before the error occurred.
+      // End the page here, as if it were full. The unreadable batch may have been decompressed up
+      // to the size limit before the error occurred, so it counts as a full page.
       pageBytes = maxPageBytes
     }
     if (pageBytes >= maxPageBytes) return { records, nextOffset }

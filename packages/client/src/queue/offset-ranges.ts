@@ -1,8 +1,8 @@
-// Sets of offsets, as ranges that are sorted and neither overlap nor touch.
+// Represents sets of offsets as sorted lists of ranges that neither overlap nor are adjacent.
 
 export interface OffsetRange {
   readonly start: number
-  /** Exclusive. */
+  /** The offset after the last offset in the range. */
   readonly end: number
 }
 

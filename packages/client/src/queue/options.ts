@@ -126,7 +126,7 @@ export function checkQueueOptions<D, R>(options: QueueOptions<D, R>): void {
   }
   const given = settingNames.find(name => options[name] !== undefined)
   if (options.create === false && given !== undefined) {
-    throw invalid(`${given} must not be set with create: false, which changes no settings`)
+    throw invalid(`${given} must not be set with create: false, which never applies settings`)
   }
   checkSettings(options)
 }

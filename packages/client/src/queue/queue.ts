@@ -92,7 +92,9 @@ export async function openQueue<Data, Result>(
   }
 }
 
-/** A job queue. Each job runs at least once, until it completes or becomes a dead letter. */
+/**
+ * A job queue. Each job runs at least once, and is retried until it completes or is dead-lettered.
+ */
 export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable {
   readonly name: string
   readonly deadLetters: DeadLetters<Data>
@@ -154,7 +156,7 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
   ): Promise<AddedJob<Result>[]> {
     checkNames('addBulk', options, addOptionNames)
     if (!Array.isArray(jobs))
-      throw invalid(`addBulk needs an array of jobs, got ${formatValue(jobs)}`)
+      throw invalid(`addBulk requires an array of jobs, got ${formatValue(jobs)}`)
     const outgoing = (jobs as readonly BulkJob<Data>[]).map(job => {
       checkBulkJob(job)
       return this.#jobs.prepare(job.name, job.data, job.opts, options)
@@ -217,8 +219,8 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
   }
 
   /**
-   * The counts come from several brokers, so a job that changes state meanwhile may be missed or
-   * counted twice.
+   * Counts the jobs in each state. The counts come from several brokers, so a job that changes
+   * state during the call may be missed or counted twice.
    */
   async getJobCounts(): Promise<JobCounts> {
     return await countJobs(this.#context)
@@ -240,8 +242,8 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
   }
 
   /**
-   * Creates or replaces a scheduler, which makes the brokers add a job whenever a cron pattern
-   * matches. Every process may call this when it starts.
+   * Creates or replaces a scheduler, which makes the brokers add a job at each time that matches a
+   * cron pattern. It is safe for every process to call this method at startup.
    */
   async upsertJobScheduler(
     id: string,

@@ -1,6 +1,6 @@
-// Translates between the settings of a queue and the configs of its share group and topics. A
-// setting's default value is never written, but left to the broker to apply: otherwise a process
-// that omits an option could overwrite the value that another process sets at the same moment.
+// Translates between the settings of a queue and the configs of its share group and topics. The
+// client never writes the default value of a setting; the broker applies the default. Otherwise a
+// process that omits an option could overwrite the value that another process sets concurrently.
 
 import { queueGroupConfigs as klamm, queueTopicConfigs } from '@klamm/protocol'
 import type { ConfigValue } from '../admin/config-value.ts'
@@ -77,7 +77,8 @@ export function topicConfigs(
   isKlamm: boolean,
 ): Record<keyof QueueTopics, Configs> {
   const deleted = { 'cleanup.policy': 'delete' }
-  // Apache Kafka cannot delete only the finished jobs, so its default retention applies.
+  // Unlike Klamm, Apache Kafka cannot delete records as soon as their jobs have finished, so on
+  // Apache Kafka the job topics use the default retention.
   const jobs = isKlamm
     ? {
         ...deleted,

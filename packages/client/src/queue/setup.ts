@@ -3,7 +3,7 @@
 //
 // The order matters. The dead letter topic is created first, and marks the name as belonging to a
 // queue. The group configs are written before the job topics are created, so that a broker that
-// knows a job topic also knows that the group starts at the first record of that topic.
+// has a job topic in its metadata also has the config that starts the group at the earliest offset.
 
 import { queueTopicConfigs } from '@klamm/protocol'
 import { alterConfigs, type ConfigEntry, type ConfigsToAlter } from '../admin/configs.ts'
@@ -328,8 +328,8 @@ export async function deleteQueue(context: QueueContext): Promise<void> {
   const topics = [...(isKlamm ? [later, high, low] : []), ...Object.values(common)]
   const deleted = await deleteTopics(core, { topics }, { failures: 'return' })
   const { error } = deleted[topics.indexOf(name)] ?? {}
-  // If the topic could not be deleted, restore the queue's settings. Without them, the next worker
-  // would skip the queue's jobs.
+  // If the topic could not be deleted, restore the queue's settings. Without them, the share group
+  // would start at the latest offset, so the next worker would skip the existing jobs.
   if (isDenied(error) || hasCode(error, 'TOPIC_DELETION_DISABLED')) {
     await setEach(({ value }) => value ?? null)
   }

@@ -10,7 +10,7 @@ export interface BackoffOptions {
   /** `fixed` waits `delay` before each retry; `exponential` doubles it each time. */
   readonly type: 'fixed' | 'exponential'
   readonly delay: number
-  /** The cap of an exponential back-off. Default: 1 hour. */
+  /** The maximum delay of an exponential back-off. Default: 1 hour. */
   readonly maxDelay?: number | undefined
   /** The fraction of each retry delay that is randomized, from 0 to 1. Default: 0.2. */
   readonly jitter?: number | undefined
@@ -24,7 +24,7 @@ export interface RateLimit {
 
 /** Queue settings, stored in the cluster and shared by all of the queue's producers and workers. */
 export interface QueueSettings {
-  /** The maximum attempts before a job becomes a dead letter, from 1 to 1000. Default: 5. */
+  /** The maximum number of attempts before a job is dead-lettered, from 1 to 1000. Default: 5. */
   readonly attempts: number
   /** The delay before a retry, or false for no delay. Default: exponential, starting at 1 s. */
   readonly backoff: BackoffOptions | false

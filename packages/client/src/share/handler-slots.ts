@@ -136,7 +136,7 @@ export class HandlerSlots<K, V> {
   #threw(message: ShareMessage<K, V>, error: unknown): void {
     const { core, groupId, events } = this.#options
     const { topic, partition, offset } = message
-    core.env.log.warn('a share consumer handler threw', {
+    core.env.log.warn('a share consumer handler threw an error', {
       groupId,
       topic,
       partition,

@@ -175,7 +175,8 @@ export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   readonly #close = once(async () => {
-    // Defer the work: the caller may be a listener or a handler that `ShareEngine` is calling.
+    // Defer the work, because the caller may be a listener or a handler that `ShareEngine` is
+    // currently calling.
     await Promise.resolve()
     try {
       await this.#engine.stop()

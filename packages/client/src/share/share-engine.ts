@@ -267,7 +267,8 @@ export class ShareEngine<K, V> {
   }
 
   /**
-   * An existing timer that is due before `atMs` is kept, to avoid replacing it for every request.
+   * Sets the timer for `atMs`. If the existing timer fires earlier, it is left in place, so that
+   * the timer is not replaced for every request.
    */
   #setTimer(atMs: number, nowMs: number): void {
     if (atMs >= this.#timerAtMs) return

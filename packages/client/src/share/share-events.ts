@@ -15,7 +15,10 @@ export interface ShareConsumerEvents<K = Buffer, V = Buffer> {
   lockLost: { readonly message: ShareMessage<K, V>; readonly error: KafkaError }
   /** The broker did not confirm the acknowledgement of a message. */
   acknowledgeError: { readonly message: ShareMessage<K, V>; readonly error: KafkaError }
-  /** A handler threw. Its message is released unless it was already acknowledged. */
+  /**
+   * A handler threw an error. The message that it was handling is released, unless that message was
+   * already acknowledged.
+   */
   handlerError: { readonly message: ShareMessage<K, V>; readonly error: unknown }
   /** A record, or the records of a corrupt batch, could not be read. `lastOffset` is inclusive. */
   recordError: TopicPartition & {

@@ -22,7 +22,7 @@ export interface ReleaseOptions extends RejectOptions {
   readonly attempted?: boolean | undefined
 }
 
-/** The keys of methods that are internal to this package. */
+/** The symbols that name the `ShareMessage` members that are internal to this package. */
 export const acquisitionOf = Symbol('acquisitionOf')
 export const settle = Symbol('settle')
 

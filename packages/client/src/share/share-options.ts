@@ -59,7 +59,10 @@ export interface ResolvedRunOptions<K, V> extends ShareRunOptions<K, V> {
   readonly autoAccept: boolean
 }
 
-/** Consumer options whose share group equivalents are group configs, not client options. */
+/**
+ * Options of an ordinary consumer that a share consumer does not accept, each mapped to the group
+ * config that replaces it.
+ */
 const groupConfigs = {
   fromBeginning: 'share.auto.offset.reset',
   isolationLevel: 'share.isolation.level',

@@ -22,9 +22,9 @@ export function consumerCommitter<K, V>(
   }
   const owners = partitions.map(({ topic, partition }) => {
     const owned = assignment.get(topic, partition)
-    // If a partition was revoked and then assigned again, it delivers no messages until the handler
-    // from the earlier assignment has finished. So if that handler is still running, it must be the
-    // caller, and its offsets are outdated.
+    // If a partition was revoked and then assigned again, the consumer delivers no messages from it
+    // until the handler from the earlier assignment has finished. So if that old handler is still
+    // running, this call must come from it, and the offsets that it wants to commit are outdated.
     if (owned !== undefined && !assignment.hasUnfinishedHandler(owned)) return owned
     throw notAssignedError({ topic, partition })
   })

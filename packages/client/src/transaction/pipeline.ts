@@ -144,7 +144,10 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
     }
   }
 
-  /** Commits the transaction in progress and leaves the group. Waits at most `timeoutMs` (10 s). */
+  /**
+   * Commits the transaction in progress and leaves the group. Waits at most `timeoutMs` (default:
+   * 10 s).
+   */
   async close({ timeoutMs = 10_000 }: CloseOptions = {}): Promise<void> {
     const { clock } = this.#core.env
     const deadlineMs = clock.monotonicMs() + timeoutMs
@@ -196,7 +199,10 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
     }
   }
 
-  /** Handles at least the message at `from`, and returns the index after the last one handled. */
+  /**
+   * Handles one or more messages of the batch, starting at index `from`. Returns the index after
+   * the last message that was handled.
+   */
   async #handle(
     batch: Batch<K, V>,
     from: number,

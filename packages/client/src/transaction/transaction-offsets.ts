@@ -13,7 +13,7 @@ import { retrying } from '../network/retry.ts'
 import { coordinatorMayHaveMoved, rejection, requestVersions } from './coordinator-requests.ts'
 import type { TransactionDriver } from './transaction-driver.ts'
 
-/** The key of the consumer's method that returns its `Committer`; internal to this package. */
+/** The symbol that names the consumer's package-internal method that returns a `Committer`. */
 export const committerFor = Symbol('committerFor')
 
 /** The group member on whose behalf a transaction commits offsets. */
@@ -29,7 +29,10 @@ export interface Committer {
   member(wasRejected: boolean, signal: AbortSignal): Promise<ConsumerGroupMetadata>
 }
 
-/** A consumer, the result of its `groupMetadata`, or the id of a group. */
+/**
+ * Identifies the group whose offsets are committed: a consumer, the result of
+ * `consumer.groupMetadata()`, or a group id.
+ */
 export type OffsetsOwner =
   | { [committerFor](offsets: readonly OffsetToCommit[]): Committer }
   | ConsumerGroupMetadata

@@ -5,8 +5,8 @@ import { invalid } from '../errors.ts'
 import type { TransactionVersion } from './core/transaction-machine.ts'
 
 /**
- * The key of a producer option for tests. With the value 1, the producer uses transaction version 1
- * even if the cluster has version 2, as KafkaJS and librdkafka do.
+ * The symbol that names a producer option that is meant for tests. If the option is 1, the producer
+ * uses transaction version 1 even if the cluster supports version 2, as KafkaJS and librdkafka do.
  */
 export const maxTransactionVersion = Symbol.for('klamm.client.maxTransactionVersion')
 

@@ -65,7 +65,7 @@ export interface Transaction<K = RawData, V = RawData>
 /** The parts of the producer that a transaction uses. */
 export interface TransactionHost<K, V> {
   readonly driver: TransactionDriver
-  /** How long beginning or committing a transaction is retried, in ms. */
+  /** How long the producer retries an attempt to begin or commit a transaction, in ms. */
   readonly timeoutMs: number
   send(record: ProducerRecord<K, V>): Promise<RecordMetadata[]>
   sendBatch(batch: ProducerBatch<K, V>): Promise<RecordMetadata[]>
@@ -179,13 +179,14 @@ export class OpenTransaction<K, V> implements Transaction<K, V> {
   }
 
   /**
-   * Aborts because of `thrown`, and resolves with the error to report. This is `thrown` itself,
-   * unless `thrown` is a KafkaError and the abort shows that the producer has failed.
+   * Aborts the transaction because of the error `thrown`, and resolves with the error to report.
+   * That is normally `thrown` itself. But if `thrown` is a KafkaError and the producer has failed
+   * permanently, it is the producer's fatal error.
    */
   async abortFor(thrown: unknown): Promise<unknown> {
     this.#fail(thrown)
-    // Ignore a failure to wait for the abort: it continues in the background, and the next
-    // transaction waits for it.
+    // Ignore an error while waiting for the abort. The abort continues in the background, and the
+    // next transaction waits for it.
     await this.#whenEnded().catch(() => {})
     return (KafkaError.is(thrown) ? this.#driver.failure : undefined) ?? thrown
   }

@@ -1,6 +1,6 @@
-// Job events and their records. An event's key is the job id, and its header `klamm.event` holds
-// the type. Jobs that complete without a result share one record, a JSON array, which keeps their
-// events cheap.
+// Job events and the Kafka records that store them. The record's key is the job id, and its
+// `klamm.event` header holds the event type. To save records, several jobs that complete without a
+// result are reported in one record, whose value is a JSON array.
 
 import { headerText, jobHeaders, type StoredRecord } from '@klamm/protocol'
 import type { ProducerMessage } from '../../producer/messages.ts'
@@ -12,7 +12,8 @@ const manyCompleted = 'completed-many'
 const writtenTypes = ['progress', 'completed', 'cancelled', 'redriven'] as const
 
 /**
- * A `dead` event is derived from a dead letter. Events of all other types are written by clients.
+ * A `dead` event is derived from a record in the dead letter topic. Events of all other types are
+ * written by clients.
  */
 type EventType = (typeof writtenTypes)[number] | 'dead'
 
@@ -59,7 +60,7 @@ export function completedMessage(jobs: readonly CompletedJob[]): ProducerMessage
   return { value: JSON.stringify(jobs), headers: { [typeHeader]: manyCompleted }, partition: 0 }
 }
 
-/** Ignores malformed records and unknown types. */
+/** Decodes the job events in a record. Ignores malformed records and unknown event types. */
 export function eventsIn({ offset, key, value, headers }: StoredRecord): JobEvent[] {
   const typeText = headerText(headers, typeHeader)
   if (typeText === manyCompleted) return completedIn(value, offset)

@@ -151,9 +151,9 @@ export class JobWatcher<Result> {
       if (!isCovered || addedAt === undefined) await readers[name].cover(sinceMs)
     })
     await Promise.all(covering)
-    // For an automatically generated id, return no time, which avoids comparing times from
-    // different clocks. Such an id identifies the job by itself, unless a caller reuses it as a
-    // `jobId`.
+    // Return no time for an automatically generated id, so that times from different clocks are not
+    // compared. The time is not needed, because a generated id is unique unless a caller reuses it
+    // as a `jobId`.
     return { addedAt: addedAt === generatedAt ? undefined : addedAt }
   }
 

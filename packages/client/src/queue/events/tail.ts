@@ -1,5 +1,5 @@
-// Continuously reads one partition, starting at a given offset. It uses its own connections,
-// because its long poll would delay other requests.
+// Continuously reads one partition, starting at a given offset. The reader has its own connections,
+// because its long-polling fetches would delay other requests on a shared connection.
 
 import { Notifier } from '@klamm/base/env'
 import type { StoredRecord } from '@klamm/protocol'

@@ -20,8 +20,8 @@ export class Cancellations {
   readonly #reader: EventReader
   readonly #listener: CancellationListener
   /**
-   * In the states 'late' and 'stopped', the cancellations cannot be read, and jobs start without
-   * waiting for them to be read.
+   * In the states 'late' (reading has timed out) and 'stopped', the cancellations cannot be read,
+   * so jobs start without waiting for them.
    */
   #state: 'available' | 'late' | 'stopped' = 'available'
 
@@ -37,9 +37,10 @@ export class Cancellations {
   }
 
   /**
-   * Reads the cancellations since `sinceMs`. Returns undefined if they are already known, and
-   * otherwise a promise that never rejects. The listener is called for each cancellation that is
-   * read, because `has` may no longer report it by the time the promise resolves.
+   * Reads the cancellations since `sinceMs`. Returns undefined if they have already been read, and
+   * otherwise a promise that never rejects. The listener is called for each cancellation as it is
+   * read, because the cancellation may be evicted from the cache, and so be unknown to `has()`,
+   * before the promise resolves.
    */
   catchUp(sinceMs: number): Promise<void> | undefined {
     if (this.#state !== 'available' || this.#reader.covers(sinceMs)) return undefined

@@ -18,7 +18,7 @@ import { Cancellations } from './cancellations.ts'
 import { JobRun, type RunEnd, type Runner, type RunSettings } from './job-run.ts'
 import { MissingResult } from './thread-pool.ts'
 
-/** The arguments of each event's listeners. */
+/** The events that a worker emits, each with the arguments that its listeners receive. */
 export interface WorkerEvents<Data = unknown, Result = unknown> {
   /** The broker has confirmed that the job is finished. */
   completed: [job: Job<Data>, result: Result]
@@ -30,7 +30,7 @@ export interface WorkerEvents<Data = unknown, Result = unknown> {
   error: [error: Error]
 }
 
-/** The members of a queue that its workers use. */
+/** The parts of a `Queue` that its workers use. */
 export interface WorkerQueue<Data, Result> {
   readonly context: QueueContext
   readonly producer: Producer
@@ -89,8 +89,8 @@ export class JobProcessor<Data, Result> {
       resolve()
     })
     this.#runs.set(message, run)
-    // The run is now in `#runs`, so `#cancel` aborts it if a cancellation arrives later, whether or
-    // not the handler has started. This check finds cancellations that arrived earlier.
+    // The `JobRun` is now in `#runs`, so `#cancel` aborts it if a cancellation arrives later,
+    // whether or not the handler has started. This check finds cancellations that arrived earlier.
     if (this.#cancellations.has(job.id, addedAt)) {
       run.abort('cancelled', cancelled(job))
       return promise

@@ -15,7 +15,8 @@ export type RunEnd<Result> =
   | { readonly type: 'threw' | AbortCause; readonly error: Error }
 
 /**
- * Calls a job's handler, in this thread or another. Calls `run.started` just before the handler.
+ * A function that calls a job's handler, in the current thread or in a worker thread. It must call
+ * `run.started()` just before it calls the handler.
  */
 export type Runner<Data, Result> = (run: JobRun<Data, Result>) => Result | PromiseLike<Result>
 
@@ -69,7 +70,7 @@ export class JobRun<Data, Result> {
     return this.#context
   }
 
-  /** Does nothing if the attempt was aborted before. */
+  /** Runs the handler. Does nothing if the attempt has already been aborted. */
   start(runner: Runner<Data, Result>): void {
     if (this.#state !== 'new') return
     this.#state = 'running'

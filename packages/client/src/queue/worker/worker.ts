@@ -20,7 +20,7 @@ type Listener<Data, Result, E extends keyof WorkerEvents> = (
   ...args: WorkerEvents<Data, Result>[E]
 ) => unknown
 
-/** The key of a method that is internal to this package. */
+/** The symbol that names a `Worker` method that is internal to this package. */
 export const start = Symbol('start')
 
 /** Runs the jobs of a queue. Any number of workers, in any processes, can share one queue. */
@@ -76,7 +76,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     this.#ready.promise.catch(() => undefined)
   }
 
-  /** How many jobs run at the same time. Lowering it lets the running jobs finish. */
+  /** How many jobs run at the same time. Lowering the value does not interrupt running jobs. */
   get concurrency(): number {
     return this.#concurrency
   }
@@ -152,7 +152,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     return this.close()
   }
 
-  /** Resolves when the worker has stopped. */
+  /** Runs the worker, and resolves when the worker has stopped. */
   async [start](): Promise<void> {
     try {
       await Promise.all([this.#threads?.start(), this.#processor.start()])
@@ -170,7 +170,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
       autoAccept: false,
     })
     this.#isRunning = true
-    // Ignore a failure to join the group here, because it also rejects `running`.
+    // Ignore a failure to join the group here, because the same failure also rejects `running`.
     this.#consumer.joined().then(this.#ready.resolve, () => undefined)
     await running
   }

@@ -40,7 +40,9 @@ export class Acquisition<M> {
   /** True once the acknowledgement was confirmed or `loss` is set. */
   isFinished = false
   loss: LossReason | undefined
-  /** The acknowledgement failed, but may have taken effect. */
+  /**
+   * True if the acknowledgement was reported as failed, but the broker may still have applied it.
+   */
   mayBeStored = false
   /**
    * When to renew the lock and when it expires, in monotonic time. The broker started its lock

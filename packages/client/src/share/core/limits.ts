@@ -14,10 +14,10 @@ export const renewalSlackFraction = 1 / 12
 export const reservationMs = 200
 
 /**
- * How long a fetch may wait at an Apache Kafka broker while the member holds locks there, in ms.
- * Kafka does not read an acknowledgement that is queued behind a waiting fetch. Sending the
- * acknowledgement on a second connection would advance the session epoch, and the waiting fetch
- * would then fail after it has acquired records.
+ * How long a fetch may wait at an Apache Kafka broker while the member holds locks on that broker,
+ * in ms. The wait must be short, because Kafka does not read an acknowledgement that is queued
+ * behind a waiting fetch. A second connection is no solution: an acknowledgement sent on it would
+ * advance the session epoch, and the waiting fetch would then fail after it has acquired records.
  */
 export const waitWithLocksMs = 50
 

@@ -24,7 +24,7 @@ export interface ShareHeartbeat {
 export interface ShareHeartbeatResult {
   readonly memberEpoch: number
   readonly heartbeatIntervalMs: number
-  /** Null if unchanged. */
+  /** The member's new assignment, or null if the assignment is unchanged. */
   readonly assignment: readonly AssignedTopic[] | null
 }
 
@@ -55,9 +55,9 @@ export class ShareMembership {
   }
 
   /**
-   * Resets the heartbeat interval that is used while waiting for partitions to its short initial
-   * value. Called when a new assignment is likely, such as after a subscribed topic was created or
-   * changed.
+   * While the member waits for partitions, its heartbeat interval grows from a short initial value.
+   * This method resets the interval to that value. It is called when a new assignment is likely,
+   * such as after a subscribed topic was created or changed.
    */
   expectAssignment(): void {
     this.#pollMs = firstAssignmentPollMs

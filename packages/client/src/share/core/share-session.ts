@@ -44,7 +44,7 @@ export interface SessionOptions<M> {
 
 interface SessionPartition<M> {
   readonly locks: PartitionLocks<M>
-  /** Assigned to the member and led by this broker. */
+  /** Whether the partition is assigned to the member and led by this broker. */
   isAssigned: boolean
   /** Whether the partition is in the session, as the broker sees it. */
   isInSession: boolean

@@ -86,7 +86,7 @@ export class TransactionMachine<P extends Problem> {
    * request would become part of the next transaction.
    */
   #hasLostRequest = false
-  /** An earlier attempt to commit may have succeeded. */
+  /** Whether an earlier attempt to commit may have succeeded. */
   #isInDoubt = false
   /**
    * The error with which a retried commit was rejected, if an earlier attempt may have succeeded.
@@ -98,8 +98,8 @@ export class TransactionMachine<P extends Problem> {
   }
 
   /**
-   * The producer id and epoch; a new object for each epoch. In the phase `uninitialized`, this is
-   * the epoch to bump, if any.
+   * The producer id and epoch. A new object is created for each epoch. In the phase
+   * `uninitialized`, this is the identity whose epoch InitProducerId will bump, if there is one.
    */
   get identity(): ProducerIdentity | undefined {
     return this.#identity
@@ -109,7 +109,7 @@ export class TransactionMachine<P extends Problem> {
     return this.#version
   }
 
-  /** Why the phase is `failed`. */
+  /** The error that caused the phase `failed`. */
   get failure(): P | undefined {
     return this.#failure
   }
@@ -229,7 +229,7 @@ export class TransactionMachine<P extends Problem> {
     } else if (request !== undefined) this.#ended(request.kind, next)
   }
 
-  /** The coordinator responded with an error. */
+  /** Called when the coordinator responded with an error. */
   rejected(problem: P): void {
     const request = this.#completed()
     if (request === undefined) return
@@ -250,7 +250,7 @@ export class TransactionMachine<P extends Problem> {
     if (request === undefined) return
     this.#hasLostRequest ||= wasSent
     this.#isInDoubt ||= wasSent && request.kind === 'commit'
-    // A malformed response may be transient corruption, so retry.
+    // A malformed response may be caused by transient corruption, so the request is retried.
     if (!problem.retriable && problem.code !== 'ERR_PROTOCOL')
       this.#onPermanentError(request, problem)
   }
@@ -291,8 +291,8 @@ export class TransactionMachine<P extends Problem> {
     if (kind === 'abort') this.fail(cause)
     else if (kind !== 'commit') this.abort(cause)
     else if (this.#isInDoubt) {
-      // Abort to learn the outcome: the coordinator accepts the abort only if the earlier commit
-      // attempt did not succeed.
+      // Send an abort to find out whether the transaction committed: the coordinator accepts the
+      // abort only if the earlier commit attempt did not succeed.
       this.#rejection = cause
       this.#phase = 'aborting'
     } else this.#end({ kind: 'aborted', cause }, 'aborting')
