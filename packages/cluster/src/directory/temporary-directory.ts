@@ -1,5 +1,5 @@
-// Directories in the system's temporary directory, for the data of clusters without a data
-// directory and for the sockets of broker processes. Also removes the directories that a killed
+// Creates temporary directories, which hold the data of clusters that have no configured data
+// directory, or the sockets of broker processes. Also removes the directories that a killed
 // process left behind.
 //
 // The owner locks its directory and only then writes a marker file. A marked directory whose lock
@@ -62,8 +62,8 @@ export class TemporaryDirectory implements AsyncDisposable {
 
   /**
    * Deletes the marker file and releases the lock, so that another process can take over the
-   * directory. That process may run a Klamm version that does not lock the directory, which would
-   * look abandoned if it still had the marker file.
+   * directory. The marker must be deleted because that process may run a Klamm version that does
+   * not lock the directory, and an unlocked directory with a marker file looks abandoned.
    */
   async disown(): Promise<void> {
     await rm(join(this.path, markerFileName), recursiveRemoval)
@@ -104,7 +104,8 @@ export async function removeIfAbandoned(path: string): Promise<'removed' | 'inUs
     if (!(await isMarkedAndOwn(path))) return 'ignored'
     using lock = tryLockExclusive(path)
     if (lock === undefined) return 'inUse'
-    // The directory's owner may have released it to another process between the check and the lock.
+    // Check again, because the directory's owner may have handed it to another process between the
+    // first check and taking the lock.
     if (!(await isMarkedAndOwn(path))) return 'ignored'
     if (await hasRunningBroker(path)) return 'inUse'
     await remove(path, lock)

@@ -10,7 +10,7 @@ import { moveCoordinator, moveLeader } from './moves.ts'
 
 /** An injected fault, active until it is healed. */
 export interface Fault extends AsyncDisposable {
-  /** Resolves when the fault is removed. Idempotent. */
+  /** Removes the fault, and resolves when it is no longer active. Idempotent. */
   heal(): Promise<void>
 }
 

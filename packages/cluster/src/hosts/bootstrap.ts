@@ -28,8 +28,9 @@ export type Step = 'ask' | 'note' | 'start' | 'join'
 /**
  * Decides the next bootstrap step. `others` holds the last known bootstrap state of each other
  * voter, or undefined for a voter that has not responded. These states are safe to use even if they
- * are outdated: this process observed them after any loss of its data, and a voter that had not
- * started by then cannot be relying on any vote or acknowledgement from this voter.
+ * are outdated. If this voter has lost its data, it observed the states after that loss. A voter
+ * that had not started by then cannot be relying on a vote or acknowledgement that this voter has
+ * lost.
  */
 export function nextStep(
   own: Exclude<BootstrapState, 'started'>,
@@ -61,8 +62,9 @@ export interface BootstrapOptions {
 
 /**
  * Polls the other voters, and resolves with 'start' (as an initial voter) or 'join' (as a new
- * replica). Each poll also sends this voter's bootstrap state, so no voter has to wait for its next
- * poll once all are up. Rejects with `signal.reason`.
+ * replica). Each poll also sends this voter's bootstrap state to the polled voter, so once all
+ * voters are up, none has to wait for its own next poll to learn that state. Rejects with
+ * `signal.reason`.
  */
 export async function bootstrapWithVoters(
   first: Exclude<BootstrapState, 'started'>,

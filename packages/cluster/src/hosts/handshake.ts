@@ -40,8 +40,8 @@ export interface Greeting {
   readonly address: Address & { readonly kind: 'tcp' }
   readonly standing: BootstrapState
   /**
-   * Set if the sender is a client in the process of the broker `brokerId`. The connection then
-   * continues with Kafka's client protocol after this handshake message.
+   * Set if the sender is not a broker but a client that runs in the same process as the broker
+   * `brokerId`. After this handshake message, the connection then uses Kafka's client protocol.
    */
   readonly isClient?: boolean
 }

@@ -93,7 +93,10 @@ export class HostBroker {
     return this.#failure.promise
   }
 
-  /** Resolves when the controller has unfenced the broker. Rejects if it fails or stops first. */
+  /**
+   * Resolves when the controller has unfenced the broker. Rejects if the broker fails or stops
+   * before that.
+   */
   async ready(): Promise<void> {
     if (this.#error !== undefined) throw this.#error
     await Promise.race([this.#whenServing(), this.failure.then(error => Promise.reject(error))])
@@ -238,8 +241,8 @@ async function checkWritable(directory: string): Promise<void> {
 }
 
 /**
- * Detects a client port that is in use at startup. A new broker would otherwise detect it only
- * after the bootstrap handshake, when it opens its client ports.
+ * Checks at startup that no client port is in use. A new broker would otherwise detect a port
+ * conflict only after the bootstrap handshake, when it opens its client ports.
  */
 async function checkPortsAreFree({ listeners }: BrokerSettings): Promise<void> {
   for (const { host, port } of listeners) {

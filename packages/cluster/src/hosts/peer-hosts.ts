@@ -63,7 +63,10 @@ const usesTls = 'that broker uses peers.secret or peers.tls, and this one uses n
 
 export class PeerHosts implements Network {
   readonly #options: PeerHostsOptions
-  /** Addresses that peers announced in the handshake. Removed when a connection fails. */
+  /**
+   * The addresses that peers announced in their handshakes. An address is removed when a connection
+   * to it fails.
+   */
   readonly #learned = new Map<number, Address>()
   readonly #refusals: LogThrottle
   readonly #connectFailureLog: LogThrottle

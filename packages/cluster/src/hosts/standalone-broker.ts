@@ -11,8 +11,9 @@ import { HostBroker } from './host-broker.ts'
 export type StandaloneBroker = Pick<HostBroker, 'ready' | 'stop'>
 
 /**
- * Starts the broker; await `ready()` for it to serve clients. In a new cluster, waits for all
- * voters first. Rejects with ConfigError for problems that the operator can fix.
+ * Starts the broker. To wait until it serves clients, await its `ready()` method. In a new cluster,
+ * this function first waits for all voters. Rejects with ConfigError for problems that the operator
+ * can fix.
  */
 export async function startHostBroker(
   settings: BrokerSettings,

@@ -26,7 +26,8 @@ export const connectAction = 'kafka-cluster:Connect'
 const messageVersion = '2020_10_22'
 
 /**
- * The JSON message has these parameter names in lower case, but the signature uses this spelling.
+ * The names of the request's query parameters, spelled as they are signed. The JSON message has the
+ * same names in lower case.
  */
 const parameters = [
   'Action',

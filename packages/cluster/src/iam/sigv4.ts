@@ -40,7 +40,7 @@ export interface Verified {
   readonly accessKeyId: string
   readonly user: string
   readonly region: string
-  /** The time until the signature expires; at least 1. */
+  /** The time until the signature expires, in ms. Always at least 1. */
   readonly validMs: number
 }
 
@@ -157,7 +157,7 @@ export function signatureOf(
   const { path, query } = splitTarget(request.target)
   const canonicalRequest = [
     request.method,
-    // Every service except S3 encodes the path a second time.
+    // SigV4 requires the path to be percent-encoded a second time, for every service except S3.
     path.split('/').map(encode).join('/'),
     canonicalQuery(query),
     ...signedHeaders.map(name => `${name}:${headerOf(request, name)}`),

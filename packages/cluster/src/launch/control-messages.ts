@@ -32,7 +32,10 @@ export type ToNode =
 
 export type ToThread =
   | ToNode
-  /** Pauses the thread: it replies with `frozen`, then blocks while `stillness` holds 1. */
+  /**
+   * Pauses the thread. The thread replies with `frozen`, and then blocks for as long as the shared
+   * memory in `stillness` holds the value 1.
+   */
   | { readonly kind: 'freeze'; readonly stillness: Int32Array }
 
 /**

@@ -46,7 +46,8 @@ export class InlineLauncher implements Launcher {
     // A failed broker releases its port and directory before the failure is reported.
     const failed = async (error: unknown): Promise<void> => {
       failure.reject(error)
-      // Errors while closing result from the original failure, so only that failure is reported.
+      // Any error that occurs while closing is caused by the original failure, so only that failure
+      // is reported.
       if (broker !== undefined) await Promise.allSettled([end(broker)])
       events.onFailure(brokerId, asError(error))
     }

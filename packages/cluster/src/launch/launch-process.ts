@@ -14,8 +14,8 @@ import { ProcessHost } from './process-host.ts'
 import { RemoteNode } from './remote-node.ts'
 
 /**
- * The size of libuv's thread pool, which LMDB flushes, file deletion and compression share. It is
- * smaller on macOS, which allows only ten concurrent LMDB commits.
+ * The size of libuv's thread pool, which is shared by LMDB flushes, file deletion and compression.
+ * The pool is smaller on macOS, which allows only ten concurrent LMDB commits.
  */
 const threadPoolSize = process.platform === 'darwin' ? '8' : '16'
 

@@ -6,7 +6,10 @@ import { nodeClock } from '@klamm/base/node'
 
 export const maxUnreadLogChars = 4 * 1024 * 1024
 
-/** A counter in shared memory: the characters that were sent and not yet read. */
+/**
+ * A counter in shared memory: the number of characters of log output that the broker has sent and
+ * its parent has not read yet.
+ */
 export type UnreadChars = Int32Array
 
 /**

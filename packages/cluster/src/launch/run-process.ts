@@ -26,10 +26,10 @@ export async function runProcess(): Promise<void> {
    * Resolves when the latest message to the parent has been sent. It is awaited before exiting,
    * because `process.exit` does not wait for pending messages.
    */
-  let said = Promise.resolve()
+  let lastMessageSent = Promise.resolve()
 
   const post = (news: FromNode): void => {
-    said = new Promise(resolve => {
+    lastMessageSent = new Promise(resolve => {
       if (process.connected) process.send?.(news, undefined, undefined, () => resolve())
       else resolve()
     })
@@ -38,7 +38,7 @@ export async function runProcess(): Promise<void> {
     post,
     log: boundedLog(options.brokerId, (line, unread) => {
       post({ kind: 'log', line })
-      void said.then(() => markRead(line, unread))
+      void lastMessageSent.then(() => markRead(line, unread))
     }),
     listen: (onMessage: (told: ToNode) => void) => {
       process.on('message', (told: ToNode) => onMessage(told))
@@ -48,7 +48,7 @@ export async function runProcess(): Promise<void> {
       if (process.connected) process.on('disconnect', orphaned)
       else orphaned()
     },
-    leave: () => void said.then(() => exit(data)),
+    leave: () => void lastMessageSent.then(() => exit(data)),
   }
 
   // If the parent has already exited, the other brokers may have removed the directories. Exit
@@ -61,8 +61,8 @@ export async function runProcess(): Promise<void> {
 }
 
 /**
- * Exits this process. If the parent has already exited, the last broker to stop first removes the
- * parent's temporary directories.
+ * Exits this process. If the parent has already exited and this broker is the last one to stop,
+ * removes the parent's temporary directories before exiting.
  */
 async function exit({ options: { dataDirectory }, socketDirectory }: ProcessData): Promise<never> {
   const paths = [socketDirectory, ...(dataDirectory === undefined ? [] : [dirname(dataDirectory)])]

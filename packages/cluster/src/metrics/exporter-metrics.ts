@@ -68,7 +68,10 @@ interface Committed {
   readonly lag: number | undefined
 }
 
-/** Deduplicates the groups, because two brokers may report one during a coordinator change. */
+/**
+ * Deduplicates the groups, because two brokers may report the same group during a coordinator
+ * change.
+ */
 const groupsOf = oncePerScrape((reports): readonly GroupReport[] => {
   const groups = reports.flatMap(report => report.groups)
   return [...new Map(groups.map(group => [group.groupId, group])).values()]

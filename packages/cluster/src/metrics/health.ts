@@ -14,7 +14,8 @@ export interface NodeState {
 export interface BrokerHealth {
   readonly brokerId: number
   /**
-   * Why the broker is not ready for clients or the next step of a rolling restart; empty if ready.
+   * Why the broker is not ready to serve clients, or not ready for a rolling restart to proceed to
+   * the next broker. Empty if the broker is ready.
    */
   readonly reasons: readonly string[]
 }

@@ -1,4 +1,5 @@
-// A node's report: the broker's report plus statistics of its thread and process.
+// The status report of a node: the broker's own report, plus statistics of the thread and process
+// in which the broker runs.
 
 import { monitorEventLoopDelay, performance } from 'node:perf_hooks'
 import type { Broker, BrokerReport } from '@klamm/broker'

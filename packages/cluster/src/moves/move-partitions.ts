@@ -9,7 +9,10 @@ import { throttleMoves } from './throttle.ts'
 
 export { liftThrottles, throttleMoves } from './throttle.ts'
 
-/** Maximum concurrent reassignments, so that other partitions are still served at full speed. */
+/**
+ * The maximum number of concurrent reassignments. The limit leaves the brokers enough capacity to
+ * serve other partitions at full speed.
+ */
 const maxConcurrentMoves = 20
 
 /** Interval between polls of the reassignments in progress, in ms. */
@@ -31,7 +34,10 @@ export async function spreadPartitions(admin: Admin, options: MoveOptions = {}):
   return moves.length
 }
 
-/** Drains a broker, running or not. Throws ConfigError if too few brokers would remain. */
+/**
+ * Moves all replicas off a broker, whether or not the broker is running. Throws ConfigError if too
+ * few brokers would remain.
+ */
 export async function emptyBroker(
   admin: Admin,
   brokerId: number,
@@ -74,9 +80,10 @@ async function placement(admin: Admin, leaving?: number) {
 }
 
 /**
- * Resolves when the reassignments are complete and a preferred leader election has run. Throws
- * ConfigError if a reassignment is cancelled. Leaderless partitions cannot be replicated, so they
- * also cause a ConfigError, after all other partitions have moved.
+ * Reassigns partitions, and resolves when the reassignments are complete and a preferred leader
+ * election has run. Throws ConfigError if a reassignment is cancelled. A partition without a leader
+ * cannot be copied to new replicas, so it also causes a ConfigError, but only after all other
+ * partitions have moved.
  */
 export async function movePartitions(
   admin: Admin,

@@ -129,7 +129,10 @@ class Plan {
     return false
   }
 
-  /** Finds a replica that can move without reducing the number of zones of its partition. */
+  /**
+   * Finds a replica that can be moved without reducing the number of zones that its partition is
+   * spread over.
+   */
   #movable(from: BrokerLoad, to: BrokerLoad): { index: number; place: number } | undefined {
     for (let index = 0; index < this.#targets.length; index++) {
       const replicas = this.#targets[index] ?? []

@@ -27,8 +27,8 @@ export async function throttleMoves(
           const present = partitions[partition]?.replicas ?? []
           const coming = replicas.filter(id => !present.includes(id))
           const pair = (id: number): string => `${partition}:${id}`
-          // Throttle every current replica as a leader, because any of them may become the leader
-          // during the reassignment.
+          // Add every current replica to the leader-side throttle list, because any of them may
+          // become the leader during the reassignment.
           return { leader: present.map(pair), follower: coming.map(pair) }
         })
         const list = (role: 'leader' | 'follower') => pairs.flatMap(each => each[role]).join(',')

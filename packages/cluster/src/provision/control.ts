@@ -147,8 +147,8 @@ export class ProvisionedCluster {
   }
 
   /**
-   * @internal The number of brokers, running or not, and the highest id that a broker has ever had,
-   * even one that failed to start. Works without a running supervisor too.
+   * @internal Returns the number of brokers, running or not, and the highest id ever given to a
+   * broker, even to one that failed to start. Works even if no supervisor is running.
    */
   async brokerIdUsage(): Promise<{ readonly count: number; readonly highestId: number }> {
     const { brokers = [], nextBrokerId = 1 } =
@@ -174,7 +174,8 @@ export class ProvisionedCluster {
 
   /** Deletes the cluster and all its data. */
   async destroy(): Promise<void> {
-    // If the supervisor is killed during the deletion, the next one finishes it.
+    // If the supervisor is killed during the deletion, start another supervisor to finish the
+    // deletion.
     do await this.#ensureSupervisor()
     while ((await this.#request('/destroy')) === undefined)
   }

@@ -79,7 +79,7 @@ export class Journal {
   }
 
   /**
-   * Opens the journal and marks the operations that are recorded as running as interrupted. They
+   * Opens the journal. Operations that are recorded as running are marked as interrupted: they
    * cannot still be running, because only one process has the journal open at a time.
    */
   static async open(directory: string, clock: Clock, version: string): Promise<Journal> {

@@ -174,8 +174,9 @@ class ValueReader {
 }
 
 /**
- * The value to use for a key written without one, such as `topics:` with every entry commented out:
- * an empty list or map if that is the key's default, otherwise null.
+ * Returns the value to use for a key that has no value in the file, such as `topics:` with every
+ * entry commented out. The result is an empty list or map if that is the key's default, and
+ * otherwise null.
  */
 function emptyValue(schema: JsonSchema): unknown {
   const json = JSON.stringify(schema.default)

@@ -71,7 +71,7 @@ async function aclsOf(admin: Admin): Promise<readonly FullAcl[]> {
   try {
     return await admin.describeAcls()
   } catch (error) {
-    // No authorizer is configured yet.
+    // SECURITY_DISABLED means that no authorizer is configured yet, so there are no ACLs.
     if (KafkaError.is(error) && error.code === 'SECURITY_DISABLED') return []
     throw error
   }

@@ -100,7 +100,8 @@ function accessConfig({ access }: CheckedProvision): Readonly<Record<string, str
     const name = `listener.name.${listenerName(each).toLowerCase()}.sasl.enabled.mechanisms`
     return each.sasl === undefined ? [] : [[name, each.sasl.join(',')] as const]
   })
-  // Set only the configs that are needed, because adding a config restarts existing brokers.
+  // Set only the configs that are needed, because adding a static config causes a rolling restart
+  // of the existing brokers.
   return {
     listeners: listeners.map(each => `${listenerName(each)}://:${each.port}`).join(','),
     ...(listeners.some(({ name }) => name) && { 'listener.security.protocol.map': protocols }),
