@@ -36,9 +36,10 @@ const specSchema = z.strictObject({
    */
   subnets: z.array(z.cidrv4()).min(1).max(26).optional(),
   /**
-   * The initial users of a new cluster; add more later with `klamm user` or the admin client. With
-   * users, clients must authenticate, unless `listeners` in `config` specifies otherwise. Listeners
-   * and their security protocols are set in `config`, under Kafka's names.
+   * The initial users of a new cluster; add more later with `klamm user` or the admin client. If
+   * any users are given, clients must authenticate, unless `listeners` in `config` specifies
+   * otherwise. Listeners and their security protocols are set in `config`, with Kafka's config
+   * names.
    */
   users: z
     .array(z.strictObject({ name: z.string().min(1), password: z.string().min(1) }))
@@ -86,8 +87,8 @@ export interface CheckedSpec {
   readonly zones: readonly string[]
   readonly brokersPerZone: number
   /**
-   * The first broker's listeners. The other brokers use the following ports, or their own
-   * addresses.
+   * The first broker's listeners. The other brokers have the same listeners on the following ports
+   * or, if subnets are configured, on the same ports at their own addresses.
    */
   readonly listeners: readonly ListenerPlan[]
   /** Subnets by zone; undefined if all brokers share one address. */

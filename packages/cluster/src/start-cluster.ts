@@ -1,4 +1,5 @@
-// Builds a cluster from its spec: the launcher for its mode, its members, and its supervisor.
+// Builds a cluster from its spec: the launcher for the spec's mode (inline, worker or process), the
+// brokers, and the supervisor that restarts them.
 
 import type { Logger } from '@klamm/base/env'
 import { createLogger, nodeClock, systemRandom } from '@klamm/base/node'
@@ -27,8 +28,9 @@ export async function startCluster(spec: ClusterSpec = {}): Promise<Cluster> {
 }
 
 /**
- * Like `startCluster`, but with the caller's launcher, which is closed with the cluster. The caller
- * must warn about ignored configs, because it knows which configs the user set. Logs go to stdout.
+ * Like `startCluster`, but uses the caller's launcher, which is closed with the cluster. This
+ * function does not warn about ignored configs; the caller must, because only the caller knows
+ * which configs the user set. Logs go to stdout.
  */
 export async function startWith(
   openLauncher: (mode: ClusterMode) => Promise<Launcher>,

@@ -63,7 +63,7 @@ const listener = z.strictObject({
 })
 
 const iam = z.strictObject({
-  /** The file with the access keys. */
+  /** The path of the file that contains the IAM access keys. */
   keys: z.string().min(1).optional(),
   /**
    * An alternative to `keys` for tests on a loopback address: any access key is accepted, and its
@@ -81,9 +81,9 @@ const autoExpand = z.strictObject({
   step: size.default(10 * 2 ** 30),
   /** The maximum size of a volume. */
   maximum: size,
-  /** The minimum time between two expansions. */
+  /** The minimum time between two volume expansions. */
   cooldown: duration.default(6 * 3_600_000),
-  /** The interval between utilization checks. */
+  /** The interval between checks of the volumes' utilization. */
   checkEvery: duration.default(60_000),
 })
 
@@ -118,7 +118,10 @@ const schema = z.strictObject({
     subnets: z
       .record(z.string().min(1), z.cidrv4('must be a CIDR block such as 10.0.1.0/24'))
       .refine(zones => Object.keys(zones).length > 0, 'must have at least one zone'),
-    /** The networks that clients may connect from, to one port or to all. Default: any network. */
+    /**
+     * The networks that clients may connect from. Each entry allows one port, or all ports if
+     * `port` is omitted. Default: any network.
+     */
     allow: z
       .array(z.strictObject({ from: anyNetwork, port: port.optional() }))
       .min(1)
@@ -258,7 +261,10 @@ function checkFeasible(spec: CheckedProvision): void {
   }
 }
 
-/** Throws ConfigError for a change that is not allowed. `before` is the last applied spec. */
+/**
+ * Throws ConfigError if the new spec makes a change that an existing cluster does not allow.
+ * `before` is the last applied spec.
+ */
 export function checkChange(
   before: StoredSpec | undefined,
   { network, storage }: CheckedProvision,

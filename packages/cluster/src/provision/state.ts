@@ -22,7 +22,7 @@ const whileRunning = {
   delete: 'DELETING',
 } as const satisfies Readonly<Record<Operation['kind'], ClusterState>>
 
-/** `STOPPED` means that the brokers are not running and `apply` starts them again. */
+/** `STOPPED` means that the brokers are not running; the next `apply` starts them again. */
 export function stateOf(operations: readonly Operation[], isRunning: boolean): ClusterState {
   // If a `heal` operation (recovery from a broker crash) runs alongside another operation, the
   // other operation determines the state.

@@ -1,6 +1,6 @@
-// Configs that this release rejects, but that a provisioned cluster already has because an earlier
-// release accepted them. The cluster keeps running and `apply` still works; the configs are dropped
-// with a warning.
+// Handles configs that this release rejects, but that a provisioned cluster already has because an
+// earlier release accepted them. The cluster keeps running and `apply` still works; the configs are
+// dropped with a warning.
 
 import {
   isIgnoredAtStart,
@@ -15,8 +15,8 @@ import { listenerName } from './plan/settings.ts'
 import type { ProvisionSpec } from './spec.ts'
 
 /**
- * Stored in place of the value of a rejected config that is a secret, so that the next `apply` can
- * still see that the cluster has this config.
+ * The placeholder that is stored instead of the value of a config that is both unsupported and
+ * secret, so that the next `apply` can still see that the cluster has this config.
  */
 export const hiddenValue = '[hidden]'
 
@@ -45,7 +45,7 @@ export function rejectWarnings({ config = {} }: Pick<ProvisionSpec, 'config'>): 
   return Object.entries(config).flatMap(([name, value]) => {
     const rejection = staticConfigRejection(name, `${value}`)
     if (rejection === undefined) return []
-    return [`${rejection}. It is ignored because this cluster already has it; remove it`]
+    return [`${rejection}. The config is ignored because it was accepted earlier; remove it`]
   })
 }
 

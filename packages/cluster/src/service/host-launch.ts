@@ -27,7 +27,7 @@ export type FromHost = { readonly kind: 'state'; readonly state: NodeState }
 export interface HostEvents {
   /** Receives each log entry as a line of JSON. */
   readonly onLog: (line: string) => void
-  /** Called once, after the crashed broker has released its ports and its directory. */
+  /** Called once if the broker crashes, after it has released its ports and its directory. */
   readonly onFailure: (error: Error) => void
 }
 
@@ -36,11 +36,14 @@ export interface HostHandle {
   ready(): Promise<void>
   /** Requests the broker's state. Never settles if the thread hangs or stops before it responds. */
   state(): Promise<NodeState>
-  /** Transfers leaderships, flushes and exits. */
+  /** Stops the broker gracefully: it transfers its partition leaderships, flushes and exits. */
   stop(): Promise<void>
 }
 
-/** How long a broker in inline mode tries to transfer its leaderships at shutdown, in ms. */
+/**
+ * How long a broker in `inline` mode (on the service's event loop) tries to transfer its partition
+ * leaderships at shutdown, in ms.
+ */
 const leadershipTransferTimeoutMs = 10_000
 
 /** Rejects with ConfigError for problems that the operator can fix. */

@@ -31,12 +31,12 @@ export interface ServiceHealth {
   readonly isReady: boolean
   /** Why the broker is not ready. */
   readonly reasons: readonly string[]
-  /** The whole cluster, as this broker sees it. */
+  /** The health of the whole cluster, as this broker sees it. */
   readonly cluster: ClusterHealth
 }
 
 export interface ReadyOptions {
-  /** Default: no limit. */
+  /** How long to wait for the broker to become ready, in ms. Default: no limit. */
   readonly timeoutMs?: number | undefined
   readonly signal?: AbortSignal | undefined
 }
@@ -60,7 +60,7 @@ export class ServiceBroker implements AsyncDisposable {
   readonly #clients = new OpenClients(nodeClock)
   readonly #supervisor: Supervisor
   readonly #loss = Promise.withResolvers<Error>()
-  /** Undefined between a crash and the restart. */
+  /** The handle of the running broker. Undefined between a crash and the restart. */
   #host: HostHandle | undefined
   #server: ObserveServer | undefined
   #lastFailure: Error | undefined

@@ -53,7 +53,8 @@ export function withConsumerCloseHook(
  */
 function withShortSession<K, V>(given: ConsumerOptions<K, V>): ConsumerOptions<K, V> {
   const { sessionTimeoutMs, heartbeatIntervalMs: interval, groupProtocol } = given ?? {}
-  // Under KIP-848 the brokers set both the session timeout and the heartbeat interval.
+  // Keep the options unchanged if the caller set either value, or with the KIP-848 group protocol,
+  // where the brokers set both the session timeout and the heartbeat interval.
   if ((sessionTimeoutMs ?? interval) !== undefined || groupProtocol === 'consumer') return given
   return { ...given, sessionTimeoutMs: serviceSessionMs, heartbeatIntervalMs: serviceHeartbeatMs }
 }
@@ -71,7 +72,8 @@ export function clientNetwork(settings: BrokerSettings, log: Logger): Network {
     if (peers !== undefined && (tls === undefined || nowMs - loadedMs < reloadMs)) return peers
     const before = peers
     loadedMs = nowMs
-    // On failure, keep the previous key stores. The broker does the same, and logs the error.
+    // If the key stores cannot be reloaded, keep using the previous ones. The error is not logged
+    // here, because the broker logs it when its own reload fails.
     peers = peerNetwork(settings, { log }).catch(error => before ?? Promise.reject(error))
     return peers
   }

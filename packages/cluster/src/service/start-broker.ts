@@ -80,7 +80,10 @@ export type BrokerOptions = Optional<{
   mode: BrokerMode
   /** A pino-compatible logger. Default: lines of JSON on standard error. */
   logger: ApplicationLogger
-  /** The source of `KLAMM_BROKER_*` variables, which options override. Default: `process.env`. */
+  /**
+   * The environment from which the `KLAMM_BROKER_*` variables are read. Options take precedence
+   * over these variables. Default: `process.env`.
+   */
   env: Variables
 }>
 

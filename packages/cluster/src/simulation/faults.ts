@@ -52,24 +52,27 @@ export type Moment = 'ack' | 'deletion' | 'election' | 'join'
 /** A power cut that is timed to happen just after an event of the kind `after`. */
 export interface Cut {
   readonly after: Moment
-  /** Which occurrence of the event triggers the power cut. */
+  /** Which occurrence of the event triggers the power cut: 1 for the first, and so on. */
   readonly count: number
   readonly delayMs: number
   /**
-   * The broker that loses power; undefined means all brokers. After an `election` or `join` event,
-   * the broker that was elected or is joining the ISR loses power instead of the one given here.
+   * The broker that loses power; undefined means all brokers. If this is set and the trigger is an
+   * `election` or `join` event, the broker that was elected or is joining the ISR loses power
+   * instead of the broker given here.
    */
   readonly victim: number | undefined
   readonly absenceMs: number
   /**
-   * For `join` (an ISR addition): how long the leader is isolated. This delays the leader's
-   * proposal to expand the ISR. By the time it arrives, the joining broker may have restarted and
-   * have a different broker epoch than the one that the leader saw (KAFKA-14617).
+   * Only for a `join` event (a leader proposes adding a broker to the ISR): how long the leader is
+   * isolated, which delays its proposal. By the time the proposal reaches the controller, the
+   * joining broker may have restarted and have a different broker epoch than the one that the
+   * leader saw (KAFKA-14617).
    */
   readonly leaderAwayMs?: number
   /**
-   * For `join` (an ISR addition): if true, no broker loses power. The only fault is that the
-   * leader's proposal to expand the ISR is delayed, so that it arrives after later changes.
+   * Only for a `join` event (a leader proposes adding a broker to the ISR): if true, no broker
+   * loses power. The only fault is that the leader's proposal is delayed, so that it reaches the
+   * controller after later changes.
    */
   readonly isSpared?: boolean
 }
@@ -97,7 +100,7 @@ export interface FaultSchedule {
 export interface FaultSettings {
   /** Mean time between two faults, in ms. */
   readonly meanFaultMs: number
-  /** The maximum duration of a network partition, a freeze or a downtime, in ms. */
+  /** The maximum duration of a network partition, a process pause or a broker's downtime, in ms. */
   readonly maxFaultMs: number
   /** Mean time between two client faults, in ms. */
   readonly meanClientFaultMs: number
@@ -112,9 +115,9 @@ export interface FaultSettings {
 }
 
 /**
- * Enables bit flips and disables all faults that lose data. Corruption can stay undetected for a
- * long time, and if the other replicas lost data meanwhile, the corrupt replica could become the
- * only copy.
+ * Enables bit flips on disk and disables all faults that lose data. The two must not be combined:
+ * corruption can stay undetected for a long time, and if the other replicas lost data meanwhile,
+ * the corrupt replica could become the only copy.
  */
 export function withFlips<T extends FaultSettings>(settings: T): T {
   const harmless = { killProcess: 0, cutPower: 0, killAll: 0, failFlush: 0, replaceDisk: 0 }
@@ -125,7 +128,7 @@ export function withFlips<T extends FaultSettings>(settings: T): T {
   }
 }
 
-/** Background degradation that lasts as long as faults are injected. */
+/** Packet loss and slow flushes that apply for the whole time in which faults are injected. */
 export interface Conditions {
   /** The probability of packet loss, which delays data as a TCP retransmission does. */
   readonly lossProbability: number
@@ -133,7 +136,10 @@ export interface Conditions {
   readonly meanExtraFlushMs: readonly number[]
 }
 
-/** Upper bounds on the number of events of each kind in one simulation run. */
+/**
+ * For each kind of event, power cuts are scheduled for about this many occurrences of the event in
+ * one simulation run.
+ */
 const maxCounts: Record<Moment, number> = {
   ack: 100_000,
   deletion: 1_000,

@@ -5,7 +5,7 @@ import type { SimCluster } from './sim-cluster.ts'
 
 /** The maximum wall clock skew, in ms. */
 export const maxSkewMs = 50 * 60_000
-/** The most free space that a `fillDisk` fault leaves, in bytes. */
+/** The maximum free disk space that a `fillDisk` fault leaves, in bytes. */
 const maxFreeBytes = 80_000_000
 /** How long a graceful shutdown waits for leadership transfers, in ms. */
 const transferTimeoutMs = 5_000
@@ -62,8 +62,8 @@ export class Nemesis {
   }
 
   /**
-   * Notifies the nemesis of an event that may trigger a power cut. For an `election` or a `join`,
-   * `broker` is the broker that was elected or is joining the ISR.
+   * Notifies the fault injector of an event that may trigger a power cut. For an `election` or a
+   * `join` event, `broker` is the broker that was elected or is joining the ISR.
    */
   reached(moment: Moment, broker?: number, leader?: number): void {
     if (this.#isStopped) return
@@ -119,8 +119,8 @@ export class Nemesis {
         this.#partition([[a], this.#others(victim)], durationMs)
         break
       case 'lagBehind':
-        // Isolate the broker until its partitions have new leaders. Then stall its disk, so that it
-        // is connected again before it has persisted the leader changes.
+        // Isolate the broker until its partitions have new leaders. Then stall its disk, so that
+        // the broker reconnects before it has persisted the leader changes.
         this.#partition([[a], this.#others(victim)], replacedAfterMs)
         this.#later(replacedAfterMs, () => node.disk.stall(durationMs / 4))
         break

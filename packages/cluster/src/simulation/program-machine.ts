@@ -1,5 +1,5 @@
-// A simulated machine that runs a user's program. Until `heal`, the program is killed at random
-// moments and restarted.
+// A simulated machine that runs a user's program. The program is killed at random moments and
+// restarted, until `heal` is called.
 
 import type { Random } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
@@ -21,7 +21,7 @@ export interface ProgramProcess {
 
 export type ClientOptions = Omit<KafkaOptions, 'brokers' | 'env'>
 
-/** Starts the program. A rejection fails the simulation. */
+/** Starts the program. If the returned promise rejects, the simulation fails. */
 export type StartProgram = (process: ProgramProcess) => Promise<void>
 
 export interface ProgramMachineOptions {
@@ -29,7 +29,9 @@ export interface ProgramMachineOptions {
   readonly name: string
   readonly brokers: readonly string[]
   readonly start: StartProgram
-  /** The mean lifetime of a process, in ms; undefined if it is never killed. */
+  /**
+   * The mean time until the program's process is killed, in ms; undefined if it is never killed.
+   */
   readonly meanLifeMs: number | undefined
   readonly onFailure: (error: unknown) => void
 }

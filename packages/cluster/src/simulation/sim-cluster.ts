@@ -44,8 +44,8 @@ export class SimCluster {
   /** Brokers whose last process shut down cleanly and recorded that it lost no data. */
   readonly #stoppedCleanly = new Set<number>()
   /**
-   * For each broker, the incarnation number (the count of starts) of its latest process that
-   * started after a clean shutdown.
+   * For each broker, the most recent start that followed a clean shutdown. A start is identified by
+   * its incarnation number, which counts the broker's starts.
    */
   readonly #lastCleanStart = new Map<number, number>()
   readonly #stopping = new WeakSet<Broker>()
@@ -132,7 +132,7 @@ export class SimCluster {
     return [open, { ...sasl, protocol, ...this.#options.tokenChecks }]
   }
 
-  /** Kills the process or the machine immediately. */
+  /** Immediately kills the broker's process or cuts its machine's power, depending on `kind`. */
   crash(brokerId: number, kind: CrashKind): void {
     const node = this.node(brokerId)
     const broker = this.#brokers.get(brokerId)

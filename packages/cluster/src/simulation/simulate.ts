@@ -1,4 +1,4 @@
-// Runs one program many times, each with a different seed.
+// Runs a simulation many times, each time with a different seed.
 
 import { ConfigError } from '@klamm/base/env'
 import { checkedConfig, unknownName } from '../config/config-names.ts'

@@ -115,7 +115,7 @@ export class Simulation {
     return this.#env.clock
   }
 
-  /** Creates a client on the machine into which no faults are injected. */
+  /** Creates a client that runs on a machine into which no faults are injected. */
   client(options: ClientOptions = {}): Kafka {
     return new Kafka({ ...options, brokers: this.#brokers, env: this.#env })
   }
@@ -166,7 +166,9 @@ export class Simulation {
     nemesis.start()
   }
 
-  /** Ends all faults. Resolves when all brokers are ready; programs are no longer killed. */
+  /**
+   * Ends all faults, so programs are no longer killed either. Resolves when all brokers are ready.
+   */
   async heal(): Promise<void> {
     this.#isHealed = true
     for (const nemesis of this.#clientNemeses) nemesis.stop()

@@ -6,7 +6,7 @@ import { ConfigError } from '@klamm/base/env'
 /** Restart quickly at first, but back off so that a crash loop does not exhaust the machine. */
 const restartBackoff = { initialMs: 500, maxMs: 30_000 }
 
-/** A broker that ran for this many ms before it crashed has its backoff reset. */
+/** The restart backoff is reset if the broker ran for at least this many ms before it crashed. */
 export const backoffResetAfterMs = 60_000
 
 /**
@@ -17,7 +17,7 @@ export const maxConsecutiveConfigErrors = 5
 
 export class RestartPolicy {
   readonly #backoff: Backoff
-  /** Undefined while the broker is not running. */
+  /** When the broker was last started. Undefined while the broker is not running. */
   #startedMs: number | undefined
   #consecutiveConfigErrors = 0
 

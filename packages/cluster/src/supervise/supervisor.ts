@@ -9,7 +9,7 @@ export interface SupervisorOptions {
   readonly clock: Clock
   readonly random: Random
   readonly log: Logger
-  /** Resolves when the broker runs again. */
+  /** Starts a crashed broker. Resolves when the broker is running again. */
   readonly start: (brokerId: number) => Promise<void>
   /** Called when all brokers are down and none will be restarted. */
   readonly onAllLost: (error: Error) => void

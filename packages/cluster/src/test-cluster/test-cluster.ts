@@ -25,7 +25,10 @@ interface TestHelpers {
     topic: string,
     query?: RecordQuery<K, V>,
   ): Promise<Message<K, V>[]>
-  /** Resolves when the group has committed every record of the topics. */
+  /**
+   * Resolves when the group's committed offsets have reached the end of every partition of the
+   * topics.
+   */
   waitForZeroLag(
     groupId: string,
     topics: string | readonly string[],

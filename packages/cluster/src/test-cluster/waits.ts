@@ -7,7 +7,8 @@ import { checkPositive, checkText } from '../faults/checks.ts'
 
 export interface WaitOptions {
   /**
-   * Default: 4 s, so that the wait fails with its own error before vitest or Jest times out at 5 s.
+   * The maximum wait, in ms. Default: 4 s, so that the wait fails with its own error before vitest
+   * or Jest times out at 5 s.
    */
   readonly timeoutMs?: number | undefined
 }
@@ -82,7 +83,10 @@ interface Lag extends TopicPartition {
   readonly end: number
 }
 
-/** Resolves when the group has committed every record of the topics. */
+/**
+ * Resolves when the group's committed offsets have reached the end of every partition of the
+ * topics.
+ */
 export async function waitForZeroLag(
   kafka: Kafka,
   clock: Clock,

@@ -34,9 +34,9 @@ export function certificatesOf(
 }
 
 /**
- * Loads the key and trust stores and watches their files. It compares file contents, not
- * modification times, so that it also notices a change between the first read and the first check.
- * Throws ConfigError if the first load fails.
+ * Loads the key store and trust store and watches their files. Changes are detected by comparing
+ * file contents, not modification times, so that a change between the initial load and the first
+ * check is also noticed. Throws ConfigError if the initial load fails.
  */
 export function tlsSourceOf(
   ssl: SslConfig,

@@ -19,7 +19,7 @@ const versions: readonly Version[] = ['TLSv1.2', 'TLSv1.3']
 /** Obsolete protocols: older configs still list them, and Java disables them. */
 const obsoleteProtocols = /^(?:TLSv1(?:\.1)?|SSLv3|SSLv2Hello)$/i
 
-/** Suites that Java knows and that Node's OpenSSL may lack. */
+/** Obsolete cipher suites that Java supports, but that Node's OpenSSL may not. */
 const obsoleteSuites = new RegExp(
   '^(?:TLS|SSL)_(?:ECDHE?_(?:RSA|ECDSA)|DHE_(?:RSA|DSS)|RSA)_WITH_' +
     '(?:AES_128_(?:GCM_SHA256|CBC_SHA|CBC_SHA256)|AES_256_(?:GCM_SHA384|CBC_SHA|CBC_SHA256|' +

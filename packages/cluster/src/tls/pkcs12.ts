@@ -98,9 +98,9 @@ function verifyMac(macData: Asn1, content: string, password: string): void {
   const iterations = count === undefined ? 1 : iterationsOf(count)
   const md = forge.md[digest].create()
   const saltBytes = forge.util.createBuffer(octetsOf(salt))
-  // The key is one digest long, so each further iteration just hashes the previous result. Use
-  // Node's hash for that: it is several times faster than node-forge, and reloading a store blocks
-  // the event loop.
+  // The MAC key is only as long as one digest, so each further iteration of the key derivation just
+  // hashes the previous result. Use Node's hash for those iterations: it is several times faster
+  // than node-forge, which matters because reloading a store blocks the event loop.
   let key = bufferOf(
     forge.pkcs12.generateKey(password, saltBytes, 3, 1, md.digestLength, md).getBytes(),
   )
@@ -130,7 +130,7 @@ function bagsOf(info: Asn1, password: string): readonly Asn1[] {
   }
 }
 
-/** Throws when the padding is wrong. */
+/** A function that decrypts ciphertext, and throws if the padding is wrong. */
 type Decrypt = (ciphertext: string) => string
 
 /** Derives the key with Node's PBKDF2, which is much faster than that of node-forge. */

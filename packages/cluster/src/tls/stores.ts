@@ -16,8 +16,8 @@ export interface SslConfig {
   /** For error messages: the name under which the user set a config, if it differs from Kafka's. */
   readonly nameOf?: (name: `ssl.${string}`) => string
   /**
-   * If true, PEM text takes precedence when a file is configured too. Kafka rejects that
-   * combination.
+   * If true, PEM text that is given directly in a config takes precedence when a store file is
+   * configured too. Kafka rejects that combination.
    */
   readonly prefersText?: boolean
 }

@@ -1,6 +1,7 @@
 // Types shared by all routes of /api/v1. Bodies are JSON; a request with a body must have the
 // header `Content-Type: application/json`. Times are in ms since the epoch. Only GET requests are
-// allowed in read-only mode, apart from logging in and out. A request without a result gets `{}`.
+// allowed in read-only mode, apart from logging in and out. A route with nothing to return responds
+// with `{}`.
 
 /** A 64-bit offset in decimal. */
 export type Offset = string
@@ -36,13 +37,13 @@ export interface PageQuery<Key extends string = string> {
   readonly sort?: Key | `-${Key}`
   /** The page number, starting at 1. A number beyond the last page returns the last page. */
   readonly page?: number
-  /** Default: 50. At most 500. */
+  /** The number of items per page. Default: 50; maximum: 500. */
   readonly pageSize?: number
 }
 
 export interface Page<T> {
   readonly items: readonly T[]
-  /** The number of items on all pages that match `search`. */
+  /** The total number of items that match `search`, across all pages. */
   readonly total: number
   readonly page: number
   readonly pageSize: number

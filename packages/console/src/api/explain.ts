@@ -25,8 +25,8 @@ export interface Finding {
   /** `unknown` means that no problem was found, but an essential check could not be run. */
   readonly severity: 'ok' | 'unknown' | 'warning' | 'problem'
   /**
-   * One sentence. Like every text in an explanation, it may contain arbitrary names, record keys or
-   * error messages.
+   * A one-sentence summary of the finding. Like every text in an explanation, it may contain
+   * arbitrary names, record keys or error messages.
    */
   readonly summary: string
   /** The observed facts, one sentence each. */

@@ -94,7 +94,7 @@ export interface GroupPartition {
 export interface ResetPreviewQuery {
   readonly groupId: string
   readonly topic: string
-  /** Separated by commas. Default: all partitions. */
+  /** The partitions to reset, separated by commas. Default: all partitions. */
   readonly partitions?: string
   readonly to: 'earliest' | 'latest' | 'time' | 'offset'
   /**
@@ -122,7 +122,7 @@ export interface ResetPreview {
 
 export interface PartitionReset {
   readonly partition: number
-  /** Null if the group has no offset in the partition. */
+  /** The group's offset before the reset; null if the group has no offset in the partition. */
   readonly before: string | null
   readonly offset: string
   /** `offset - before`: positive if records are skipped, negative if they are read again. */

@@ -81,7 +81,7 @@ export interface MessagesQuery extends TailQuery {
   readonly from?: 'newest' | 'oldest' | 'offset' | 'time'
   readonly offset?: Offset
   readonly time?: number
-  /** Default: 50. At most 500. */
+  /** The maximum number of records to return. Default: 50; at most 500. */
   readonly limit?: number
   /** The `cursor` of the previous response, to continue the same query. */
   readonly cursor?: string
@@ -89,7 +89,10 @@ export interface MessagesQuery extends TailQuery {
 
 export interface Messages {
   readonly items: readonly Message[]
-  /** `bytes` or `time`: the search reached its byte or time limit; pass `cursor` to continue it. */
+  /**
+   * Why reading stopped. `bytes` and `time` mean that the search reached its byte or time limit;
+   * pass `cursor` to continue the search.
+   */
   readonly stoppedBy: 'end' | 'limit' | 'bytes' | 'time'
   /** Continues the query in a further request; valid for ten minutes. Null if nothing is left. */
   readonly cursor: string | null

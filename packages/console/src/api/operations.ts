@@ -74,6 +74,6 @@ export interface AbortRequest {
 export interface AbortResponse {
   /** False if the transactional id had no open transaction, in which case nothing was changed. */
   readonly isFenced: boolean
-  /** The state before the request. */
+  /** The transaction's state before the abort request. */
   readonly state: string
 }

@@ -22,7 +22,7 @@ export interface Overview {
 export interface Health {
   /** `degraded`: clients are served, but with less redundancy than configured. */
   readonly status: 'healthy' | 'degraded' | 'unavailable'
-  /** The most severe first. Empty if healthy. */
+  /** Why the cluster is not healthy, the most severe reason first. Empty if it is healthy. */
   readonly reasons: readonly HealthReason[]
 }
 
@@ -69,7 +69,7 @@ export interface Series {
   readonly intervalMs: number
   /** When each sample was taken, oldest first; at most 450. */
   readonly times: readonly number[]
-  /** Which charts there are depends on the source and on the user's ACLs. */
+  /** The available charts, which depend on `source` and on the user's ACLs. */
   readonly charts: readonly Chart[]
   /** The faults injected since the first sample. */
   readonly events: readonly ChartEvent[]
@@ -81,7 +81,10 @@ export interface Chart {
   /** One sentence that says what is measured. */
   readonly description: string
   readonly unit: 'records/s' | 'bytes/s' | 'ms' | 'bytes'
-  /** The lines of the chart. Each has one value per entry of `times`; null if none was measured. */
+  /**
+   * The lines of the chart. Each line has one value per entry of `times`, which is null if nothing
+   * was measured at that time.
+   */
   readonly lines: readonly { readonly label: string; readonly values: readonly (number | null)[] }[]
 }
 

@@ -89,7 +89,10 @@ export interface CreateTopicRequest {
 export interface AlterTopicRequest {
   /** The new number of partitions, which can only grow. */
   readonly partitions?: number
-  /** Null resets a config to its default. Other configs stay as they are. */
+  /**
+   * The configs to change. A null value resets a config to its default. Configs that are not listed
+   * are unchanged.
+   */
   readonly configs?: Readonly<Record<string, string | null>>
 }
 

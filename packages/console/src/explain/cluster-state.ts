@@ -1,4 +1,5 @@
-// Reads the state that needs no sampling: leaders and replicas, disks, and quotas.
+// Reads the cluster state that is read only once rather than sampled over time: leaders and
+// replicas, disks, and quotas.
 
 import { shardPartition } from '@klamm/base'
 import type { ExplainKind } from '../api/explain.ts'
@@ -41,7 +42,10 @@ export async function readCoordinatorReplicas(
   return all.filter(({ partition }) => partition === shardPartition(groupId, all.length))
 }
 
-/** Adds `min.insync.replicas`, which is read only for topics that have an out-of-sync replica. */
+/**
+ * Adds `min.insync.replicas` to each state. The config is fetched only for topics that have an
+ * out-of-sync replica.
+ */
 export async function withMinIsr(
   observer: Observer,
   states: readonly ReplicaState[],

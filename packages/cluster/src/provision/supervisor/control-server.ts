@@ -1,5 +1,5 @@
-// The supervisor's control API for the CLI: HTTP on a Unix socket in the cluster's directory, which
-// only its owner can open.
+// The supervisor's control API for the CLI: HTTP on a Unix socket in the cluster's directory. Only
+// the OS user who owns that directory can open it.
 
 import { once } from 'node:events'
 import { rm } from 'node:fs/promises'
@@ -103,7 +103,8 @@ async function respond(
   try {
     body = await answer(await json(request))
   } catch (error) {
-    // Errors that the operator can fix are only returned; unexpected ones are also logged.
+    // An error that the operator can fix is returned to the CLI but not logged. An unexpected error
+    // is both returned and logged.
     status = error instanceof ConfigError ? 422 : 500
     if (status === 500) log.error('provisioning request failed', { error })
     body = { error: error instanceof Error ? error.message : String(error) }

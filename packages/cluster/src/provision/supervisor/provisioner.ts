@@ -88,15 +88,18 @@ export class Provisioner implements AsyncDisposable {
   readonly #tasks: TaskScope
   #cluster: Cluster | undefined
   #processes: BrokerProcesses | undefined
-  /** Set after taking over from a supervisor of another version, which may still run brokers. */
+  /**
+   * Set after this supervisor has taken over from a supervisor of another version. The old
+   * supervisor may still be running some of the brokers.
+   */
   #upgradeLauncher: UpgradeLauncher | undefined
   #admin: Admin | undefined
-  /** The static settings that each broker was started with, and its zone. */
+  /** By broker id: the static configs that each broker was started with, and each broker's zone. */
   readonly #revisions = new Map<number, Readonly<Record<string, string>>>()
   readonly #zones = new Map<number, string>()
   /**
-   * Settles when the last queued operation has finished, so that operations run one at a time.
-   * Never rejects.
+   * Settles when the last queued operation has finished, and never rejects. Each new operation
+   * waits for this promise, so operations run one at a time.
    */
   #operationQueue: Promise<unknown> = Promise.resolve()
   #isBusy = false
@@ -111,15 +114,15 @@ export class Provisioner implements AsyncDisposable {
     this.#tasks = new TaskScope((task, error) => log.error(task, { error }))
   }
 
-  /** `inheritance` is given when taking over from a supervisor of another version. */
-  static async open(site: ProvisionerContext, inheritance?: Handover): Promise<Provisioner> {
-    const { directory, clock, version } = site
+  /** `handover` is passed when this supervisor takes over from one of another version. */
+  static async open(context: ProvisionerContext, handover?: Handover): Promise<Provisioner> {
+    const { directory, clock, version } = context
     await mkdir(directory, { recursive: true, mode: 0o700 })
     const journal = await Journal.open(directory, clock, version)
     // Finish an interrupted deletion.
     if (journal.operations.at(-1)?.kind === 'delete') await removeData(directory)
-    const provisioner = new Provisioner(site, journal)
-    if (inheritance !== undefined) await provisioner.#inherit(inheritance)
+    const provisioner = new Provisioner(context, journal)
+    if (handover !== undefined) await provisioner.#inherit(handover)
     return provisioner
   }
 
@@ -148,7 +151,10 @@ export class Provisioner implements AsyncDisposable {
     return (await this.#plan(wanted)).map(textOfStep)
   }
 
-  /** Resolves with the operation once the cluster matches `spec`; rejects on failure. */
+  /**
+   * Changes the cluster to match `spec`. Resolves with the completed operation, or with undefined
+   * if no steps were needed. Rejects on failure.
+   */
   apply(spec: ProvisionSpec): Promise<Operation | undefined> {
     const checked = checkProvision(spec, this.#journal.facts.spec)
     for (const warning of rejectWarnings(spec)) this.#log.warn(warning)
@@ -157,7 +163,7 @@ export class Provisioner implements AsyncDisposable {
 
   /**
    * Isolates the brokers of a zone for `durationMs`, to test how clients handle a zone outage.
-   * Resolves when they are in sync again.
+   * Resolves when the brokers are in sync again.
    */
   cutZone(zone: string, durationMs: number): Promise<Operation> {
     return this.#enqueue(async () => {
@@ -200,7 +206,10 @@ export class Provisioner implements AsyncDisposable {
     })
   }
 
-  /** Runs a topic request immediately, without waiting for an operation that is in progress. */
+  /**
+   * Runs an admin request about topics immediately, without waiting for a provisioning operation
+   * that is in progress.
+   */
   topicRequest(request: TopicRequest): Promise<TopicResult> {
     return runTopicRequest(this.#running().admin, request)
   }
@@ -213,18 +222,18 @@ export class Provisioner implements AsyncDisposable {
   handOver(program: SupervisorProgram): Promise<BrokerProcesses | undefined> {
     return this.#enqueue(async () => {
       const successor = await startSuccessor(program, this.#directory)
-      const keeper = this.#processes
+      const processes = this.#processes
       const brokers = (this.#cluster?.brokers ?? []).map(({ brokerId, listeners }) => ({
         brokerId,
         ports: listeners.map(({ port }) => port),
         revision: this.#revisions.get(brokerId) ?? {},
       }))
       this.#hasHandedOver = true
-      keeper?.transferTo(successor)
+      processes?.transferTo(successor)
       await this.#close()
-      const socketDirectory = keeper?.socketDirectory ?? ''
+      const socketDirectory = processes?.socketDirectory ?? ''
       successor.send({ kind: 'heritage', heritage: { socketDirectory, brokers } })
-      return keeper
+      return processes
     })
   }
 
@@ -285,7 +294,7 @@ export class Provisioner implements AsyncDisposable {
 
   async #apply(
     spec: CheckedProvision,
-    shown: ReturnType<typeof withoutSecrets>,
+    storedSpec: ReturnType<typeof withoutSecrets>,
   ): Promise<Operation | undefined> {
     const wanted = desiredCluster(spec, this.#fingerprints(spec), this.#version)
     checkChange(this.#journal.facts.spec, spec)
@@ -293,15 +302,16 @@ export class Provisioner implements AsyncDisposable {
     if (steps.length === 0) {
       // Store the spec even though there are no steps: a change to `storage.autoExpand` takes
       // effect just by being stored.
-      await this.#journal.updateFields({ spec: shown })
+      await this.#journal.updateFields({ spec: storedSpec })
       return undefined
     }
     const { facts } = this.#journal
     const known = new Map([...facts.acls, ...wanted.acls].map(acl => [textOfAcl(acl), acl]))
     await this.#journal.updateFields({
       begunWith: facts.begunWith ?? spec.brokersPerZone,
-      spec: shown,
-      // Track both old and new ACLs until the operation completes, as either may exist.
+      spec: storedSpec,
+      // Record both the old and the new ACLs in the journal until the operation completes, because
+      // the cluster may have any of them in the meantime.
       acls: [...known.values()],
     })
     const kind = steps[0]?.kind === 'create' ? 'create' : 'update'
@@ -338,7 +348,8 @@ export class Provisioner implements AsyncDisposable {
       const remembered = { revisions, zones, users, acls, metricsPort }
       return planSteps(wanted, await observeCluster(admin, remembered))
     }
-    // The remaining steps can be planned only once the brokers are running.
+    // If the cluster exists but is stopped, plan only its start. The remaining steps can be planned
+    // once the brokers are running.
     if (this.#journal.facts.begunWith !== undefined) return [{ kind: 'start' }]
     return [{ kind: 'create' }, ...planSteps(wanted, newCluster(wanted))]
   }
@@ -354,7 +365,7 @@ export class Provisioner implements AsyncDisposable {
       'cannot run the step: no cluster is running',
     )
     cluster.reconfigure(this.#startSpec(spec))
-    const site: StepContext = {
+    const context: StepContext = {
       cluster,
       admin,
       clock: this.#clock,
@@ -365,7 +376,7 @@ export class Provisioner implements AsyncDisposable {
       },
       onRemoved: brokerId => this.#revisions.delete(brokerId),
     }
-    await executeStep(step, site)
+    await executeStep(step, context)
     await this.#rememberUser(step, wanted)
   }
 
@@ -378,11 +389,11 @@ export class Provisioner implements AsyncDisposable {
   }
 
   async #start(spec: CheckedProvision, { revision }: DesiredCluster): Promise<void> {
-    // First close the previous `Cluster`, if one is left that never became ready or has lost all
-    // its brokers.
+    // A previous `Cluster` object may be left over, because it never became ready or because all
+    // its brokers are down. Close it first.
     await this.#closeCluster()
-    const keeper = new BrokerProcesses(await ProcessLauncher.open())
-    await this.#run(keeper, this.#startSpec(spec), () => revision)
+    const processes = new BrokerProcesses(await ProcessLauncher.open())
+    await this.#run(processes, this.#startSpec(spec), () => revision)
   }
 
   async #inherit({ old, heritage: { socketDirectory, brokers } }: Handover): Promise<void> {
@@ -394,22 +405,23 @@ export class Provisioner implements AsyncDisposable {
     const launcher = await ProcessLauncher.open(socketDirectory)
     this.#upgradeLauncher = new UpgradeLauncher(launcher, old, brokers, this.#clock)
     const revisions = new Map(brokers.map(({ brokerId, revision }) => [brokerId, revision]))
-    // The stored spec omits secrets. That is safe: brokers start only after `apply` supplies them.
-    const begun = this.#startSpec(checkStored(spec))
+    // The stored spec omits secrets. That is safe here, because no broker is started until `apply`
+    // has supplied the secrets again.
+    const initialSpec = this.#startSpec(checkStored(spec))
     await this.#run(
       new BrokerProcesses(this.#upgradeLauncher),
-      begun,
+      initialSpec,
       id => revisions.get(id) ?? {},
     )
   }
 
   async #run(
-    keeper: BrokerProcesses,
+    processes: BrokerProcesses,
     spec: ClusterSpec,
     revisionOf: (brokerId: number) => Readonly<Record<string, string>>,
   ): Promise<void> {
-    const cluster = await startWith(async () => keeper, spec)
-    this.#processes = keeper
+    const cluster = await startWith(async () => processes, spec)
+    this.#processes = processes
     this.#cluster = cluster
     this.#revisions.clear()
     for (const { brokerId, zone } of cluster.brokers) {

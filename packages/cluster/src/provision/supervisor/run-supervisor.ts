@@ -36,8 +36,8 @@ export async function runSupervisor(directory: string): Promise<void> {
 }
 
 /**
- * Resolves when supervision ends. After a handover, the result is the brokers that are still
- * running.
+ * Resolves when this process stops supervising the cluster. If a supervisor of another version has
+ * taken over, the result is the broker processes that are still running.
  */
 async function supervise(
   directory: string,

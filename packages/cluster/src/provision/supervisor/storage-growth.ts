@@ -3,7 +3,7 @@
 export interface GrowthRule {
   /** The utilization that triggers an expansion, in percent. */
   readonly targetUtilization: number
-  /** The minimum increase, in bytes. */
+  /** The minimum increase of the volume size per expansion, in bytes. */
   readonly step: number
   readonly maximum: number
   /** The minimum time between two expansions, in ms. */

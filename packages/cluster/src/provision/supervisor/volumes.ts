@@ -28,7 +28,7 @@ export class Volumes {
     if (rule === undefined || nowMs - this.#checkedMs < rule.checkEvery) return
     this.#checkedMs = nowMs
     const { [volumeConfig]: volume } = await liveConfigs(this.#admin)
-    // Without a volume limit there is nothing to expand.
+    // If the brokers have no volume size configured, there is nothing to expand.
     if (volume === undefined) return
     const bytes = grownVolume(rule, {
       volumeBytes: Number(volume),

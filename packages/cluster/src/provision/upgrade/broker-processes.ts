@@ -58,7 +58,10 @@ export class BrokerProcesses implements ProcessStarter {
     }
   }
 
-  /** Transfers control to the new supervisor. After this, closing the cluster stops no broker. */
+  /**
+   * Transfers control of the brokers to the new supervisor. After this call, closing the `Cluster`
+   * leaves the brokers running.
+   */
   transferTo(successor: Channel<FromOld, FromNew>): void {
     this.#successor = successor
   }
@@ -117,7 +120,8 @@ export class BrokerProcesses implements ProcessStarter {
   }
 
   async #launchAgain({ options }: BrokerProcess): Promise<readonly number[]> {
-    // Failures are reported to the new supervisor, not to this callback.
+    // `onFailure` can be empty, because failures of this broker are reported to the new supervisor
+    // instead.
     const { ports } = await this.launch(options, { onFailure: () => undefined })
     return ports
   }

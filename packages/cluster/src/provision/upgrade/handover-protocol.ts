@@ -5,18 +5,24 @@
 
 import type { NodeHandle } from '../../launch/launcher.ts'
 
-/** A request for one broker. `launch` restarts it with its previous options. */
+/**
+ * A command that the new supervisor asks the old one to run on one broker. `launch` restarts the
+ * broker with its previous options.
+ */
 export type BrokerCommand = 'launch' | Exclude<keyof NodeHandle, 'brokerId' | 'ports'>
 
-/** A running broker that is handed over. */
+/** A running broker that the old supervisor hands over to the new one. */
 export interface HandedOverBroker {
   readonly brokerId: number
   readonly ports: readonly number[]
-  /** The static settings that the broker was started with. */
+  /** The static configs that the broker was started with. */
   readonly revision: Readonly<Record<string, string>>
 }
 
-/** The handed-over state, sent once the old supervisor has released its locks and metrics port. */
+/**
+ * The state that the old supervisor hands over to the new one. It is sent once the old supervisor
+ * has released its locks and its metrics port.
+ */
 export interface HandoverState {
   /** The directory of the inter-broker sockets. */
   readonly socketDirectory: string

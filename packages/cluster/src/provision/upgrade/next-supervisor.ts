@@ -76,7 +76,8 @@ export interface Handover {
 }
 
 /**
- * Receives the cluster from the old supervisor. Resolves with undefined if no handover takes place.
+ * Runs in the new supervisor, and waits for the old one to hand over the cluster. Resolves with
+ * undefined if no handover takes place.
  */
 export async function receiveHandover(directory: string): Promise<Handover | undefined> {
   const old = new ProcessChannel<FromNew, FromOld>(process)

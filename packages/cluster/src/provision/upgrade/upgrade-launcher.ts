@@ -19,7 +19,8 @@ import type {
 const readyTimeoutMs = 600_000
 
 /**
- * Which supervisor makes the next attempt to start a stopped broker: new (ours) or old (theirs).
+ * Which supervisor makes the next attempt to start a stopped broker: `ours` is the new supervisor
+ * (this process), and `theirs` is the old one.
  */
 type NextStarter = 'ours' | 'theirs'
 
@@ -70,7 +71,10 @@ export class UpgradeLauncher implements ProcessStarter {
     }
   }
 
-  /** Launches the broker with this version and waits until it is ready; kills it on failure. */
+  /**
+   * Launches the broker with the new Klamm version and waits until it is ready. Kills the broker if
+   * it fails to become ready.
+   */
   async #launchUntilReady(options: NodeOptions, events: NodeEvents): Promise<NodeHandle> {
     const node = await this.#launcher.launch(options, events)
     const late = Promise.withResolvers<never>()

@@ -73,7 +73,8 @@ export function diagnose(observed: Observations): Explanation {
 }
 
 /**
- * If a finding explains why there is no progress, drop the findings that only report that symptom.
+ * Returns the findings about throughput and lag. If one finding explains why there is no progress,
+ * the findings that only report the lack of progress are omitted.
  */
 function throughputFindings(observed: Observations): (Finding | undefined)[] {
   const { kind, group } = observed
@@ -130,8 +131,8 @@ function unfinishedRebalance(observed: Observations): Finding | undefined {
 }
 
 /**
- * Reports the non-empty partitions in which a consumer group has no committed offset, so that its
- * lag there is unknown.
+ * Reports that the lag could not be checked in the non-empty partitions for which the consumer
+ * group has no committed offset.
  */
 function uncommitted({ group, partitions }: Observations): UncheckedFact[] {
   if (group === undefined || group.type === 'share') return []

@@ -65,9 +65,10 @@ export function isUnmoved({ samples }: Sampled): boolean {
 }
 
 /**
- * Whether a record waited at the group's position for the whole observation window. A lag of 1
- * alone does not prove that: many clients commit the offset after the last record, so a transaction
- * marker that follows the record counts as lag.
+ * Whether an unconsumed record stayed at the group's position for the whole observation window. A
+ * lag of 1 does not prove this by itself: many clients commit the offset that follows their last
+ * record, so a transaction marker at that offset counts as lag even though nothing is left to
+ * consume.
  */
 export function isStuck(partition: ObservedPartition): boolean {
   if (!isUnmoved(partition) || partition.nextRecord === null) return false
@@ -93,7 +94,10 @@ export function isBlockedByTransaction({ samples }: Sampled): boolean {
   return lastStable < high && last(samples).lastStable === lastStable
 }
 
-/** A partition is hot if it receives this many times the average of the other partitions. */
+/**
+ * A partition is hot if it receives at least this many times as many records as the other
+ * partitions do on average.
+ */
 const hotFactor = 4
 
 /** A partition is never hot if it receives fewer records than this in the observation window. */
@@ -107,8 +111,8 @@ export function hotPartition<P extends Sampled>(ofTopic: readonly P[]): P | unde
   const [top, ...others] = ofTopic.toSorted((a, b) => produced(b) - produced(a))
   if (top === undefined || others.length === 0 || produced(top) < minHotRecords) return undefined
   if (produced(top) * others.length < hotFactor * sum(others, produced)) return undefined
-  // Require growth in several samples: a single large batch also goes to one partition, but does
-  // not make that partition hot.
+  // Require the partition to grow in several samples. A single large batch also goes to just one
+  // partition, but should not mark that partition as hot.
   const growths = changes(top.samples, (before, after) => after.high > before.high)
   return growths >= Math.max(3, (top.samples.length - 1) / 2) ? top : undefined
 }

@@ -73,13 +73,14 @@ export function unassignedLag(observed: Observations): Finding | undefined {
 
 export function rebalanceLoop(observed: Observations): Finding | undefined {
   const { group, windowMs, partitions } = observed
-  // The members of a share group keep working while others join and leave.
+  // Skip share groups, because their members keep working while others join and leave.
   if (group === undefined || group.type === 'share') return undefined
   const { samples } = group
   const departures = changes(samples, (before, after) => departed(before, after).length > 0)
   const rebalances = changes(samples, startsRebalance)
   const arrivals = changes(samples, (before, after) => departed(after, before).length > 0)
-  // If members only join or only leave, the deployment is being scaled, which is not a loop.
+  // If members only join or only leave, the application is being scaled up or down, which is not a
+  // rebalance loop.
   const isChurning = Math.min(departures, arrivals) >= 2 || departures + arrivals === 0
   if (rebalances < minLoopRebalances || !isChurning) return undefined
   const left = samples.flatMap((after, i) => departed(samples[i - 1] ?? after, after))
@@ -90,8 +91,10 @@ export function rebalanceLoop(observed: Observations): Finding | undefined {
     summary: `${capitalized(subjectText(observed))} keeps rebalancing: at least ${rebalances} times in ${durationText(windowMs)}.`,
     evidence: [
       left.length > 0
-        ? `${counted(left.length, 'member')} left: ${listed([...new Set(left.map(memberText))])}.`
-        : 'No member left, so members are rejoining or their subscriptions keep changing.',
+        ? `${counted(left.length, 'member')} left the group: ` +
+          `${listed([...new Set(left.map(memberText))])}.`
+        : 'No member left the group, so members are rejoining or their subscriptions ' +
+          'keep changing.',
       ...sentences(stuck, each => stuckText(each, observed)),
     ],
     nextStep:
@@ -129,7 +132,7 @@ export function isRebalancing({ state }: GroupSample): boolean {
 
 /**
  * Whether a rebalance started between two samples. This check misses short rebalances of classic
- * groups, because they do not report their generation.
+ * groups, because brokers do not report the generation of such a group.
  */
 function startsRebalance(before: GroupSample, after: GroupSample): boolean {
   if (before.epoch !== after.epoch || before.members.length !== after.members.length) return true

@@ -15,8 +15,8 @@ export interface Observations {
   /** The partitions for which at least two samples exist. */
   readonly partitions: readonly ObservedPartition[]
   /**
-   * Also includes partitions that the group, queue or topic depends on, such as a partition of
-   * `__consumer_offsets`.
+   * The leader, replicas and ISR of each partition. Also includes partitions that the group, queue
+   * or topic depends on, such as a partition of `__consumer_offsets`.
    */
   readonly replicas: readonly ReplicaState[]
   readonly fullDisks: readonly FullDisk[]
@@ -62,9 +62,9 @@ export interface ObservedPartition extends TopicPartition {
   /** The average stored size of a record. */
   readonly bytesPerRecord?: number | undefined
   /**
-   * The first committed record at or after the group's position, if that position did not move.
-   * Null if only transaction markers and aborted records lie before the last stable offset;
-   * undefined if the record was not read.
+   * The first committed record at or after the group's position; read only if that position did not
+   * move during the observation. Null if there are only transaction markers and aborted records
+   * between the position and the last stable offset; undefined if the record was not read.
    */
   readonly nextRecord?: { readonly offset: number; readonly timestamp: number } | null | undefined
   /** The open transaction that blocks the last stable offset, if that transaction was looked up. */
@@ -87,8 +87,8 @@ export interface Progress {
   readonly position: number
   readonly lag: number
   /**
-   * A progress counter that grows with each finished record: the offset up to which the group may
-   * read, minus the lag.
+   * A counter that grows with each record that the group finishes processing. It is calculated as
+   * the offset up to which the group may read, minus the lag.
    */
   readonly finished: number
   /** The states of a share group's unfinished records, which only Klamm reports. */
@@ -104,8 +104,8 @@ export interface ShareRecords {
 export interface Transaction {
   readonly producerId: number
   /**
-   * The transaction as its coordinator describes it. Undefined if no transaction coordinator lists
-   * the producer id to the current user.
+   * The transaction as its coordinator describes it. Undefined if the producer id is not among the
+   * transactions that the coordinators list for the current user.
    */
   readonly coordinated?:
     | { readonly transactionalId: string; readonly startMs: number; readonly timeoutMs: number }
@@ -148,7 +148,7 @@ export interface Quota {
 export interface ObservedQueue {
   readonly limiter: { readonly max: number; readonly duration: number } | undefined
   readonly isOrdered: boolean
-  /** The dead letters that were neither redriven nor removed. */
+  /** The number of dead letters that have been neither redriven (requeued) nor removed. */
   readonly dead: number | undefined
   /**
    * The number of dead letters written during the observation window. `lastDead` is the most recent

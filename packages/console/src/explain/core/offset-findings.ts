@@ -36,11 +36,14 @@ export function offsetOutOfRange(observed: Observations): Finding | undefined {
     summary:
       below.length > 0
         ? `${subject} has committed offsets below the log start offset: ` +
-          `up to ${counted(sum(below, deletedUnread), 'record')} ` +
-          'that it had not committed no longer exist.'
+          `it may have missed up to ${counted(sum(below, deletedUnread), 'record')} ` +
+          'that the log no longer contains.'
         : `${subject} has committed offsets beyond the end of the log, which was probably truncated or re-created.`,
     evidence: sentences(found, rangeText),
-    nextStep: below.length > 0 ? `${reset} Raise \`retention.ms\` to prevent a repeat.` : reset,
+    nextStep:
+      below.length > 0
+        ? `${reset} Raise \`retention.ms\` to keep this from happening again.`
+        : reset,
   }
 }
 
@@ -79,9 +82,9 @@ function deletedUnread({ samples }: ObservedPartition): number {
 }
 
 /**
- * Whether the group's position is beyond the end of the log. Every position is compared with the
- * last sample's end offset: a sample reads the end offset first and the position later, so a valid
- * position can exceed the end offset of its own sample.
+ * Whether the group's position is beyond the end of the log. The position in every sample is
+ * compared with the end offset in the last sample. The reason is that each sample reads the end
+ * offset before the position, so a valid position can exceed the end offset in the same sample.
  */
 function isBeyondEnd({ samples }: ObservedPartition): boolean {
   const { high } = last(samples)

@@ -35,7 +35,10 @@ import {
  */
 const overdueMs = 60_000
 
-/** Reports a partition that is stuck although its member keeps up with other partitions. */
+/**
+ * Reports a partition that is stuck although the member that it is assigned to keeps up with its
+ * other partitions.
+ */
 export function failingRecord(observed: Observations): Finding | undefined {
   const found = byMember(observed).flatMap(own => (keepsUp(own) ? own.filter(isStuck) : []))
   if (found.length === 0) return undefined
@@ -48,7 +51,9 @@ export function failingRecord(observed: Observations): Finding | undefined {
       ...sentences(found, each => stuckText(each, observed)),
       'Meanwhile the same member kept up with its other partitions.',
     ],
-    nextStep: `Look for the error in the log of ${memberText(first(stuck.members))}; a handler that hangs and a paused partition have the same effect. ${showRecord(stuck)}`,
+    nextStep:
+      `Look for the error in the log of ${memberText(first(stuck.members))}. If there is none, ` +
+      `check whether a handler hangs or the partition is paused. ${showRecord(stuck)}`,
   }
 }
 
@@ -77,8 +82,8 @@ export function stalledMember(observed: Observations): Finding | undefined {
 }
 
 /**
- * Reports whether a group is catching up or falling behind, if it makes progress but some records
- * waited for the whole observation window.
+ * Reports whether a group is catching up or falling behind. This finding applies only if the group
+ * makes progress, but some records waited for the whole observation window.
  */
 export function lagTrend(observed: Observations): Finding | undefined {
   const { partitions, windowMs } = observed
@@ -140,7 +145,11 @@ function addCapacity({ kind, group, queue, partitions }: Observations): string {
   if (group?.type === 'share' || members < partitions.length) {
     return 'Add consumers, or make the handler faster.'
   }
-  return `Make the handler faster, or add partitions and consumers: the group has ${counted(members, 'member')} for ${counted(partitions.length, 'partition')}, so more consumers would be idle.`
+  return (
+    'Make the handler faster, or add partitions and consumers: the group has ' +
+    `${counted(members, 'member')} for ${counted(partitions.length, 'partition')}, ` +
+    'so unless you add partitions, more consumers would be idle.'
+  )
 }
 
 function byMember({ partitions }: Observations): ObservedPartition[][] {

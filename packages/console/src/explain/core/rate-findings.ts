@@ -26,9 +26,9 @@ import {
 } from './text.ts'
 
 /**
- * Unless records with keys were sampled, a partition is reported as hot only if it received at
- * least this many records. A sticky partitioner may send that many small keyless records to one
- * partition.
+ * If no record keys were found by sampling, a partition is reported as hot only if it received at
+ * least this many records. Below this number, the skew may just be a sticky partitioner sending a
+ * run of small keyless records to one partition.
  */
 const minKeylessRecords = 10_000
 
@@ -64,7 +64,9 @@ export function hotPartitions(observed: Observations): Finding | undefined {
       ...(kind === 'topic' ? [] : [lags]),
     ],
     nextStep:
-      "Spread the records with a key that has more values, or check the producers' partitioner. Only one member of a consumer group reads a partition, so more consumers do not help.",
+      'Use a record key with more distinct values to spread the records, or check the ' +
+      "producers' partitioner. Only one member of a consumer group reads a partition, so more " +
+      'consumers do not help.',
   }
 }
 
@@ -121,7 +123,9 @@ export function quotaReached(observed: Observations): Finding | undefined {
   }
 }
 
-/** Names the quotas that apply to the members of stalled partitions. */
+/**
+ * Returns a sentence for each quota that applies to the group members whose partitions are stalled.
+ */
 export function quotaNotes(
   observed: Observations,
   stalled: readonly ObservedPartition[],
