@@ -1,6 +1,6 @@
-// Explains a group, queue or topic: observes it through the Kafka protocol for a short time, and
-// passes the observations to `diagnose`. This code changes nothing in the cluster, and uses only
-// the clock of the client's `Env`.
+// Explains why a group, queue or topic is stuck: observes it through the Kafka protocol for a short
+// time, and passes the observations to `diagnose`. This code changes nothing in the cluster, and
+// uses only the clock of the client's `Env`.
 
 import { KafkaError } from '@klamm/client'
 import type { ClientCore, QueueInspector } from '@klamm/client/internal'

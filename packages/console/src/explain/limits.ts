@@ -35,8 +35,8 @@ export const maxCountedPartitions = 500
 export const maxProbedPartitions = 20
 
 /**
- * The maximum number of fetches to find the next record after transaction markers and aborted
- * records.
+ * The maximum number of fetches that `probe` makes to skip transaction markers and aborted records
+ * while it looks for a group's next record.
  */
 export const maxProbeFetches = 3
 

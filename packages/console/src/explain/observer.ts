@@ -29,7 +29,10 @@ export class Observer {
     if (!this.#unchecked.has(what)) this.#unchecked.set(what, { what, reason, isEssential })
   }
 
-  /** Resolves with undefined, and records why, if the cluster refuses or fails the check. */
+  /**
+   * Runs a check. If `work` fails with a KafkaError, records that the check could not be run, and
+   * resolves with undefined.
+   */
   async check<T>(
     what: string,
     work: () => Promise<T>,

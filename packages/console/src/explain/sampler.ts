@@ -130,8 +130,8 @@ async function readProgress(
   const byPartition = new Map(positions.map(each => [keyOf(each), each]))
   return (at, { logStart, high }) => {
     const { offset = -1, shareLag } = byPartition.get(keyOf(at)) ?? {}
-    // If there is no offset yet, a queue starts at the log start offset, whereas the position of
-    // any other group is unknown.
+    // If the group has no offset yet, its position is unknown. The exception is a queue's share
+    // group, which starts at the log start offset.
     if (offset < 0 && subject.queue === undefined) return undefined
     const position = offset < 0 ? logStart : offset
     const lag = shareLag ?? Math.max(0, high - Math.max(position, logStart))

@@ -22,7 +22,7 @@ export async function describeAnyGroups(
 ): Promise<Map<string, Outcome<string, AnyGroup>>> {
   const many = { ...options, failures: 'return' } as const
   const found = new Map<string, Outcome<string, AnyGroup>>()
-  // Older brokers report a group that does not exist with the state Dead.
+  // Older brokers report the state `Dead` for a group that does not exist.
   const exists = ({ value, error }: Outcome<string, { readonly state: string }>): boolean =>
     error === undefined ? value.state !== 'Dead' : !absent.includes(error.code)
   for (const result of await admin.describeGroups(groupIds, many)) {

@@ -3,7 +3,9 @@
 
 import type { ClientCore } from '@klamm/client/internal'
 
-/** The call timeout in ms, long enough for a new leader to take over. */
+/**
+ * The timeout of one client call, in ms. It is long enough for a new partition leader to take over.
+ */
 const timeoutMs = 5_000
 
 /** The result shares the connections of `core`: do not close it. */

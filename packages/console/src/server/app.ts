@@ -1,4 +1,4 @@
-// The HTTP application: the order of the checks that every request passes, and the routes.
+// The HTTP application: the middleware that checks every request, in order, and the routes.
 
 import { Buffer } from 'node:buffer'
 import { setMaxListeners } from 'node:events'

@@ -1,5 +1,6 @@
-// The console as a request handler. Its code and the client are loaded by the first request, so a
-// console that is not visited costs no start-up time, no connections and no timers.
+// The console as a request handler. The rest of the console's code and the Kafka client are loaded
+// on the first request, so a console that is never visited costs no start-up time, no connections
+// and no timers.
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { App } from './app.ts'

@@ -18,7 +18,10 @@ export interface CallOptions {
 
 /** The clients and caches of one user. They close when the user has been idle for 15 minutes. */
 export interface UserContext {
-  /** Connects as the user. The caller closes the clients that it creates. */
+  /**
+   * A `Kafka` instance that connects as the user. The caller must close any client that it creates
+   * from this instance.
+   */
   readonly kafka: Kafka
   /** Shared by the user's requests: do not close it. */
   readonly admin: Admin

@@ -38,7 +38,7 @@ export function failureOf(thrown: unknown): Failure {
   if (thrown instanceof ApiError) return failure(statuses[thrown.code], thrown.code, thrown.message)
   if (thrown instanceof ConfigError) return failure(409, 'CONFLICT', thrown.message)
   if (KafkaError.is(thrown)) return failure(kafkaStatus(thrown), thrown.code, thrown.message)
-  return failure(500, 'INTERNAL', 'the console failed unexpectedly; its log output has the error')
+  return failure(500, 'INTERNAL', 'the console failed unexpectedly; see its log for the error')
 }
 
 /** Whether ACLs denied the call. */

@@ -1,4 +1,5 @@
-// Reads and validates the query and the body of a request. Invalid input is an INVALID_REQUEST.
+// Reads and validates the query and the body of a request. Invalid input is rejected with the error
+// code INVALID_REQUEST.
 
 import { Buffer } from 'node:buffer'
 import type { Context } from 'hono'
@@ -35,11 +36,12 @@ export async function bodyOf<S extends z.ZodType>(
   const what = 'the request body'
   const chunks: Uint8Array[] = []
   let bytes = 0
-  // Cancelling the stream would close the connection before the error is sent.
+  // Use `preventCancel`, because cancelling the stream of an oversized body would close the
+  // connection before the error response is sent.
   for await (const chunk of c.req.raw.body?.values({ preventCancel: true }) ?? []) {
     bytes += chunk.length
     if (bytes > maxBytes) {
-      throw new ApiError('BODY_TOO_LARGE', `${what} must have at most ${maxBytes} bytes`)
+      throw new ApiError('BODY_TOO_LARGE', `${what} must be at most ${maxBytes} bytes`)
     }
     chunks.push(chunk)
   }

@@ -7,7 +7,8 @@ export const callTimeoutMs = 10_000
 export const optionalTimeoutMs = 2_000
 
 /**
- * Maximum request body size. It easily fits a hex-encoded record of Kafka's default maximum size.
+ * The maximum size of a request body. It is more than enough for a hex-encoded record of Kafka's
+ * default maximum size.
  */
 export const maxBodyBytes = 4 * 1024 * 1024
 
@@ -17,7 +18,10 @@ export const maxLoginBytes = 16 * 1024
 /** A user's connections and caches are released after this many ms without a request. */
 export const idleMs = 15 * 60_000
 
-/** A login ends after this many ms, so that a forgotten browser does not keep its access. */
+/**
+ * A login session expires after this many ms, so that a browser that was left logged in does not
+ * keep its access.
+ */
 export const loginMs = 12 * 3_600_000
 
 /**
@@ -50,7 +54,7 @@ export const maxSearches = 8
 
 /**
  * A live tail ends after this many ms, or after scanning `tailBytes`, so that a forgotten browser
- * tab does not keep loading the brokers.
+ * tab does not keep putting load on the brokers.
  */
 export const tailMs = 10 * 60_000
 export const tailBytes = 1024 * 1024 * 1024

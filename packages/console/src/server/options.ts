@@ -13,9 +13,10 @@ export interface ConsoleOptions {
   /** A client for any Kafka cluster. If `login` is set, pass the client's options instead. */
   readonly kafka?: Kafka | KafkaOptions | undefined
   /**
-   * With `kafka`, the SASL mechanism with which users log in under their own names. A `cluster`
-   * with users requires a login by default. Set `false` to disable the login: every visitor then
-   * gets the access of the process that started the cluster, which bypasses ACLs.
+   * When the `kafka` option is used: the SASL mechanism with which users log in under their own
+   * names. When the `cluster` option is used and the cluster has users, a login is required by
+   * default. Set `false` to disable the login: every visitor then gets the access of the process
+   * that started the cluster, which bypasses ACLs.
    */
   readonly login?: PasswordSasl['mechanism'] | false | undefined
   /**
@@ -34,7 +35,10 @@ export interface ConsoleOptions {
    * Include the port if a proxy changes the Host header and the port is not the default.
    */
   readonly allowedHosts?: readonly string[] | undefined
-  /** With `kafka`, the `/metrics` URLs of a Klamm cluster, for the charts. */
+  /**
+   * When the `kafka` option is used: the `/metrics` URLs of a Klamm cluster, from which the charts
+   * get their data.
+   */
   readonly metricsUrls?: readonly string[] | undefined
   /** The bearer token that `metricsUrls` require. */
   readonly metricsToken?: string | undefined
@@ -69,7 +73,7 @@ const names: readonly string[] = [
 
 const mechanisms: readonly unknown[] = ['plain', 'scram-sha-256', 'scram-sha-512']
 
-/** Throws ConfigError. */
+/** Validates the options and fills in defaults. Throws ConfigError if an option is invalid. */
 export function settingsOf(options: ConsoleOptions): Settings {
   const { cluster, kafka, token = randomBytes(24).toString('base64url'), basePath } = options
   checkNamesAndFlags(options)

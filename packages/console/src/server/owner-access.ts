@@ -16,7 +16,8 @@ const refreshWaitMs = 300
 
 /**
  * Returns a function that throws FORBIDDEN if the cluster enforces ACLs. While no broker responds,
- * the previous result is used, so that a visitor can restart the brokers they killed.
+ * the result of the previous check is used, so that a visitor who killed all brokers through fault
+ * injection can still restart them.
  */
 export function ownerAccessCheck(): (owner: UserContext) => Promise<void> {
   let isEnforced: boolean | undefined

@@ -21,8 +21,9 @@ const lastKnown = (): { permissions: Permissions } => ({
 })
 
 /**
- * While no broker responds, returns the last known permissions, so that a user can restart the
- * brokers they killed.
+ * Returns the user's permissions on the cluster. While no broker responds, returns the last known
+ * permissions, so that a user who killed all brokers through fault injection can still restart
+ * them.
  */
 export function permissionsOf(user: UserContext): Promise<Permissions> {
   const known = user.state(lastKnown)

@@ -15,7 +15,10 @@ import { User } from './user.ts'
 
 /** A request's path, split at the point where the console is mounted in the host application. */
 export interface Mount {
-  /** Without a trailing slash; empty at the root. */
+  /**
+   * The path at which the console is mounted, without a trailing slash; empty if it is mounted at
+   * the root.
+   */
   readonly basePath: string
   readonly fullPath: string
   /** The part of the path after `basePath`. */
@@ -67,7 +70,10 @@ export class Sessions {
     return true
   }
 
-  /** Undefined if a login is required and the request has none. Does not check the token. */
+  /**
+   * Returns the request's user, or undefined if a login is required and the request has no login
+   * session. Does not check the token.
+   */
   userOf(c: MountedContext): User | undefined {
     if (this.#shared !== undefined) return this.#shared
     const key = keyOf(cookieOf(c, 'login'))

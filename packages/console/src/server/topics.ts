@@ -13,7 +13,7 @@ export interface TopicPartition {
   readonly leaderId: number
 }
 
-/** The topic's current metadata. Throws NOT_FOUND. */
+/** Returns the topic's current metadata. Throws NOT_FOUND if the topic does not exist. */
 export async function topicOf({ core, call }: RequestContext, name: string): Promise<TopicInfo> {
   checkTopicName(name)
   const [topic] = await core.metadata.topics([name], call)

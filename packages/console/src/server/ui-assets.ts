@@ -24,7 +24,10 @@ const types: Readonly<Record<string, string>> = {
 
 let loaded: Promise<ReadonlyMap<string, Asset>> | undefined
 
-/** The assets by file name. They are loaded once per process; a failed attempt is not kept. */
+/**
+ * Returns the assets by file name. They are loaded once per process; a failed load is not cached,
+ * so the next call tries again.
+ */
 export function loadAssets(): Promise<ReadonlyMap<string, Asset>> {
   loaded ??= readFiles().then(
     files => new Map([...files].map(([name, text]) => [name, assetOf(name, text)])),

@@ -6,7 +6,7 @@ import { useStore } from '../lib/store.ts'
 import { Icon, type IconName } from './icon.tsx'
 
 interface ButtonProps {
-  /** Any of `primary`, `danger`, `destructive`, `quiet` and `compact`. */
+  /** The button's style: any of `primary`, `danger`, `destructive`, `quiet` and `compact`. */
   look?: string
   icon?: IconName
   /** The accessible name, for a button whose content does not describe it. */

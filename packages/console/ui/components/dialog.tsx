@@ -39,7 +39,10 @@ interface DialogProps {
   isDestructive?: boolean
   isWide?: boolean
   canSubmit?: boolean
-  /** Resolves with the text of a toast, if any. If it rejects, the dialog shows the error. */
+  /**
+   * Called when the form is submitted. Resolves with the text to show in a toast, if any. If the
+   * promise rejects, the dialog shows the error.
+   */
   onSubmit: (form: FormData) => Promise<string | typeof stayOpen> | undefined
   onInput?: () => void
   children: ComponentChildren

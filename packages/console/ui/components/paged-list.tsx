@@ -58,7 +58,7 @@ export function NoMatches() {
   return <Empty title="No matches">Check the spelling, or clear the search.</Empty>
 }
 
-/** Edits the `search` parameter. The key `/` moves the focus here. */
+/** A text box that edits the URL's `search` parameter. Pressing `/` moves the focus to it. */
 export function SearchBox({ label }: { label: string }) {
   const search = useRoute().query.get('search') ?? ''
   const input = useRef<HTMLInputElement>(null)

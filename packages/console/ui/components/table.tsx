@@ -10,7 +10,7 @@ export interface Column<T> {
   readonly title: string
   /** The cell's CSS class, such as `number`, `fill` or `actions`. */
   readonly look?: string
-  /** The server's sort key. */
+  /** The value of the `sort` parameter that makes the server sort by this column. */
   readonly sort?: string
   readonly cell: (row: T) => ComponentChildren
 }

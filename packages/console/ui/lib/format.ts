@@ -8,7 +8,10 @@ const whole = new Intl.NumberFormat('en-US')
 const short = new Intl.NumberFormat('en-US', { notation: 'compact', maximumSignificantDigits: 3 })
 const threeDigits = new Intl.NumberFormat('en-US', { maximumSignificantDigits: 3 })
 
-/** Formats an integer. The API sends 64-bit numbers as decimal strings, which stay exact here. */
+/**
+ * Formats an integer. The API sends 64-bit numbers as decimal strings, which are formatted without
+ * losing precision.
+ */
 export function count(value: Maybe<number | string>): string {
   if (value === null || value === undefined) return dash
   return whole.format(typeof value === 'string' ? BigInt(value) : value)

@@ -31,8 +31,9 @@ export function checkVersion(cluster: ClusterRecord, given: string): void {
 }
 
 /**
- * Validates the provisioning spec that a request produces. The provisioner applies the spec only
- * after the response has been sent, when an error can no longer be returned to the caller.
+ * Validates the provisioning spec that a request produces. This must happen while the request is
+ * handled, because the provisioner applies the spec only after the response has been sent, when an
+ * error can no longer be returned to the caller.
  */
 export function checkSpec({ specOf }: Services, state: State, cluster: ClusterRecord): void {
   try {

@@ -14,7 +14,7 @@ export interface Page<T> {
 
 /**
  * Sorts `all` by `keyOf`, which must return a unique key for each item, and returns the page that
- * `query` requests. Throws ApiError.
+ * `query` requests. Throws ApiError if `maxResults` or `nextToken` is invalid.
  */
 export function pageOf<T>(
   all: readonly T[],

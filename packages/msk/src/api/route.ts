@@ -29,7 +29,10 @@ export interface RequestContext extends Services {
   readonly body: object
 }
 
-/** Returns the JSON body of the response, or undefined for 204. Throws ApiError. */
+/**
+ * Returns the JSON body of the response, or undefined for a response with status 204 (No Content).
+ * Throws ApiError to send an error response.
+ */
 export type Handler = (call: RequestContext) => object | undefined | Promise<object | undefined>
 
 /**

@@ -26,7 +26,7 @@ export function offlinePartitions(observed: Observations): Finding | undefined {
       each =>
         `${partitionText(each)} is offline; its replicas are on ${brokersText(each.replicas)}.`,
     ),
-    nextStep: `Check ${brokers} with \`klamm cluster health\`, and start any that is stopped.`,
+    nextStep: `Check ${brokers} with \`klamm cluster health\`, and start any stopped broker.`,
   }
 }
 
@@ -105,5 +105,8 @@ function outOfSync({ isr, replicas }: ReplicaState): number[] {
 }
 
 function restoreReplicas(states: readonly ReplicaState[]): string {
-  return `Check ${brokersText(states.flatMap(outOfSync))} with \`klamm cluster health\`: start any that is stopped, and let it catch up.`
+  return (
+    `Check ${brokersText(states.flatMap(outOfSync))} with \`klamm cluster health\`: ` +
+    'start any stopped broker, and let it catch up.'
+  )
 }

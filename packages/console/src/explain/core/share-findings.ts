@@ -25,7 +25,10 @@ import {
   subjectText,
 } from './text.ts'
 
-/** A delayed job is overdue this long after its due time. The margin allows for clock skew. */
+/**
+ * A delayed job counts as overdue once this much time has passed since it was due. The margin
+ * allows for clock skew.
+ */
 const overdueMs = 60_000
 
 export function failingJobs(observed: Observations): Finding | undefined {
@@ -58,7 +61,7 @@ export function failingJobs(observed: Observations): Finding | undefined {
       ...sentences(
         postponed,
         ({ id, attemptsMade }) =>
-          `Job ${id} waits for a retry after ${counted(attemptsMade, 'failed attempt')}.`,
+          `Job ${id} is waiting for a retry after ${counted(attemptsMade, 'failed attempt')}.`,
       ),
       ...(order
         ? ['The queue is ordered, so a failing job holds up all later jobs with its key.']
@@ -91,7 +94,10 @@ export function rateLimit(observed: Observations): Finding | undefined {
   }
 }
 
-/** Reports a share group that finishes nothing although records wait and members are connected. */
+/**
+ * Reports a share group that finishes processing no records, although records are waiting and
+ * members are connected.
+ */
 export function stalledShareGroup(observed: Observations): Finding | undefined {
   const { partitions, windowMs, kind } = observed
   const waiting = partitions.filter(each => isStuck(each) && backlogOf(each) > 0)

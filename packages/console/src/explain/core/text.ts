@@ -69,8 +69,8 @@ export function brokersText(ids: readonly number[]): string {
 }
 
 /**
- * Quotes a name for a shell. Any Kafka client can choose such a name, and users paste the suggested
- * commands that contain it into their shell.
+ * Quotes a name for use in a shell command. Quoting is essential, because any Kafka client can
+ * choose the name, and users paste the suggested commands into their shell.
  */
 export function shellWord(name: string): string {
   return /^\w[\w.:@/-]*$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`

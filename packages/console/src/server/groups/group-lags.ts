@@ -34,7 +34,10 @@ export interface ListedGroup {
   readonly topics: ReadonlySet<string>
 }
 
-/** A group that cannot be read gets an `error`, so that it does not fail the whole list. */
+/**
+ * If a group cannot be read, its summary has an `error` field, so that one group does not fail the
+ * whole list.
+ */
 export async function summarize(
   admin: Admin,
   groups: readonly GroupOverview[],

@@ -1,4 +1,5 @@
-// Streams a live tail as server-sent events. Sends each event only when the browser is ready.
+// Streams a live tail as server-sent events. Applies backpressure: each event is sent only when the
+// browser is ready to receive it.
 
 import { Buffer } from 'node:buffer'
 import type { UnderlyingSource } from 'node:stream/web'

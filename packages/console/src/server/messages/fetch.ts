@@ -36,7 +36,7 @@ const responseBytes = 4 * 1024 * 1024
 /** The fetch timeout, including retries. It is long enough for a leader election. */
 const timeoutMs = 5_000
 
-/** The last version that addresses topics by name. */
+/** The last Fetch version that identifies topics by name rather than by id. */
 const maxVersion = 12
 
 export function fetcherOf({ core, call }: RequestContext, isCommitted: boolean): FetchAll {

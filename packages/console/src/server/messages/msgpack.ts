@@ -13,7 +13,10 @@ import { Unpackr } from 'msgpackr'
  */
 const safeExtensions = [-1, 0]
 
-/** Binary data becomes hex, and an integer beyond 2^53 a string. Throws if the input is invalid. */
+/**
+ * Converts MessagePack to JSON text. Binary data is converted to hex, and an integer beyond 2^53 to
+ * a string. Throws if the input is invalid.
+ */
 export function msgpackAsJson(bytes: Buffer): string | undefined {
   for (let at = 0; at < bytes.length; ) at = skipToken(bytes, at)
   // Pass a copy: msgpackr attaches a view to its input buffer and returns views of that buffer.
@@ -34,12 +37,16 @@ function skipToken(bytes: Buffer, at: number): number {
   const type = bytes.readUInt8(at)
   const next = at + 1
   const isIn = (first: number, last: number): boolean => type >= first && type <= last
-  /** Returns 1, 2, 4, … for the consecutive type codes that start at `first`. */
+  /**
+   * Returns the size in bytes that `type` encodes: 1 if it equals `first`, 2 for the next type
+   * code, then 4, and so on.
+   */
   const sizeFrom = (first: number): number => 1 << (type - first)
   const afterData = (size: number): number => next + size + bytes.readUIntBE(next, size)
   const checkExtension = (position: number): void => {
     const extension = bytes.readInt8(position)
-    if (!safeExtensions.includes(extension)) throw new RangeError(`unsafe extension ${extension}`)
+    if (!safeExtensions.includes(extension))
+      throw new RangeError(`unsafe MessagePack extension type ${extension}`)
   }
   if (isIn(0xa0, 0xbf)) return next + type - 0xa0
   if (type <= 0xc3 || type >= 0xe0) return next

@@ -37,8 +37,8 @@ const maxFetchBytes = 1024 * 1024
 const objectBytes = 32
 
 /**
- * Maximum number of headers decoded per batch. A header can be as small as two bytes, so a
- * compressed batch can contain 30 million headers.
+ * The maximum number of headers that are decoded per batch. A limit is needed because a header can
+ * be as small as two bytes, so a compressed batch can contain 30 million headers.
  */
 const maxHeaders = 500_000
 
@@ -56,7 +56,8 @@ export class PartitionScan {
   /** The matching records of the current batch. The last element is returned next. */
   #matches: StoredRecord[] = []
   /**
-   * The offset to move to once `#matches` is empty; undefined if the batch may have more matches.
+   * The offset at which the scan continues once `#matches` is empty. Undefined if the current batch
+   * may contain more matches than `#matches` holds.
    */
   #afterMatches: number | undefined
   /** The first offset of the range that is being fetched when reading backwards. */
@@ -165,7 +166,10 @@ export class PartitionScan {
     else this.skipTo(offset)
   }
 
-  /** Returns the first `limit` matches or, when reading backwards, at least the last `limit`. */
+  /**
+   * Returns the first `limit` matching records of the batch. When reading backwards, returns the
+   * last `limit` matching records instead, and possibly some earlier ones.
+   */
   #matchesIn({ bytes, header }: FetchedBatch): StoredRecord[] {
     const { isBackwards, limit, isMatch, scanned, warn } = this.#options
     let found: StoredRecord[] = []

@@ -12,7 +12,7 @@ import { msgpackAsJson } from './msgpack.ts'
  */
 export const maxParsedBytes = 4 * 1024 * 1024
 
-/** A record key or value, parsed lazily and at most once however many filters read it. */
+/** A record key or value. It is parsed lazily, and only once even if several filters read it. */
 export class Decoded {
   readonly bytes: Buffer
   readonly #requested: Format | 'auto'
@@ -23,7 +23,7 @@ export class Decoded {
     this.#requested = format
   }
 
-  /** The text in which filters search. Unlike `payload`, it needs no JSON parsing. */
+  /** The text that filters search. Unlike `payload`, this getter does not parse JSON. */
   get searchText(): string {
     const isText = this.#requested !== 'hex' && this.#requested !== 'msgpack' && isUtf8(this.bytes)
     if (isText) return this.bytes.toString()
@@ -77,7 +77,8 @@ function decode(bytes: Buffer, format: Format | 'auto') {
     if (data !== undefined) return { format: 'json', text, data } as const
     if (!isAuto || !binary.test(text)) return { format: 'text', text } as const
   }
-  // Nearly every single byte is valid msgpack, so `auto` detects only msgpack maps and arrays.
+  // Almost any one byte is a valid msgpack value by itself, so to avoid false positives `auto`
+  // detects only msgpack maps and arrays.
   const first = bytes[0] ?? 0
   const isContainer = (first >= 0x80 && first <= 0x9f) || (first >= 0xdc && first <= 0xdf)
   if (canParse && (format === 'msgpack' || (isAuto && isContainer))) {

@@ -21,8 +21,8 @@ export interface PageQuery extends RangeQuery, View {
 }
 
 /**
- * The state needed to continue a search. It has an offset for every partition, which is too long
- * for a URL, so it is stored on the server.
+ * The state needed to continue a search. It contains an offset for every partition, which makes it
+ * too long for a URL, so it is stored on the server.
  */
 interface Cursor {
   /** Identifies the search: topic name, topic id and the `from` parameter. */
@@ -81,7 +81,10 @@ export async function readPage(
   return { items, stoppedBy, cursor, scanned, warnings }
 }
 
-/** Reads one record, even if its transaction is open or aborted. Throws NOT_FOUND. */
+/**
+ * Reads one record, even if its transaction is open or aborted. Throws NOT_FOUND if the record does
+ * not exist or cannot be read.
+ */
 export async function readRecord(
   context: RequestContext,
   name: string,
@@ -168,7 +171,10 @@ function searchOf(
   }
 }
 
-/** Starts with small fetches, because most searches have no filter and need only a few records. */
+/**
+ * Builds the initial scan state of each non-empty range. Scans start with small fetches, because
+ * most searches have no filter and need only a few records.
+ */
 function remaindersOf(all: readonly Range[], limit: number): Remainder[] {
   const ranges = all.filter(({ start, end }) => start < end)
   const window = Math.ceil(limit / ranges.length)

@@ -127,8 +127,8 @@ async function refill(
 }
 
 /**
- * Rethrows `error` unless it affects only one partition. Such an error is not thrown, so that the
- * other partitions can still be read.
+ * Rethrows `error` unless it affects only one partition. An error in one partition is ignored, so
+ * that the other partitions can still be read.
  */
 export function rethrowUnlessPartitionError(error: KafkaError): void {
   if (isDenied(error) || error.code === 'UNKNOWN_TOPIC_OR_PARTITION') throw error

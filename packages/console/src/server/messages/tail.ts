@@ -1,6 +1,6 @@
-// The live tail. It fetches only after the browser has read the previous event, so a slow browser
-// costs one buffered event in the console and nothing in the brokers. Records that arrive faster
-// than they can be shown are skipped.
+// The live tail, which shows a topic's new records as they arrive. It fetches only after the
+// browser has read the previous event, so a slow browser costs one buffered event in the console
+// and nothing in the brokers. Records that arrive faster than they can be shown are skipped.
 
 import type { Clock } from '@klamm/base/env'
 import type { Message, TailEvents } from '../../api/messages.ts'
@@ -51,7 +51,8 @@ export async function* tailEvents(tail: Tail): AsyncGenerator<TailEvent, void> {
     await clock.sleep(waitMs, signal)
     const startMs = clock.monotonicMs()
     const ranges = (await tail.ranges()).flatMap(({ partition, start, end }) => {
-      // Tail an initially leaderless partition from its end, and a newly added one from its start.
+      // A partition has no position yet if it had no leader when the tail started, or if it was
+      // added later. In the first case, read from its end; in the second, from its start.
       const position = positions.get(partition) ?? (partition < tail.partitions ? end : start)
       positions.set(partition, end)
       if (position < end) skipped += Math.max(0, start - position)
@@ -63,7 +64,8 @@ export async function* tailEvents(tail: Tail): AsyncGenerator<TailEvent, void> {
     scanned.bytes += found.scanned.bytes
     skipped += found.leftOut
     for (const { start, end } of found.remainders) skipped += end - start
-    // Wait longer after a slow poll (many partitions), so polling takes at most half the time.
+    // Wait longer after a slow poll, for example of a topic with many partitions, so that no more
+    // than half of the time is spent polling.
     waitMs = Math.max(pollMs, Math.min(heartbeatMs, clock.monotonicMs() - startMs))
   }
   yield { name: 'end', data: { stoppedBy: 'bytes' } }

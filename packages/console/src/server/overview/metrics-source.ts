@@ -42,7 +42,9 @@ const wanted = new RegExp(
   'gm',
 )
 
-/** `scrape` returns Prometheus' text format, without the brokers that did not respond. */
+/**
+ * `scrape` returns the metrics in Prometheus' text format, omitting brokers that did not respond.
+ */
 export function metricsSource(scrape: () => Promise<string>, clock: Clock): Source {
   let last = { atMs: 0, brokers: new Set<string>(), counters: new Map<string, number>() }
   const sample = async (): Promise<Sample> => {

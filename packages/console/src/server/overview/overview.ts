@@ -120,7 +120,7 @@ function zonesOf({ brokers, topics, failure }: Survey): Zone[] {
   for (const [brokerId, count] of [...counts].sort(([a], [b]) => a - b)) {
     const found = brokers.find(each => each.brokerId === brokerId)
     const { rack = null, disk } = found ?? {}
-    // In-memory and elastic file systems report the largest possible size.
+    // In-memory and elastic file systems have no fixed size, and report the largest possible value.
     const hasSize = disk !== undefined && disk.totalBytes < Number.MAX_SAFE_INTEGER
     const broker: Broker = {
       brokerId,

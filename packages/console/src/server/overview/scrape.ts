@@ -28,7 +28,7 @@ export function scraperOf(settings: Settings, log: Logger): Scrape | undefined {
   }
 }
 
-/** A URL that fails is logged once and left out. */
+/** If a metrics URL cannot be read, the failure is logged once, and the result omits that URL. */
 function scrapeOf(settings: Settings, log: Logger): Scrape | undefined {
   const { cluster, metricsUrls = [], metricsToken } = settings
   if (cluster !== undefined) return () => cluster.metrics({ level: 'topic' })

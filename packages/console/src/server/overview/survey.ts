@@ -106,7 +106,8 @@ async function survey(user: UserContext): Promise<Survey> {
   ])
   const brokers = source.brokers.map((broker): SurveyedBroker => {
     const found = probes.find(({ brokerId }) => brokerId === broker.brokerId)
-    // A broker that has just joined was not probed, and counts as fenced until the next survey.
+    // A broker that joined after the first Metadata response was not contacted, so it counts as
+    // fenced until the cluster state is collected again.
     const isFenced = broker.isFenced || first.brokers.every(each => each.nodeId !== broker.brokerId)
     return { ...broker, isFenced, roundTripMs: found?.roundTripMs, disk: found?.disk }
   })
@@ -134,7 +135,7 @@ async function probe(user: UserContext, brokerId: number): Promise<Probe | undef
   const { core, clock } = user
   const options = { timeoutMs: optionalTimeoutMs }
   try {
-    // Connects first, so that the round trip does not include the connection's setup.
+    // Connect first, so that the measured round trip does not include setting up the connection.
     await core.brokers.versionFor(brokerId, DescribeCluster, options)
     const startMs = clock.monotonicMs()
     const body = {

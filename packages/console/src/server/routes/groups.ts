@@ -189,7 +189,8 @@ async function listGroups(c: Context<ConsoleEnv>): Promise<Page<GroupSummary>> {
     const rule = `${what} are limited to ${maxSortedGroups} groups`
     throw new ApiError('INVALID_REQUEST', `${rule}, got ${matching.length}; narrow the search`)
   }
-  // Only the full list is cached: a key for each search would keep many large results.
+  // Cache only the unfiltered list. Caching each search separately would keep many large results in
+  // memory.
   const load = (options: typeof call) => summarize(admin, matching, options)
   const listed = await (wanted === '' ? cached('group lags', 2_000, load) : load(call))
   const selected = listed.filter(({ topics }) => topic === undefined || topics.has(topic))

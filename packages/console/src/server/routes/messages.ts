@@ -95,7 +95,8 @@ export function messageRoutes(log: Logger) {
       const part = c.req.param('part') === 'key' ? 'key' : 'value'
       const bytes = record[part]
       if (bytes === null) throw new ApiError('NOT_FOUND', `the record has no ${part}`)
-      // Force a download, so that the bytes are never rendered. Topic names need no escaping.
+      // Force a download, so that the browser never renders the bytes. The topic name needs no
+      // escaping in the file name, because topic names contain only safe characters.
       return c.body(new Uint8Array(bytes), 200, {
         'content-type': 'application/octet-stream',
         'content-disposition': `attachment; filename="${topic}-${partition}-${offset}-${part}.bin"`,

@@ -27,7 +27,8 @@ export function overviewRoutes(settings: Settings, events: readonly ChartEvent[]
     .get('/overview', async c => c.json(overviewOf(await surveyOf(c.var.context))))
     .get('/series', async c => {
       const user = c.var.context
-      // Metrics cover all topics, so a user who logged in needs Describe on the cluster.
+      // The metrics cover all topics, so a logged-in user may see them only with Describe
+      // permission on the cluster.
       const isAllowed = settings.login === undefined || (await permissionsOf(user)).canDescribe
       const history = user.state((isAllowed && fromMetrics) || fromProtocol)
       return c.json(await history.series(isAllowed ? events : []))

@@ -86,7 +86,8 @@ export function Results({ topic, query, isFiltered }: ResultsProps) {
         <span role="status">
           {plural(total, 'message')}
           {total > items.length && `, of which the last ${count(items.length)} are shown`}
-          {isFiltered && ` in ${plural(scanned.records, 'record')} (${bytes(scanned.bytes)})`}
+          {isFiltered &&
+            `; searched ${plural(scanned.records, 'record')} (${bytes(scanned.bytes)})`}
           {isOverBudget &&
             `. The search stopped at its ${stoppedBy === 'time' ? 'time' : 'size'} limit.`}
         </span>
