@@ -1,4 +1,5 @@
-// The errors of the API. SDKs choose the exception class by name, and retry only 429 and 5xx.
+// The errors of the MSK API. The AWS SDKs choose the exception class by the error's name, and retry
+// only HTTP status 429 and 5xx.
 
 const statuses = {
   BadRequestException: 400,

@@ -24,7 +24,7 @@ export const maxBrokers = 30
 /** The maximum size of a volume, in GiB. MSK has the same limit. */
 export const maxVolumeGiB = 16_384
 
-/** Operations kept per cluster; older ones are dropped. */
+/** The maximum number of cluster operations stored per cluster. Older ones are dropped. */
 export const maxOperations = 100
 
 /** The maximum number of configurations per server, as on MSK. */

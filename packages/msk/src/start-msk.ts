@@ -32,7 +32,7 @@ import { newApp } from './server/app.ts'
 import { listen } from './server/listen.ts'
 
 export interface MskOptions {
-  /** The port of the API. Default: 0, a free port. */
+  /** The port that the API listens on. Default: 0, which picks a free port. */
   readonly port?: number | undefined
   /** The address of the API. Default: 127.0.0.1. A non-loopback address requires `keysFile`. */
   readonly host?: string | undefined
@@ -52,7 +52,7 @@ export interface MskOptions {
 }
 
 export interface MskServer extends AsyncDisposable {
-  /** The `endpoint` for AWS's clients, such as `http://127.0.0.1:9400`. */
+  /** The URL to pass to AWS SDK clients as `endpoint`, such as `http://127.0.0.1:9400`. */
   readonly endpoint: string
   /** The path of the CA certificate that Kafka clients must trust, in PEM. */
   readonly caFile: string
@@ -95,7 +95,7 @@ export function startMsk(options: MskOptions = {}): Promise<MskServer> {
   })
 }
 
-/** @internal `startMsk` with the caller's clock and provisioner. */
+/** @internal Like `startMsk`, but the caller supplies the clock and the provisioner. */
 export async function startMskWith(
   options: MskOptions,
   clock: Clock,

@@ -1,4 +1,4 @@
-// Conversions of Unix time in ms.
+// Converts Unix timestamps in milliseconds to dates and strings.
 
 export function dateOf(ms: number): Date {
   return new Date(ms)

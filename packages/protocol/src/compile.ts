@@ -273,8 +273,8 @@ class ArrayCodec implements Codec<readonly unknown[] | null> {
       throw new DecodeError(`invalid array length ${count}`, start)
     }
     const element = this.#element
-    // Count each element as at least one byte; otherwise a peer could declare any number of empty
-    // elements.
+    // Assume that each element takes at least one byte. Otherwise, for elements that are encoded in
+    // zero bytes, a peer could declare an arbitrarily large count and still pass this check.
     if (count * Math.max(element.minBytes, 1) > reader.remaining) {
       throw new DecodeError(
         `array of ${count} elements exceeds the remaining ${reader.remaining} bytes`,

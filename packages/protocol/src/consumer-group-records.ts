@@ -99,14 +99,14 @@ export const consumerGroupRecordTypes = {
       { tag: 0 },
     ),
     /**
-     * Klamm-specific. If the member runs in the same process as an embedded cluster, this id
-     * identifies the period from that cluster's start to its stop. Empty for other members.
+     * Klamm-specific. Set if the member runs in the same process as an embedded cluster, and empty
+     * otherwise. The id identifies one run of that cluster, from its start until it stops.
      */
     runId: string({ tag: ownTag }),
   }),
   targetMetadata: new RecordType('ConsumerGroupTargetAssignmentMetadata', 6, groupKey, {
     assignmentEpoch: int32(),
-    /** Ms since the Unix epoch; 0 when unknown. */
+    /** In milliseconds since the Unix epoch; 0 when unknown. */
     assignmentTimestamp: int64({ tag: 0 }),
   }),
   memberTarget: new RecordType('ConsumerGroupTargetAssignmentMember', 7, memberKey, {
@@ -131,7 +131,7 @@ export const consumerGroupRecordTypes = {
       topics: array(string()),
       /** The metadata offset at which Kafka resolved the regular expression. Klamm writes 0. */
       version: int64(),
-      /** Ms since the Unix epoch. */
+      /** In milliseconds since the Unix epoch. */
       timestamp: int64(),
     },
   ),

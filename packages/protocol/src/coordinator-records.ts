@@ -41,13 +41,16 @@ export const OffsetCommitValue = dataSchema({
     /** The leader epoch of the last record consumed; -1 when unknown. */
     leaderEpoch: int32({ since: 3, default: -1 }),
     metadata: string(),
-    /** Ms since the Unix epoch. */
+    /** In milliseconds since the Unix epoch. */
     commitTimestamp: int64(),
-    /** Ms since the Unix epoch; -1 to use the broker's offset retention. */
+    /** In milliseconds since the Unix epoch; -1 to use the broker's offset retention period. */
     expireTimestamp: int64({ since: 1, until: 1, default: -1 }),
     /** The zero uuid when unknown. */
     topicId: uuid({ since: 4, tag: 0 }),
-    /** Klamm-specific, ignored by Kafka's tools: stores `expireTimestamp` in v4, which lacks it. */
+    /**
+     * A Klamm-specific tagged field, which Kafka's tools ignore. It stores the expiry time in v4,
+     * which has no `expireTimestamp` field.
+     */
     taggedExpireTimestamp: int64({ since: 4, tag: firstKlammTag, default: -1 }),
   },
 })
@@ -60,8 +63,8 @@ export const GroupMetadataKey = dataSchema({
 })
 
 /**
- * v1 adds rebalanceTimeout (KIP-62), v2 currentStateTimestamp (KIP-211), v3 groupInstanceId
- * (KIP-345), v4 is flexible.
+ * v1 adds rebalanceTimeout (KIP-62), v2 adds currentStateTimestamp (KIP-211), v3 adds
+ * groupInstanceId (KIP-345), v4 is flexible.
  */
 export const GroupMetadataValue = dataSchema({
   name: 'GroupMetadataValue',
@@ -96,8 +99,8 @@ export const GroupMetadataValue = dataSchema({
        */
       protocols: array({ name: string(), metadata: bytes() }, { since: 4, tag: firstKlammTag }),
       /**
-       * Klamm-specific. If the member runs in the same process as an embedded cluster, this id
-       * identifies the period from that cluster's start to its stop. Empty for other members.
+       * Klamm-specific. Set if the member runs in the same process as an embedded cluster, and
+       * empty otherwise. The id identifies one run of that cluster, from its start until it stops.
        */
       runId: string({ since: 4, tag: firstKlammTag + 1 }),
     }),

@@ -12,9 +12,9 @@ import type { ApiSchema, RequestOf, ResponseOf } from './schema.ts'
 import { Writer } from './writer.ts'
 
 /**
- * Decodes the body of a request frame. Byte strings and records are views of the frame. Trailing
- * bytes are ignored, as in Kafka. Throws DecodeError if the body is malformed or its arrays exceed
- * `maxListedItems`.
+ * Decodes the body of a request frame. Byte strings and records in the result are not copied: they
+ * share the frame's memory. Trailing bytes are ignored, as in Kafka. Throws DecodeError if the body
+ * is malformed or its arrays exceed `maxListedItems`.
  */
 export function decodeRequest<S extends ApiSchema>(
   schema: S,
@@ -76,7 +76,7 @@ export function decodeResponse<S extends ApiSchema>(
 
 function isFlexibleVersion(schema: ApiSchema, version: number): boolean {
   const [first, last] = schema.versions
-  assert(version >= first && version <= last, 'the schema does not have this API version', () => {
+  assert(version >= first && version <= last, 'unsupported API version for this schema', () => {
     return `${schema.name} v${version}`
   })
   return version >= schema.flexibleSince
@@ -102,8 +102,9 @@ const smallChunkBytes = 4096
 const coalescingBufferBytes = 16 * 1024
 
 /**
- * The maximum number of bytes that `room()` allocates for a frame before its data arrives: enough
- * for one consumer fetch. The buffer grows beyond this only after that much has been received.
+ * The maximum number of bytes that `room()` allocates for a frame before the frame's data has
+ * arrived. This is enough for one consumer's Fetch response. A larger buffer is allocated only
+ * after this many bytes have actually been received.
  */
 const maxPreallocatedBytes = 32 * 1024 * 1024
 
@@ -125,14 +126,14 @@ export class FrameReader {
   /** The size of the next frame once its length prefix was read; -1 until then. */
   #frameBytes = -1
   /**
-   * The buffer into which small chunks are coalesced. The last chunk, if any, ends where the filled
-   * part of this buffer ends.
+   * The buffer into which small chunks are coalesced. While it is set, the last entry of `#chunks`,
+   * if any, is a view of it that ends at `#coalescedBytes`.
    */
   #coalescingBuffer: Buffer | undefined
   #coalescedBytes = 0
   /**
-   * Set once `room()` is called. The unused part of `#coalescingBuffer` is then reserved for
-   * `room()`.
+   * Whether `room()` has been called. If so, `room()` offers the unused part of `#coalescingBuffer`
+   * to the transport, and `push` checks whether each chunk was read directly into it.
    */
   #usesDirectReads = false
 
@@ -159,8 +160,8 @@ export class FrameReader {
     this.#usesDirectReads = true
     let block = this.#coalescingBuffer
     let neededBytes = this.#frameBytes < 0 ? smallChunkBytes : Math.max(1, this.#missingBytes)
-    // A buffer this large is already at the current allocation limit, so fill it completely before
-    // allocating a larger one.
+    // A buffer of this size may be smaller than the frame, because allocations are limited by the
+    // number of bytes received so far. Fill it completely before allocating a larger one.
     if (block !== undefined && block.length >= maxPreallocatedBytes) neededBytes = 1
     if (block === undefined || block.length - this.#coalescedBytes < neededBytes) {
       block = this.#newBlock()
@@ -180,7 +181,7 @@ export class FrameReader {
     }
   }
 
-  /** Whether the next frame is complete. Throws DecodeError. */
+  /** Whether the next frame is complete. Throws DecodeError if its declared size is invalid. */
   hasNext(): boolean {
     if (this.#frameBytes < 0) {
       if (this.#bufferedBytes < 4) return false
@@ -189,7 +190,10 @@ export class FrameReader {
     return this.#missingBytes <= 0
   }
 
-  /** The next frame without its length prefix, or undefined if incomplete. Throws DecodeError. */
+  /**
+   * Returns the next frame without its length prefix, or undefined if the frame is incomplete.
+   * Throws DecodeError if its declared size is invalid.
+   */
   next(): Uint8Array | undefined {
     if (!this.hasNext()) return undefined
     const frame = this.#take(this.#frameBytes)
@@ -237,7 +241,10 @@ export class FrameReader {
     this.#extendLastChunk(chunk.byteLength)
   }
 
-  /** Creates or extends the last chunk with the next `byteLength` bytes of `#coalescingBuffer`. */
+  /**
+   * Extends the last chunk by the next `byteLength` bytes of `#coalescingBuffer`. If there are no
+   * chunks, those bytes become the first one.
+   */
   #extendLastChunk(byteLength: number): void {
     const block = this.#coalescingBuffer as Buffer
     const last = this.#chunks.at(-1)

@@ -15,9 +15,9 @@ const DefaultPrincipalData = dataSchema({
     /** Whether the client authenticated with a delegation token. */
     tokenAuthenticated: bool(),
     /**
-     * Klamm-specific: the primary name of a principal that also has an alias. `name` then holds the
-     * alias, because during a rolling upgrade an older controller skips this field and knows the
-     * principal only by its alias.
+     * Klamm-specific. Set only for a user that has two names, a primary name and an alias (see the
+     * broker's `UserNames`). `name` then holds the alias, because during a rolling upgrade an older
+     * controller skips this field and knows the user only by the alias.
      */
     primaryName: nullableString({ tag: 10_000, default: null }),
   },
@@ -33,7 +33,7 @@ export function encodePrincipal({ name, alias, ...others }: PrincipalData): Uint
   return encodeVersioned(DefaultPrincipalData, 0, { ...others, ...names })
 }
 
-/** Throws DecodeError. */
+/** Decodes the result of `encodePrincipal`. Throws DecodeError if the bytes are malformed. */
 export function decodePrincipal(bytes: Uint8Array): PrincipalData {
   const { primaryName, ...principal } = decodeVersioned(DefaultPrincipalData, bytes, 'refuse')
   return primaryName === null

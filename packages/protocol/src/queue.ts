@@ -9,7 +9,10 @@ export const jobHeaders = {
   name: 'klamm.name',
   /** The number of times the job was attempted before this record was written; 0 if absent. */
   attempts: 'klamm.attempts',
-  /** When the job is due. The job keeps this header when it is moved into its queue. */
+  /**
+   * When the job is due. The header stays on the record when the job is moved from the schedule
+   * topic, which stores delayed jobs, to its queue.
+   */
   at: 'klamm.at',
   /** In a schedule topic: the record key (any bytes) to use when the job is moved to its queue. */
   key: 'klamm.key',
@@ -17,11 +20,14 @@ export const jobHeaders = {
   cron: 'klamm.cron',
   timeZone: 'klamm.tz',
   missed: 'klamm.missed',
-  /** In a schedule topic: the time in ms during which later jobs with the same id are dropped. */
+  /**
+   * In a schedule topic: the deduplication window in ms, during which later jobs with the same id
+   * are dropped.
+   */
   dedup: 'klamm.dedup',
-  /** On a dead letter: the worker's error text. */
+  /** On a record in the dead-letter topic: the error message that the worker reported. */
   error: 'klamm.error',
-  /** On a dead letter that lacks the job's value: the reason that the value was omitted. */
+  /** On a dead-letter record that lacks the job's value: the reason why the value was omitted. */
   omitted: 'klamm.omitted',
 } as const
 
@@ -62,7 +68,7 @@ export function deadLetterTopicOf(queue: string): string {
   return `dlq.${queue}`
 }
 
-/** The maximum size of a record's key in a schedule topic. */
+/** The maximum size of a job id, which is the record key in a schedule topic. */
 export const maxJobIdBytes = 1_024
 
 /**

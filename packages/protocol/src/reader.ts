@@ -161,7 +161,10 @@ export class Reader {
     )
   }
 
-  /** A view of the next bytes; it keeps the whole frame's memory alive. */
+  /**
+   * Returns the next `byteLength` bytes without copying them. While the result is referenced, the
+   * whole frame cannot be garbage collected.
+   */
   view(byteLength: number): Uint8Array {
     const at = this.#take(byteLength)
     const bytes = this.#bytes

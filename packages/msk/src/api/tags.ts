@@ -1,4 +1,4 @@
-// The tags of clusters.
+// The API operations that add, remove and list the tags of a cluster.
 
 import { z } from 'zod'
 import { badRequest } from '../errors.ts'

@@ -1,5 +1,6 @@
 // The topic operations of the MSK API. The MSK server stores no topics: it forwards each request to
-// the brokers through the cluster's supervisor, so topics created by Kafka clients appear too.
+// the brokers through the cluster's supervisor, so the API also lists topics that Kafka clients
+// created.
 
 import { Buffer } from 'node:buffer'
 import { ConfigError } from '@klamm/base/env'

@@ -200,7 +200,10 @@ function checkUpgrade(current: string, target: string): void {
   throw badRequest(`targetKafkaVersion ${rule}, got ${quoted(target)}`, 'targetKafkaVersion')
 }
 
-/** Builds the UpdateSecurity change. Authentication methods that the request omits are kept. */
+/**
+ * Builds the settings change for an UpdateSecurity request. Authentication methods that the request
+ * omits stay unchanged.
+ */
 function securityChange(
   request: z.output<typeof securityRequest>,
   { settings, inCluster }: ClusterRecord,

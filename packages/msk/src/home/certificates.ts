@@ -15,12 +15,12 @@ import { replaceFile } from './replace-file.ts'
 const dayMs = 86_400_000
 const lifetimeMs = 3_650 * dayMs
 
-/** The tags of a DNS name and an IP address in subjectAltName (RFC 5280). */
+/** The ASN.1 tags that mark a subjectAltName entry as a DNS name or an IP address (RFC 5280). */
 const [dnsName, ipAddress] = [2, 7]
 
 export interface CertificateFiles {
   readonly caFile: string
-  /** The brokers' private key and certificate. */
+  /** The path of the PEM file that contains the brokers' private key and certificate. */
   readonly keystore: string
 }
 

@@ -1,6 +1,6 @@
 // The secrets file, which stands in for AWS Secrets Manager: a YAML or JSON map from secret names
-// to `{ username, password }`. Errors never quote a value, and quote a key only if it is a secret
-// name.
+// to `{ username, password }`. To avoid leaking passwords, error messages never include a value
+// from the file, and include a key only if it is a valid secret name.
 
 import { statSync } from 'node:fs'
 import { ConfigError, type Logger } from '@klamm/base/env'
@@ -34,7 +34,10 @@ const invisible = /[\p{Cc}\p{Cf}\u00a0]/u
 
 const example = 'AmazonMSK_alice: { username: alice, password: ... }'
 
-/** Parses the secrets file and returns the users, keyed by secret name. Throws ConfigError. */
+/**
+ * Parses the secrets file and returns the users, keyed by secret name. Throws ConfigError if the
+ * text is invalid.
+ */
 export function parseSecrets(text: string): ReadonlyMap<string, ScramUser> {
   // Reject `//` comments and Markdown code fences here. The YAML parser would read such a line as
   // text, and report a syntax error somewhere else.
@@ -77,7 +80,7 @@ export class SecretsFile {
   #version: string
   #users: ReadonlyMap<string, ScramUser>
 
-  /** Throws ConfigError. */
+  /** Loads the secrets file. Throws ConfigError if the file is unreadable or invalid. */
   constructor(path: string, log: Logger) {
     this.#path = path
     this.#log = log
@@ -86,8 +89,8 @@ export class SecretsFile {
   }
 
   /**
-   * Returns the user of the secret `arn`. Reloads the file first if it has changed. If the changed
-   * file is invalid, the previously loaded secrets remain in use.
+   * Returns the SCRAM user stored in the secret with the given ARN. Reloads the file first if it
+   * has changed. If the changed file is invalid, the previously loaded secrets remain in use.
    */
   userOf(arn: string): ScramUser | undefined {
     this.#reload()

@@ -1,5 +1,5 @@
-// The state file. A change becomes visible only once it is on disk. A change that throws or cannot
-// be written has no effect.
+// Stores the MSK server's state in a file. An update becomes visible only once it is on disk. An
+// update that throws or cannot be written has no effect.
 
 import { readFile } from 'node:fs/promises'
 import { ConfigError } from '@klamm/base/env'
@@ -23,7 +23,10 @@ export class StateStore implements AsyncDisposable {
     this.#state = state
   }
 
-  /** The caller must hold the lock on the file's directory. Throws ConfigError. */
+  /**
+   * Loads the state file, or starts with an empty state if there is none. The caller must hold the
+   * lock on the file's directory. Throws ConfigError if the file is invalid.
+   */
   static async open(path: string): Promise<StateStore> {
     try {
       return new StateStore(path, parseState(await readFile(path, 'utf8'), path))

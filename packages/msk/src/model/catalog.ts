@@ -27,7 +27,10 @@ export const brokerTypeOf: ReadonlyMap<string, BrokerType> = new Map([
   ['kafka.m5.24xlarge', 'xlarge'],
 ])
 
-/** Oldest first. A version is only a label: the brokers are the same for all of them. */
+/**
+ * The Kafka versions that can be requested, oldest first. A version is only a label: clusters run
+ * the same broker code whatever their version.
+ */
 export const kafkaVersions = [
   ...['2.8.1', '3.1.1', '3.2.0', '3.3.1', '3.3.2', '3.4.0', '3.5.1', '3.6.0'],
   ...['3.7.x', '3.7.x.kraft', '3.8.x', '3.8.x.kraft', '3.9.x', '3.9.x.kraft'],
@@ -38,7 +41,10 @@ export function isDeprecated(version: string): boolean {
   return kafkaVersions.indexOf(version) < kafkaVersions.indexOf('3.7.x')
 }
 
-/** Newer versions with the same kind of metadata store, ZooKeeper or KRaft. */
+/**
+ * Returns the versions that `version` can be upgraded to: the newer versions that use the same kind
+ * of metadata store (ZooKeeper or KRaft).
+ */
 export function upgradesOf(version: string): string[] {
   const newer = kafkaVersions.slice(kafkaVersions.indexOf(version) + 1)
   return newer.filter(each => each.endsWith('.kraft') === version.endsWith('.kraft'))

@@ -55,8 +55,9 @@ export function beginOperation(
 }
 
 /**
- * Completes the active operation, or fails it if `error` is given. The settings, the version and
- * the state change together, because Terraform reads them as soon as the operation has ended.
+ * Completes the active operation, or marks it as failed if `error` is given. The cluster's
+ * settings, version and state are updated in the same step, because Terraform reads them as soon as
+ * the operation has ended.
  */
 export function endOperation(cluster: ClusterRecord, nowMs: number, error?: string): void {
   const operation = activeOperation(cluster)

@@ -1,5 +1,6 @@
-// The ports of a cluster. All brokers are on 127.0.0.1, so each cluster gets a block of ports with
-// one range per listener, in which broker n has the n-th port.
+// Port numbers for a cluster. All brokers listen on 127.0.0.1, so each cluster gets its own block
+// of ports. The block is divided into one range per listener, and broker n listens at offset n of
+// each range.
 
 import type { Listener } from './settings.ts'
 

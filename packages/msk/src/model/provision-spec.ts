@@ -72,7 +72,11 @@ function configsOf(state: State, { configurationInfo, provisionedThroughput }: S
   }
 }
 
-/** The provisioner uses the same expansion step, cooldown and check interval as MSK. */
+/**
+ * Translates the cluster's storage auto-scaling policy into the provisioner's settings for
+ * automatic volume expansion. The provisioner uses the same expansion step, cooldown and check
+ * interval as MSK.
+ */
 function autoExpandOf({ scaling }: ClusterRecord, { volumeSize }: Settings) {
   if (scaling?.policy === undefined || scaling.maxCapacity <= volumeSize) return undefined
   if (scaling.suspended.DynamicScalingOutSuspended === true) return undefined

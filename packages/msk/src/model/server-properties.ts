@@ -26,7 +26,10 @@ const obsolete = /^zookeeper\.|^leader\.imbalance\.per\.broker\.percentage$/
 /** Kafka 4 replaced this config with separate limits for past and future timestamps (KIP-937). */
 const timestampDifference = 'log.message.timestamp.difference.max.ms'
 
-/** The MSK defaults that differ from Klamm's. Internal topics also get one replica per zone. */
+/**
+ * Returns the default broker configs of MSK that differ from Klamm's defaults. It also sets the
+ * replication factor of the internal topics to the number of zones.
+ */
 export function defaultConfigs(zones: number): Configs {
   const [replicas, inSync] = [`${zones}`, `${zones - 1}`]
   return {
@@ -43,7 +46,7 @@ export function defaultConfigs(zones: number): Configs {
   }
 }
 
-/** Parses and validates properties in base64. Throws ApiError. */
+/** Parses and validates base64-encoded `server.properties`. Throws ApiError if they are invalid. */
 export function parseServerProperties(base64: string): Configs {
   const name = 'serverProperties'
   try {

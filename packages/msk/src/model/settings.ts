@@ -140,7 +140,10 @@ export function listenersOf(
   )
 }
 
-/** `parameter` is the name of the request field that contains the broker count. */
+/**
+ * Throws ApiError unless the broker count is a multiple of the number of zones. `parameter` is the
+ * name of the request field that contains the broker count.
+ */
 export function checkBrokerCount(count: number, zones: number, parameter: string): void {
   if (count % zones === 0) return
   const rule = `must be a multiple of the number of client subnets (${zones}), got ${count}`

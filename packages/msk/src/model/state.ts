@@ -65,7 +65,7 @@ const clusterSchema = z.strictObject({
   version: z.int(),
   firstPort: z.int(),
   clientSubnets: z.array(z.string()),
-  /** One per subnet. */
+  /** The availability zone ids, one per client subnet. */
   zoneIds: z.array(z.string()),
   securityGroups: z.array(z.string()).optional(),
   inCluster: z.boolean(),
@@ -75,9 +75,12 @@ const clusterSchema = z.strictObject({
   highestBrokerId: z.int(),
   tags,
   secretArns: z.array(z.string()),
-  /** The scalable target of Application Auto Scaling. */
+  /**
+   * The cluster's storage auto-scaling settings. Application Auto Scaling calls them a scalable
+   * target.
+   */
   scaling: scalingSchema.optional(),
-  /** Oldest first. Only the last one can be unfinished. */
+  /** The cluster's operations, oldest first. Only the last one can be unfinished. */
   operations: z.array(operationSchema),
 })
 
@@ -109,7 +112,10 @@ export type OperationRecord = z.output<typeof operationSchema>
 export type ScalingRecord = z.output<typeof scalingSchema>
 export type ConfigurationRecord = z.output<typeof configurationSchema>
 
-/** Throws ApiError if the cluster does not exist. The lookup functions below do the same. */
+/**
+ * Returns the record of the cluster with this ARN. Like the lookup functions below, it throws
+ * ApiError if there is no such record.
+ */
 export function clusterOf(state: State, arn: string): ClusterRecord {
   const found = state.clusters.find(each => each.arn === arn)
   if (found === undefined) throw notFound('cluster', arn, 'clusterArn')

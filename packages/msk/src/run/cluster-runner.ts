@@ -46,12 +46,12 @@ export class ClusterRunner {
   readonly #arn: string
   readonly #context: RunnerContext
   readonly #notifier: Notifier
-  /** The spec that the cluster is known to match, as JSON. */
+  /** The provisioning spec that the running cluster is known to match, as JSON. */
   #applied: string | undefined
   /** Set while a caller of `reconcile()` waits for the next pass. Resolves when that pass ends. */
   #next: PromiseWithResolvers<void> | undefined
   #hasEnded = false
-  /** Failed attempts of the active operation. */
+  /** The number of failed attempts to apply the active operation. */
   #attempts = 0
 
   constructor(arn: string, provisioned: Provisioned, context: RunnerContext) {
@@ -164,9 +164,10 @@ export class ClusterRunner {
   }
 
   /**
-   * Undoing a failed scale-in replaces the brokers that were already removed, which needs new ids.
-   * If too few ids are left, this lowers the stored broker count to what the remaining brokers
-   * allow, with the same number in every zone.
+   * Rolling back a failed scale-in adds new brokers in place of those already removed, and each
+   * needs an unused broker id. If too few ids are left, this method instead lowers the stored
+   * broker count to the number of remaining brokers, rounded down to a multiple of the number of
+   * zones (at least one broker per zone).
    */
   async #lowerBrokerCountIfOutOfIds(): Promise<void> {
     const { count, highestId } = await this.provisioned.brokerIdUsage()
@@ -242,8 +243,8 @@ export class ClusterRunner {
   }
 
   /**
-   * Copies into the record any change of brokers or volume size that happened without a completed
-   * operation, such as an automatic storage expansion.
+   * Updates the cluster's stored record if its brokers or volume size have changed other than
+   * through a completed operation, for example through an automatic storage expansion.
    */
   async #adopt(status: ProvisionStatus): Promise<void> {
     const expanded = Math.ceil((status.expandedBytes ?? 0) / 2 ** 30)

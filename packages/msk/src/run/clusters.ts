@@ -66,7 +66,7 @@ export class Clusters implements AsyncDisposable {
     return runner
   }
 
-  /** The state and, if the cluster has failed or cannot run, the reason. */
+  /** Returns the cluster's MSK state and, if the cluster has failed or cannot run, the reason. */
   describe(cluster: ClusterRecord) {
     const runner = this.#runners.get(cluster.arn)
     const state = stateOf(cluster, runner?.isHealthy === true)

@@ -19,7 +19,10 @@ export class PortBlocks implements AsyncDisposable {
     this.#lowestPort = lowestPort
   }
 
-  /** Reserves the lowest free block and returns its first port. Throws ApiError. */
+  /**
+   * Reserves the lowest free block of ports and returns its first port. Throws ApiError if no block
+   * is free.
+   */
   async allocate(): Promise<number> {
     const end = Math.min(this.#lowestPort + maxBlocks * portsPerCluster, 65_536)
     for (let first = this.#lowestPort; first + portsPerCluster <= end; first += portsPerCluster) {
@@ -33,7 +36,10 @@ export class PortBlocks implements AsyncDisposable {
     )
   }
 
-  /** Resolves with false if another process has reserved the block. */
+  /**
+   * Reserves the block of ports that starts at `firstPort`. Resolves with false if another process
+   * has reserved the block.
+   */
   async reserve(firstPort: number): Promise<boolean> {
     const server = listen(reservationPort(firstPort))
     this.#blocks.set(firstPort, server)
@@ -50,8 +56,9 @@ export class PortBlocks implements AsyncDisposable {
   }
 
   /**
-   * Whether the block at `firstPort` overlaps a known block. A partial overlap is possible, because
-   * stored clusters may have been created with a different lowest port.
+   * Whether the block of ports that starts at `firstPort` overlaps a block in `#blocks`. A partial
+   * overlap is possible, because stored clusters may have been created with a different
+   * `--broker-port`.
    */
   #isTaken(firstPort: number): boolean {
     return [...this.#blocks.keys()].some(each => Math.abs(each - firstPort) < portsPerCluster)

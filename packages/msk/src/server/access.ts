@@ -11,7 +11,9 @@ import {
 import { isLoopback } from '@klamm/cluster/provision-internal'
 import { ApiError, badRequest, quoted } from '../errors.ts'
 
-/** The region of unsigned requests. */
+/**
+ * The AWS region assumed for unsigned requests. A signed request names its region in the signature.
+ */
 const defaultRegion = 'us-east-1'
 
 export interface AccessOptions {

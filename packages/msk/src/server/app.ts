@@ -1,5 +1,5 @@
-// The HTTP side of the API: MSK's REST routes, and Application Auto Scaling at `POST /`, where a
-// header names the operation. Both services share one endpoint.
+// The HTTP routing of the API. One endpoint serves both MSK's REST routes and Application Auto
+// Scaling. Requests for the latter go to `POST /`, with the operation named in a header.
 
 import { Buffer } from 'node:buffer'
 import type { IncomingMessage } from 'node:http'
@@ -64,7 +64,8 @@ export function newApp(options: AppOptions): Hono<Env> {
     const handler = autoScalingTargets.get(target) ?? unsupported(target)
     return respond(context, autoScaling, handler, options)
   })
-  // Do not return 404, which callers would interpret as a resource that does not exist.
+  // An unknown route is reported as an unsupported operation, not with 404, which callers would
+  // take to mean that the resource does not exist.
   app.notFound(context => {
     const path = context.req.path.replaceAll(/arn%3A[^/]*/gi, '{arn}')
     return respond(context, msk, unsupported(`${context.req.method} ${path}`), options)

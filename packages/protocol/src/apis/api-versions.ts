@@ -16,8 +16,9 @@ import {
  * Lists the API versions that the broker supports. The first request on a connection.
  *
  * v1 adds throttleTimeMs, v2 throttles after the response is sent (KIP-219), v3 is flexible and
- * adds the client's software (KIP-511) and features (KIP-584), v4 allows features whose minimum
- * version is 0, v5 adds the cluster and node that the client expects to reach (KIP-1242).
+ * adds the client software name and version (KIP-511) and feature levels (KIP-584), v4 allows
+ * features whose minimum version is 0, v5 adds the cluster and node that the client expects to
+ * reach (KIP-1242).
  *
  * The response header is always version 0, and a request with an unsupported version gets a v0
  * response with UNSUPPORTED_VERSION and the supported versions (KIP-511).

@@ -15,7 +15,7 @@ import {
 /**
  * Keeps a broker's session with the controller alive, and requests fencing or shutdown (KIP-631).
  *
- * v1 adds offlineLogDirs (KIP-858), v2 cordonedLogDirs (KIP-1066).
+ * v1 adds offlineLogDirs (KIP-858), v2 adds cordonedLogDirs (KIP-1066).
  */
 export const BrokerHeartbeat = apiSchema({
   key: 63,
@@ -26,7 +26,7 @@ export const BrokerHeartbeat = apiSchema({
     brokerId: int32(),
     /** -1 when unknown. */
     brokerEpoch: int64({ default: -1 }),
-    /** Last metadata offset that was applied. */
+    /** The offset of the last metadata record that the broker has applied. */
     currentMetadataOffset: int64(),
     /** The broker asks to be (or stay) fenced, so that it leads no partitions. */
     wantFence: bool(),
@@ -36,7 +36,7 @@ export const BrokerHeartbeat = apiSchema({
      */
     wantShutDown: bool(),
     offlineLogDirs: array(uuid(), { since: 1, tag: 0 }),
-    /** Log directories that get no new partitions; null if unknown. */
+    /** Log directories in which no new partitions may be placed; null if unknown. */
     cordonedLogDirs: nullableArray(uuid(), { since: 2, tag: 1, default: null }),
   },
   response: {

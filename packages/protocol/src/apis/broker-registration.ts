@@ -17,8 +17,8 @@ import {
 /**
  * Registers a broker with the controller at startup (KIP-631).
  *
- * v1 adds isMigratingZkBroker (KIP-866), v2 logDirs (KIP-858), v3 previousBrokerEpoch (KIP-966), v4
- * allows features whose lowest version is 0 (KIP-1022).
+ * v1 adds isMigratingZkBroker (KIP-866), v2 adds logDirs (KIP-858), v3 adds previousBrokerEpoch
+ * (KIP-966), v4 allows features whose minimum version is 0 (KIP-1022).
  */
 export const BrokerRegistration = apiSchema({
   key: 62,

@@ -24,7 +24,7 @@ const assignment = {
 
 /**
  * Describes the state and members of consumer groups (KIP-848). A classic group gets
- * GROUP_ID_NOT_FOUND; DescribeGroups describes those.
+ * GROUP_ID_NOT_FOUND; use DescribeGroups for classic groups.
  *
  * v1 adds memberType (KIP-1099).
  */

@@ -31,7 +31,7 @@ export const ConsumerGroupHeartbeat = apiSchema({
   flexibleSince: 0,
   request: {
     groupId: string(),
-    /** In v0 it may be empty when joining; the coordinator then generates it. */
+    /** In v0 the member id may be empty when joining; the coordinator then generates one. */
     memberId: string(),
     /** 0 to join, -1 to leave, -2 for a static member that leaves and will return. */
     memberEpoch: int32(),

@@ -36,7 +36,7 @@ export const CreateTopics = apiSchema({
       /** Manual replica assignment; empty for automatic placement. */
       assignments: array({
         partitionIndex: int32(),
-        /** The first is the preferred leader. */
+        /** The first broker in the list is the preferred leader. */
         brokerIds: array(int32()),
       }),
       configs: array({

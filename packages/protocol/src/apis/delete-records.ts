@@ -26,7 +26,7 @@ export const DeleteRecords = apiSchema({
       name: string(),
       partitions: array({
         partitionIndex: int32(),
-        /** First offset to keep; -1 for the high watermark. */
+        /** Records before this offset are deleted. -1 stands for the high watermark. */
         offset: int64Clamped(),
       }),
     }),

@@ -16,8 +16,8 @@ import {
  * Describes the state and members of classic groups.
  *
  * v1 adds throttleTimeMs, v2 throttles after the response is sent (KIP-219), v3 adds authorized
- * operations (KIP-430), v4 groupInstanceId (KIP-345), v5 is flexible (KIP-482), v6 returns
- * GROUP_ID_NOT_FOUND with errorMessage instead of a dead group (KIP-1043).
+ * operations (KIP-430), v4 adds groupInstanceId (KIP-345), v5 is flexible (KIP-482), v6 returns
+ * GROUP_ID_NOT_FOUND with errorMessage instead of a group in the Dead state (KIP-1043).
  */
 export const DescribeGroups = apiSchema({
   key: 15,

@@ -16,8 +16,8 @@ import {
 /**
  * Describes a broker's log directories and the sizes of their partitions (KIP-113).
  *
- * v2 is flexible (KIP-482), v3 adds errorCode, v4 the sizes of the volumes (KIP-827), v5 isCordoned
- * (KIP-1066).
+ * v2 is flexible (KIP-482), v3 adds errorCode, v4 adds the sizes of the volumes (KIP-827), v5 adds
+ * isCordoned (KIP-1066).
  */
 export const DescribeLogDirs = apiSchema({
   key: 35,

@@ -17,9 +17,9 @@ const replicaState = {
   replicaId: int32(),
   replicaDirectoryId: uuid({ since: 2 }),
   logEndOffset: int64(),
-  /** Ms since the Unix epoch; -1 when unknown. */
+  /** In milliseconds since the Unix epoch; -1 when unknown. */
   lastFetchTimestamp: int64({ since: 1, default: -1 }),
-  /** Ms since the Unix epoch; -1 when unknown. */
+  /** In milliseconds since the Unix epoch; -1 when unknown. */
   lastCaughtUpTimestamp: int64({ since: 1, default: -1 }),
 }
 

@@ -22,13 +22,16 @@ export const scheduleLists = {
   waiting: 0,
   /** Cron schedules only. */
   cron: 1,
-  /** Due jobs that cannot be written to their target topic, for example because it is missing. */
+  /**
+   * Due jobs that cannot be written to their target topic, for example because the topic does not
+   * exist.
+   */
   blocked: 2,
 } as const
 
 /**
- * A position in a list that is sorted by due time and then by offset. Both fields are -1 if there
- * is no position.
+ * A pagination cursor: a position in one of the `scheduleLists`, which are sorted by due time and
+ * then by offset. Both fields are -1 if there is no position.
  */
 const position = { dueMs: int64Clamped({ default: -1 }), offset: int64Clamped({ default: -1 }) }
 

@@ -28,8 +28,8 @@ export const DescribeSharePartitions = apiSchema({
         /** The high watermark, or the last stable offset for a read_committed group. */
         endOffset: int64(),
         /**
-         * The number of records waiting for delivery. Beyond the first 5,000 batches, the count
-         * also includes transaction markers and aborted records.
+         * The number of records waiting for delivery. The count is exact for the first 5,000
+         * batches. For any later batches, it also includes transaction markers and aborted records.
          */
         waiting: int64(),
         active: int32(),

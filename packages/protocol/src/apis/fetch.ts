@@ -20,14 +20,14 @@ import {
 /**
  * Reads records from partitions. Sent by consumers and by follower replicas.
  *
- * v4 adds isolationLevel, lastStableOffset and abortedTransactions (KIP-98), v5 logStartOffset
- * (KIP-107), v6 may return KAFKA_STORAGE_ERROR (KIP-112), v7 adds sessions (KIP-227), v8 throttles
- * after the response is sent (KIP-219), v9 adds currentLeaderEpoch (KIP-320), v10 allows zstd
- * (KIP-110), v11 adds rackId and preferredReadReplica (KIP-392), v12 is flexible and adds
+ * v4 adds isolationLevel, lastStableOffset and abortedTransactions (KIP-98), v5 adds logStartOffset
+ * (KIP-107), v6 may return KAFKA_STORAGE_ERROR (KIP-112), v7 adds fetch sessions (KIP-227), v8
+ * throttles after the response is sent (KIP-219), v9 adds currentLeaderEpoch (KIP-320), v10 allows
+ * zstd (KIP-110), v11 adds rackId and preferredReadReplica (KIP-392), v12 is flexible and adds
  * lastFetchedEpoch and divergingEpoch (KIP-595), v13 identifies topics by id (KIP-516), v14 may
- * return OFFSET_MOVED_TO_TIERED_STORAGE (KIP-405), v15 replaces replicaId by replicaState
- * (KIP-903), v16 adds nodeEndpoints (KIP-951), v17 replicaDirectoryId (KIP-853), v18 highWatermark
- * (KIP-1166).
+ * return OFFSET_MOVED_TO_TIERED_STORAGE (KIP-405), v15 replaces replicaId with replicaState
+ * (KIP-903), v16 adds nodeEndpoints (KIP-951), v17 adds replicaDirectoryId (KIP-853), v18 adds
+ * highWatermark (KIP-1166).
  */
 export const Fetch = apiSchema({
   key: 1,
@@ -101,9 +101,12 @@ export const Fetch = apiSchema({
       partitions: array({
         partitionIndex: int32(),
         errorCode: int16(),
-        /** First offset that is not committed (exclusive end); -1 on error. */
+        /** The offset that follows the last committed record; -1 on error. */
         highWatermark: int64(),
-        /** First offset of an open transaction, or else the high watermark; -1 if unknown. */
+        /**
+         * The first offset of the oldest open transaction, or the high watermark if no transaction
+         * is open; -1 if unknown.
+         */
         lastStableOffset: int64({ since: 4, default: -1 }),
         logStartOffset: int64({ since: 5, default: -1 }),
         /** Where the follower's log diverges from the leader's; -1 if it does not. */

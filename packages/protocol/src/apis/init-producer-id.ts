@@ -6,8 +6,9 @@ import { apiSchema, int16, int32, int64, type Message, nullableString } from '..
  * Assigns a producer id and epoch to an idempotent or transactional producer (KIP-98).
  *
  * v1 throttles after the response is sent (KIP-219), v2 is flexible (KIP-482), v3 lets a producer
- * bump its epoch (KIP-360), v4 may return PRODUCER_FENCED (KIP-588), v5 TRANSACTION_ABORTABLE
- * (KIP-890). v6 (two-phase commit, KIP-939) is not stable in Kafka yet and not described here.
+ * bump its epoch (KIP-360), v4 may return PRODUCER_FENCED (KIP-588), v5 may return
+ * TRANSACTION_ABORTABLE (KIP-890). v6 (two-phase commit, KIP-939) is not stable in Kafka yet and is
+ * not covered by this schema.
  */
 export const InitProducerId = apiSchema({
   key: 22,

@@ -15,10 +15,10 @@ import {
 /**
  * Joins a classic group, or rejoins it during a rebalance.
  *
- * v1 adds rebalanceTimeoutMs (KIP-62), v2 throttleTimeMs, v3 throttles after the response is sent
- * (KIP-219), v4 rejects a first join without a member id with MEMBER_ID_REQUIRED (KIP-394), v5 adds
- * groupInstanceId (KIP-345), v6 is flexible (KIP-482), v7 adds protocolType to the response
- * (KIP-559), v8 reason (KIP-800), v9 skipAssignment (KIP-814).
+ * v1 adds rebalanceTimeoutMs (KIP-62), v2 adds throttleTimeMs, v3 throttles after the response is
+ * sent (KIP-219), v4 returns MEMBER_ID_REQUIRED for a first join without a member id (KIP-394), v5
+ * adds groupInstanceId (KIP-345), v6 is flexible (KIP-482), v7 adds protocolType to the response
+ * (KIP-559), v8 adds reason (KIP-800), v9 adds skipAssignment (KIP-814).
  */
 export const JoinGroup = apiSchema({
   key: 11,

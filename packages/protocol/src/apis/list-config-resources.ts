@@ -5,7 +5,7 @@ import { apiSchema, array, int8, int16, int32, type Message, string } from '../s
 /**
  * Lists the resources that have dynamic configs.
  *
- * v0 lists client metrics subscriptions only (KIP-714), v1 any type (KIP-1142).
+ * v0 lists client metrics subscriptions only (KIP-714), v1 lists any resource type (KIP-1142).
  */
 export const ListConfigResources = apiSchema({
   key: 74,

@@ -6,7 +6,7 @@ import { apiSchema, array, int16, int32, type Message, string } from '../schema.
  * Lists the groups that a broker coordinates.
  *
  * v1 adds throttleTimeMs, v2 throttles after the response is sent (KIP-219), v3 is flexible
- * (KIP-482), v4 filters by state (KIP-518), v5 by type (KIP-848).
+ * (KIP-482), v4 filters by state (KIP-518), v5 filters by group type (KIP-848).
  */
 export const ListGroups = apiSchema({
   key: 16,

@@ -17,10 +17,11 @@ import {
  *
  * v1 returns one offset instead of many (KIP-79), v2 adds isolationLevel (KIP-98), v3 throttles
  * after the response is sent (KIP-219), v4 adds leader epochs (KIP-320), v5 may return
- * OFFSET_NOT_AVAILABLE (KIP-207), v6 is flexible (KIP-482), v7 allows -3, the largest timestamp
- * (KIP-734), v8 allows -4, the local log start offset (KIP-405), v9 allows -5, the end of the
- * tiered log (KIP-1005), v10 adds timeoutMs (KIP-1075), v11 allows -6, the first offset not yet
- * tiered (KIP-1023).
+ * OFFSET_NOT_AVAILABLE (KIP-207), v6 is flexible (KIP-482), v10 adds timeoutMs (KIP-1075).
+ *
+ * Later versions allow more special timestamps: -3 for the record with the largest timestamp (v7,
+ * KIP-734), -4 for the local log start offset (v8, KIP-405), -5 for the end of the tiered log (v9,
+ * KIP-1005), and -6 for the first offset that is not yet in tiered storage (v11, KIP-1023).
  */
 export const ListOffsets = apiSchema({
   key: 2,
@@ -38,11 +39,11 @@ export const ListOffsets = apiSchema({
         partitionIndex: int32(),
         /** The leader epoch known to the client; -1 skips the check. */
         currentLeaderEpoch: int32({ since: 4, default: -1 }),
-        /** Ms since the Unix epoch, or one of the special negative values listed above. */
+        /** Milliseconds since the Unix epoch, or a special negative value (see `ListOffsets`). */
         timestamp: int64Rounded(),
       }),
     }),
-    /** For lookups in tiered storage. */
+    /** How long to wait for a lookup in tiered storage, in ms. */
     timeoutMs: int32({ since: 10 }),
   },
   response: {

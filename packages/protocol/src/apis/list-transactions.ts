@@ -15,7 +15,7 @@ import {
 /**
  * Lists the transactional ids that one broker coordinates (KIP-664).
  *
- * v1 adds durationFilter (KIP-994), v2 transactionalIdPattern (KIP-1152).
+ * v1 adds durationFilter (KIP-994), v2 adds transactionalIdPattern (KIP-1152).
  */
 export const ListTransactions = apiSchema({
   key: 66,

@@ -16,9 +16,9 @@ import {
  * Commits a group's offsets.
  *
  * v3 adds throttleTimeMs, v4 throttles after the response is sent (KIP-219), v5 removes
- * retentionTimeMs (KIP-211), v6 adds committedLeaderEpoch (KIP-320), v7 groupInstanceId (KIP-345),
- * v8 is flexible (KIP-482), v9 supports members of consumer groups, whose epoch replaces the
- * generation (KIP-848), v10 identifies topics by id (KIP-848).
+ * retentionTimeMs (KIP-211), v6 adds committedLeaderEpoch (KIP-320), v7 adds groupInstanceId
+ * (KIP-345), v8 is flexible (KIP-482), v9 supports members of consumer groups, which send their
+ * member epoch instead of a generation (KIP-848), v10 identifies topics by id (KIP-848).
  */
 export const OffsetCommit = apiSchema({
   key: 8,

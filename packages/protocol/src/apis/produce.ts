@@ -18,16 +18,17 @@ import {
 /**
  * Appends record batches to partitions.
  *
- * v1 adds throttleTimeMs, v2 logAppendTimeMs (KIP-32), v3 transactionalId and record batches of
- * magic 2 (KIP-98), v4 may return KAFKA_STORAGE_ERROR (KIP-112), v5 adds logStartOffset (KIP-107),
- * v6 throttles after the response is sent (KIP-219), v7 allows zstd (KIP-110), v8 adds recordErrors
- * and errorMessage (KIP-467), v9 is flexible (KIP-482), v10 adds currentLeader and nodeEndpoints
- * (KIP-951), v11 may return TRANSACTION_ABORTABLE (KIP-890), v12 adds partitions to a transaction
- * implicitly when transaction.version is 2 (KIP-890), v13 identifies topics by id (KIP-516).
+ * v1 adds throttleTimeMs, v2 adds logAppendTimeMs (KIP-32), v3 adds transactionalId and record
+ * batches with magic 2 (KIP-98), v4 may return KAFKA_STORAGE_ERROR (KIP-112), v5 adds
+ * logStartOffset (KIP-107), v6 throttles after the response is sent (KIP-219), v7 allows zstd
+ * (KIP-110), v8 adds recordErrors and errorMessage (KIP-467), v9 is flexible (KIP-482), v10 adds
+ * currentLeader and nodeEndpoints (KIP-951), v11 may return TRANSACTION_ABORTABLE (KIP-890), v12
+ * adds partitions to a transaction implicitly when transaction.version is 2 (KIP-890), v13
+ * identifies topics by id (KIP-516).
  *
- * v0 to v2 carry message sets of the old formats. They are listed because ApiVersions must
- * advertise them (KAFKA-18659: older librdkafka turns compression off otherwise); current brokers
- * do not accept them.
+ * v0 to v2 carry message sets in the old formats, and current brokers do not accept them. These
+ * versions are listed only because older librdkafka turns compression off unless ApiVersions
+ * advertises them (KAFKA-18659).
  */
 export const Produce = apiSchema({
   key: 0,
@@ -81,9 +82,9 @@ export const Produce = apiSchema({
           { since: 10, tag: 0 },
         ),
         /**
-         * Klamm only, for schedule topics (which store delayed jobs): the batch indexes of the
-         * records that the broker dropped. It drops records that are duplicates according to
-         * `klamm.dedup`, and tombstones for which there is no job to cancel.
+         * Klamm only, for schedule topics (which store delayed jobs): the positions in the batch of
+         * the records that the broker dropped. The broker drops a record that is a duplicate
+         * according to its `klamm.dedup` header, and a tombstone that has no job to cancel.
          */
         klammDropped: array(int32(), { since: 9, tag: 10_000 }),
       }),

@@ -5,7 +5,8 @@ import { apiSchema, array, int16, type Message, string } from '../schema.ts'
 /**
  * Chooses the SASL mechanism of a connection.
  *
- * v0 is followed by bare SASL tokens, v1 by SaslAuthenticate requests (KIP-152). Never flexible.
+ * After v0 the client sends raw SASL tokens. After v1 it wraps them in SaslAuthenticate requests
+ * (KIP-152). No version is flexible.
  */
 export const SaslHandshake = apiSchema({
   key: 17,

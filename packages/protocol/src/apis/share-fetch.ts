@@ -1,5 +1,5 @@
 // ShareFetch (key 78) and ShareAcknowledge (key 79): requests and responses in every version. The
-// two APIs use the same share session, and a request of either API increments its epoch.
+// two APIs use the same share session, and a request of either API increments the session epoch.
 
 import {
   apiSchema,
@@ -49,7 +49,10 @@ const acknowledgementBatch = {
   lastOffset: int64Clamped(),
   /** One type for the whole range, or one for each offset. */
   acknowledgeTypes: array(int8()),
-  /** Klamm only: why the records were released or rejected. Copied to their dead-letter records. */
+  /**
+   * Klamm only: the reason why the records were released or rejected. The broker copies it to any
+   * dead-letter records created from them.
+   */
   klammError: nullableString({ tag: 10_000, default: null }),
   /**
    * Klamm only: the released records were not processed, so this delivery attempt is not counted.

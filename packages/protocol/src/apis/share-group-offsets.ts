@@ -89,7 +89,9 @@ export const AlterShareGroupOffsets = apiSchema({
   },
 })
 
-/** Deletes the state that a share group has for whole topics. The group must be empty. */
+/**
+ * Deletes a share group's state for all partitions of the given topics. The group must be empty.
+ */
 export const DeleteShareGroupOffsets = apiSchema({
   key: 92,
   name: 'DeleteShareGroupOffsets',

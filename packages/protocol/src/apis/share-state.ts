@@ -17,7 +17,7 @@ const partition = { topicId: uuid(), partition: int32(), ...sharePartitionFields
 
 /**
  * Sent by a broker to a share coordinator, to read or change the stored state of one share group.
- * This API replaces Kafka's API keys 83 to 87 (decision 46).
+ * This API replaces Kafka's API keys 83 to 87 (see design decision 46).
  */
 export const ShareState = apiSchema({
   key: 10_010,
@@ -29,8 +29,8 @@ export const ShareState = apiSchema({
     /** 0: describe; 1: initialize; 2: load; 3: write; 4: reset; 5: delete. */
     action: int8(),
     /**
-     * A reset or delete fails with FENCED_STATE_EPOCH if the group has used a later state epoch
-     * than this one.
+     * A state epoch. The reset and delete actions fail with FENCED_STATE_EPOCH if the coordinator
+     * has issued a later state epoch for the group.
      */
     epoch: int64(),
     partitions: array(partition),
@@ -38,8 +38,9 @@ export const ShareState = apiSchema({
   response: {
     errorCode: int16(),
     /**
-     * The last state epoch that the coordinator has issued. Each load of a partition's state gets a
-     * new state epoch, which fences earlier loads.
+     * The last state epoch that the coordinator has issued. Each time a partition's state is
+     * loaded, the coordinator issues a new state epoch, and from then on rejects writes that carry
+     * an earlier one.
      */
     epoch: int64(),
     partitions: array({ ...partition, errorCode: int16() }),

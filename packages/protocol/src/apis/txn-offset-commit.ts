@@ -17,9 +17,9 @@ import {
  *
  * v1 throttles after the response is sent (KIP-219), v2 adds committedLeaderEpoch (KIP-320), v3 is
  * flexible (KIP-482) and identifies the group member (KIP-447), v4 may return
- * TRANSACTION_ABORTABLE, v5 adds the offsets partition to the transaction implicitly (KIP-890,
- * transaction.version 2), v6 identifies topics by id and may return STALE_MEMBER_EPOCH and
- * GROUP_ID_NOT_FOUND.
+ * TRANSACTION_ABORTABLE, v5 implicitly adds the group's `__consumer_offsets` partition to the
+ * transaction (KIP-890, transaction.version 2), v6 identifies topics by id and may return
+ * STALE_MEMBER_EPOCH and GROUP_ID_NOT_FOUND.
  */
 export const TxnOffsetCommit = apiSchema({
   key: 28,

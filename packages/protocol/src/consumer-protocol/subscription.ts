@@ -13,8 +13,8 @@ import {
 import { decodeVersioned, encodeVersioned } from '../versioned.ts'
 
 /**
- * v1 adds ownedPartitions for incremental rebalances (KIP-429), v2 generationId (KIP-792), v3
- * rackId (KIP-881).
+ * v1 adds ownedPartitions for incremental rebalances (KIP-429), v2 adds generationId (KIP-792), v3
+ * adds rackId (KIP-881).
  */
 export const ConsumerProtocolSubscription = dataSchema({
   name: 'ConsumerProtocolSubscription',

@@ -90,11 +90,11 @@ export interface BatchHeader {
    * exceed 2^53.
    */
   readonly maxTimestamp: number
-  /** -1 without idempotence. */
+  /** -1 unless the producer is idempotent. */
   readonly producerId: number
-  /** -1 without idempotence. */
+  /** -1 unless the producer is idempotent. */
   readonly producerEpoch: number
-  /** Sequence of the first record; -1 without idempotence. */
+  /** The sequence number of the first record; -1 unless the producer is idempotent. */
   readonly baseSequence: number
   readonly recordCount: number
   /** The size of the whole batch, including the base offset and length fields. */
@@ -102,8 +102,9 @@ export interface BatchHeader {
 }
 
 /**
- * Reads the header of the batch at `at`; at least 61 bytes must be available. Does not validate:
- * `readBatches` does. An int64 beyond 2^53 is rounded, and so is not a safe integer.
+ * Reads the header of the batch at `at`; at least 61 bytes must be available. Unlike `readBatches`,
+ * this does not validate the header. An int64 field beyond 2^53 is rounded, which the caller can
+ * detect with `Number.isSafeInteger`.
  */
 export function readBatchHeader(bytes: Uint8Array, at = 0): BatchHeader {
   const batchLength = int32At(bytes, at + batchField.batchLength)
@@ -132,7 +133,7 @@ export function compressionOf({ attributes }: Attributes): CompressionName | und
   return compressionNames[attributes & batchAttribute.compressionMask]
 }
 
-/** The largest number of records that a readable batch of this size and codec can hold. */
+/** The largest number of records that a valid batch of this size and compression codec can hold. */
 export function maxRecordCountOf(header: Pick<BatchHeader, 'attributes' | 'sizeInBytes'>): number {
   const compression = compressionOf(header)
   if (compression === undefined) return 0
@@ -164,7 +165,7 @@ export function lastOffsetOf(header: Pick<BatchHeader, 'baseOffset' | 'lastOffse
   return header.baseOffset + header.lastOffsetDelta
 }
 
-/** Sequence of the last record; -1 without idempotence. */
+/** The sequence number of the last record; -1 unless the producer is idempotent. */
 export function lastSequenceOf(
   header: Pick<BatchHeader, 'baseSequence' | 'lastOffsetDelta'>,
 ): number {

@@ -1,6 +1,7 @@
-// The four compression codecs of record batches, each with a hard output limit. Synchronous and
-// deterministic, so that the same code runs under simulation. Any input yields bytes or a
-// RecordsError, and a size declared by the input is never trusted for an allocation.
+// The four compression codecs of record batches, each with a hard limit on its output size. They
+// are synchronous and deterministic, so that the same code runs in simulation tests. For any input,
+// decompression either returns bytes or throws RecordsError, and it never allocates memory based
+// only on a size that the input declares.
 
 import { constants, gzipSync } from 'node:zlib'
 import type { CompressionName } from './batch-header.ts'

@@ -7,7 +7,7 @@ import type { BatchHeader } from './batch-header.ts'
 import { openRecords } from './record-iterator.ts'
 import { RecordsError } from './records-error.ts'
 
-/** Types in the key of a control record. */
+/** The control record types, as stored in the key of a control record. */
 export const controlRecordType = {
   abort: 0,
   commit: 1,

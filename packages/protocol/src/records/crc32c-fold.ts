@@ -53,8 +53,9 @@ export class CrcFolder {
     // bytes of the input.
     this.#view.setInt32(inputAt, this.#view.getInt32(inputAt, true) ^ ~previous, true)
     this.#divide(inputAt, quotientEnd, inputAt - degreeBytes)
-    // Finish the long division: subtract the shifted copies of the quotient from the trailing
-    // bytes, which leaves the remainder. The trailing bytes do not extend the quotient.
+    // Finish the polynomial long division: subtract the shifted copies of the quotient from the
+    // last bytes of the input, which leaves the remainder. These last bytes add no further terms to
+    // the quotient.
     bytes.copyWithin(remainderAt, quotientEnd, end)
     bytes.fill(0, quotientEnd, end)
     this.#divide(remainderAt, remainderAt + remainderBytes, quotientEnd - degreeBytes)

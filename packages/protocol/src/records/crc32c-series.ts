@@ -108,8 +108,9 @@ class DividedSeries implements CrcSeries {
 
   end(): boolean {
     this.#makeRoom()
-    // Finish the long division: subtract the shifted copies of the quotient from a run of trailing
-    // zero bytes, which leaves the remainder. The trailing bytes do not extend the quotient.
+    // Finish the polynomial long division: subtract the shifted copies of the quotient from a run
+    // of trailing zero bytes, which leaves the remainder. These trailing bytes add no further terms
+    // to the quotient.
     const [from, to] = [2 * inputAt, 3 * inputAt]
     this.#bytes.fill(0, inputAt, to)
     this.#divide(from, to, inputAt - degreeBytes)

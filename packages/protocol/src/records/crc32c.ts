@@ -20,7 +20,8 @@ export const minNativeBytes = 64
 const worthFoldingBytes = 6 * 1024
 
 /**
- * Created lazily, because most programs never checksum an input that is large enough to be folded.
+ * The `CrcFolder` is created lazily, because most programs never checksum an input that is large
+ * enough to be folded.
  */
 let opened: { readonly folder: CrcFolder | undefined } | undefined
 
