@@ -27,7 +27,7 @@ export const shareGroupRecordTypes = {
       epoch: int32(),
       /** Klamm writes 0 here, and lists the topics in `topics` instead. */
       metadataHash: int64(),
-      /** Ms since the Unix epoch. */
+      /** In milliseconds since the Unix epoch. */
       epochTimestamp: int64({ tag: ownTag }),
       /** The topic id is zero if the topic does not exist. */
       topics: array(

@@ -41,9 +41,9 @@ const TransactionLogValue = dataSchema({
     /** 0 Empty, 1 Ongoing, 2 PrepareCommit, 3 PrepareAbort, 4 CompleteCommit, 5 CompleteAbort. */
     transactionStatus: int8(),
     transactionPartitions: nullableArray({ topic: string(), partitionIds: array(int32()) }),
-    /** Ms since the Unix epoch. */
+    /** In milliseconds since the Unix epoch. */
     transactionLastUpdateTimestampMs: int64(),
-    /** Ms since the Unix epoch; -1 if no transaction has started. */
+    /** In milliseconds since the Unix epoch; -1 if no transaction has started. */
     transactionStartTimestampMs: int64(),
     clientTransactionVersion: int16({ since: 1, tag: 2, default: 0 }),
     /** Klamm-specific, ignored by Kafka's tools: the producer epoch before the last epoch bump. */
@@ -62,7 +62,10 @@ export function encodeTransactionLogKey(transactionalId: string): Uint8Array {
   return encodeVersioned(TransactionLogKey, 0, { transactionalId })
 }
 
-/** The transactional id; undefined for an unknown record type. Throws DecodeError. */
+/**
+ * Returns the transactional id in a record key, or undefined for an unknown record type. Throws
+ * DecodeError if the key is malformed.
+ */
 export function decodeTransactionLogKey(key: Uint8Array): string | undefined {
   if (new Reader(key).int16() !== 0) return undefined
   return decodeVersioned(TransactionLogKey, key, 'refuse').transactionalId

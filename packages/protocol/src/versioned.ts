@@ -33,7 +33,10 @@ export function encodeVersioned<F extends Fields>(
  */
 export type NewerVersion = 'refuse' | 'asLast'
 
-/** Ignores trailing bytes. Throws DecodeError. */
+/**
+ * Decodes a message with a version prefix, ignoring any trailing bytes. Throws DecodeError if the
+ * message is malformed or its version is not accepted.
+ */
 export function decodeVersioned<F extends Fields>(
   schema: DataSchema<F>,
   bytes: Uint8Array,

@@ -26,7 +26,10 @@ export { RaftDecodeError } from './codec-fields.ts'
 /** The first item of every packet. A node rejects packets with a different version. */
 const packetVersion = 1
 
-/** Maximum nesting depth. The deepest path is packet, entries, entry, configuration, voter. */
+/**
+ * Maximum nesting depth of MessagePack arrays. The deepest nesting is a voter, within a
+ * configuration, within an entry, within the list of entries of a packet.
+ */
 const depthMax = 6
 
 /** Larger than any packet a node can send with the default limits. */

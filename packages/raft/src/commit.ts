@@ -36,8 +36,8 @@ export function appendOwn(core: RaftCore, body: EntryBody): LogPosition {
   if (entry.kind === 'config') {
     core.membership.appended(entry)
     trackVoters(core, leadership, position.index - 1)
-    // If this entry removes a voter, a majority of the remaining voters may already have some of
-    // the uncommitted entries.
+    // If this entry removes a voter, the quorum changes. A majority of the remaining voters may
+    // already have some of the uncommitted entries, which can then be committed now.
     maybeCommit(core)
   }
   return position

@@ -57,7 +57,7 @@ export class RaftCore {
   electionDeadlineMs: number
   /** The votes received so far, as a candidate or pre-candidate. */
   votes = new Map<VoterKey, boolean>()
-  /** Leader only. */
+  /** The state that only a leader has. Undefined in every other role. */
   leadership: Leadership | undefined
   /** The snapshot being received in chunks. */
   partialSnapshot: PartialSnapshot | undefined

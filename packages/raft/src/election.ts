@@ -94,8 +94,8 @@ export function onPreVote(core: RaftCore, from: VoterId, message: PreVote): void
     granted,
     leader: core.leader,
   })
-  // Resend this node's vote request: the sender of the pre-vote may have been down when the request
-  // was first sent.
+  // If this node is a candidate and has no vote response from the sender, resend the vote request:
+  // the sender may have been down when the request was first sent.
   const isMissing = core.role === 'candidate' && !core.votes.has(voterKey(from))
   if (isMissing && core.membership.isVoter(from)) requestVote(core, from, false)
 }

@@ -8,8 +8,9 @@ import { PartialSnapshot } from './snapshot-assembly.ts'
 import { type LogIndex, type Snapshot, sameVoter, type VoterId } from './types.ts'
 
 /**
- * Records a message from the current term's leader. Returns false if the message must be ignored:
- * there is only one leader per term, and this node already knows a different one or is the leader.
+ * Records that `leader` has sent a message as the leader of the current term. Returns false if the
+ * message must be ignored: a term has only one leader, and this node is that leader itself or
+ * already knows a different one.
  */
 export function follow(core: RaftCore, leader: VoterId): boolean {
   if (core.role === 'leader') return false

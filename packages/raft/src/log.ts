@@ -176,7 +176,7 @@ export class RaftLog {
     return { entries, changedFrom }
   }
 
-  /** Used by tools and invariant checkers. */
+  /** Returns the retained entries from `index` on. Used by tools and invariant checkers. */
   entriesFrom(index: LogIndex): readonly Entry[] {
     return this.#entries.slice(Math.max(0, index - this.#start.index - 1))
   }

@@ -13,7 +13,8 @@ import { anyDirectory, sameVoter, type VoterId } from './types.ts'
  * has no contact with a leader.
  */
 export function searchForLeader(core: RaftCore): void {
-  // The target may be down too, so try the next node after a short delay.
+  // The node that is asked now may be down too, so schedule a request to the next node after a
+  // short delay.
   const { heartbeatMs } = core.config
   core.electionDeadlineMs = core.nowMs + 2 * heartbeatMs + core.random.below(heartbeatMs)
   if (core.leader !== undefined) {

@@ -48,7 +48,8 @@ export class ReadQueue {
   }
 
   /**
-   * Queues a read. All writes acknowledged before the read arrived are at or below `commitIndex`.
+   * Queues a read with `commitIndex` as its read index. Every write that was acknowledged before
+   * the read arrived must be at or below that index.
    */
   add(requestId: number, commitIndex: LogIndex): void {
     this.#waiting.push({ requestId, index: commitIndex, round: this.#round + 1 })

@@ -52,7 +52,8 @@ function sendCheck(core: RaftCore, progress: Progress): void {
   const prevIndex = progress.nextIndex - 1
   const prevTerm = core.log.termAt(prevIndex)
   if (prevTerm === undefined) {
-    // The log was compacted while the appends were in flight.
+    // The entry at `prevIndex` was removed by compaction while the earlier appends were in flight,
+    // so the follower is sent a snapshot instead.
     startSnapshot(core, progress)
     return
   }
@@ -81,7 +82,8 @@ export function appendAccepted(
   if (transfer !== undefined) {
     const { matchIndex: has } = progress
     if (core.log.termAt(has) !== undefined) progress.becomeReplicate()
-    // The log was compacted again during the transfer, so the follower needs another snapshot.
+    // The follower has installed the snapshot, but the log was compacted further during the
+    // transfer, so the follower needs another snapshot.
     else if (has >= transfer.snapshot.index) progress.becomeProbe(has + 1)
   }
   return hasAdvanced

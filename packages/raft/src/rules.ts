@@ -35,8 +35,8 @@ export interface Rules {
   mayVoteFor(votedFor: VoterId | undefined, candidate: VoterId): boolean
 
   /**
-   * Whether to ignore a vote request because the leader is alive; the sender may just be
-   * partitioned.
+   * Whether to ignore a vote request because this node is in contact with a live leader. The
+   * candidate may only be partitioned from that leader, and must not force it to step down.
    */
   isDisruptive(hasLeaderContact: boolean, transfer: boolean): boolean
 

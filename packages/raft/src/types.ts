@@ -41,7 +41,8 @@ export function anyDirectory(nodeId: number): VoterId {
 }
 
 /**
- * The set of voters. Changes by one voter at a time, so old and new majorities always intersect.
+ * The set of voters. It changes by only one voter at a time, so a majority of the old set and a
+ * majority of the new set always intersect.
  */
 export interface Configuration {
   readonly voters: readonly VoterId[]

@@ -235,10 +235,11 @@ export class SimDisk {
   }
 
   /**
-   * Applies a process crash or power cut. Each database keeps its durable commits and a random
-   * prefix of its pending commits. A process crash loses no commit whose promise has resolved. With
-   * durability 'os', if a power cut loses resolved commits of one database, then every database
-   * that comes later in name order and was never flushed is deleted too.
+   * Simulates the effect of a process crash or power cut. Each database keeps its durable commits
+   * and a random prefix of its pending commits. A process crash loses no commit whose promise has
+   * resolved, but with durability 'os' a power cut can. If a database loses such a commit, then
+   * every database whose name sorts after it and that has no durable data is deleted too. This
+   * mirrors the real engine's recovery, which drops the unflushed segments that follow a gap.
    */
   crashed(kind: CrashKind): void {
     const { durability } = this.#options

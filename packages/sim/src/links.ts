@@ -11,15 +11,15 @@ import type { Scheduler } from './scheduler.ts'
 export type Plane = 'client' | 'peer'
 
 export interface LinkOptions {
-  /** Minimum latency of a segment, in ms. */
+  /** Minimum latency of a TCP segment, in ms. */
   readonly minDelayMs: number
   /** Mean of the exponentially distributed extra latency, in ms. */
   readonly meanExtraDelayMs: number
   /** Bandwidth; Infinity for unlimited. */
   readonly bytesPerMs: number
   /**
-   * Probability that a segment is lost. It is retransmitted, so the stream stalls but loses no
-   * data.
+   * Probability that a TCP segment is lost. The segment is retransmitted, so the stream stalls but
+   * loses no data.
    */
   readonly lossProbability: number
   /**
@@ -108,8 +108,8 @@ export class Link {
   }
 
   /**
-   * Whether `block` is in effect for this network. A temporary stall (see `clog`) does not count as
-   * blocked.
+   * Whether `block` has blocked this link on the given network (client or peer). A temporary stall
+   * (see `clog`) does not count as blocked.
    */
   isBlocked(plane: Plane): boolean {
     return this.#blocked.has(plane)

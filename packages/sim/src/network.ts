@@ -146,7 +146,7 @@ export class SimNetwork {
     for (const stream of [...this.#streams]) {
       const [here, there] = [stream.node, stream.otherNode]
       if ((here === a && there === b) || (here === b && there === a)) {
-        stream.break('the connection was cut', 0)
+        stream.break('the connection was reset by an injected fault', 0)
       }
     }
   }

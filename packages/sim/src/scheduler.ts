@@ -36,7 +36,7 @@ export class Scheduler {
     return this.#nowMs
   }
 
-  /** Events run so far. */
+  /** The number of events that have run so far. */
   get eventCount(): number {
     return this.#eventCount
   }

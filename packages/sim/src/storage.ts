@@ -200,7 +200,7 @@ class SimEnvironment implements Environment {
     if (this.#context.isAppendOnly) {
       assert(put.value !== null, 'keys must not be deleted from an append-only database')
     }
-    // Not `slice`: on a Buffer it returns a view, not a copy.
+    // `slice` cannot be used to copy the key, because on a Buffer it returns a view.
     const key = new Uint8Array(put.key)
     if (put.value === null) return { key, value: null }
     const parts = put.value instanceof Uint8Array ? [put.value] : put.value

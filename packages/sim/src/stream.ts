@@ -240,8 +240,7 @@ export class SimStream implements ByteStream {
 
   /**
    * Breaks the connection after `delayMs` if the link is then blocked and the stall that began at
-   * `sinceMs` has not ended. A link that only holds traffic temporarily never breaks the
-   * connection.
+   * `sinceMs` has not ended. A temporary delay (see `Link.clog`) never breaks the connection.
    */
   #breakAfter(delayMs: number, sinceMs: number): void {
     const { link, plane, scheduler } = this.#options

@@ -36,7 +36,10 @@ export class Trace {
     if (this.#keepLines > 0) this.#keep(nowMs, node, kind, detail)
   }
 
-  /** Records data received by a node on a connection. The text line shows a hash of the data. */
+  /**
+   * Records data received by a node on a connection. The text form of this event shows a hash of
+   * the data, not the data itself.
+   */
   data(nowMs: number, node: string, connection: string, parts: readonly Uint8Array[]): void {
     this.#mix(nowMs, node, 'data', connection)
     for (const part of parts) hashHeadAndTail(this.#hash, part)

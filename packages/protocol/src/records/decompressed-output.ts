@@ -1,12 +1,16 @@
-// Collects the output of a codec frame by frame and enforces the size limit. The number of frames
-// is limited too, because 100,000 empty frames produce no output but still take a second to decode.
+// Collects the output of a decompressor frame by frame and enforces the size limit. The number of
+// frames is limited too, because 100,000 empty frames produce no output but still take a second to
+// decode.
 
 import { Buffer } from 'node:buffer'
 import { frameCostBytes, freeFrameCostBytes } from './limits.ts'
 import { RecordsError } from './records-error.ts'
 
 export class DecompressedOutput {
-  /** Set if this package can read the data but Kafka's Java consumer cannot. Holds the reason. */
+  /**
+   * The reason why Kafka's Java consumer could not read the data, although this package can.
+   * Undefined if there is no such problem.
+   */
   javaProblem: string | undefined
   readonly #maxBytes: number
   readonly #parts: Uint8Array[] = []
@@ -23,7 +27,10 @@ export class DecompressedOutput {
     return this.#maxBytes - this.#byteLength
   }
 
-  /** The work done so far, measured in bytes of output. After a failure, this is an upper bound. */
+  /**
+   * An estimate of the decompression work done so far, expressed as an equivalent number of output
+   * bytes. After a failure, this is an upper bound.
+   */
   get costBytes(): number {
     return Math.max(this.#byteLength + this.#failureCostBytes, this.#framesCostBytes)
   }

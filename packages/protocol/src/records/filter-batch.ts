@@ -21,7 +21,10 @@ import { RecordsError } from './records-error.ts'
 import { putVarint, putVarlong, varintByteLength, varlongByteLength } from './signed-varint.ts'
 
 export interface BatchFilter {
-  /** Called for each record in order, with the cursor on that record. */
+  /**
+   * Returns whether to keep a record. Called for each record in order, with the cursor on that
+   * record.
+   */
   readonly keeps: (record: RecordCursor) => boolean
   /** The time from which tombstones may be removed, in ms (KIP-534). Default: unchanged. */
   readonly deleteHorizonMs?: number | undefined

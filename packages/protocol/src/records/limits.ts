@@ -11,9 +11,10 @@ export const maxOpenedBatchBytes = 64 * 1024 * 1024
 export const frameCostBytes = 4 * 1024
 
 /**
- * A zstd frame is charged one extra byte of decoding cost for every this many bytes of its declared
- * window size. The decoder allocates the window, and an allocation of 64 MiB or more triggers
- * garbage collection in V8, so such a frame takes milliseconds even if it is tiny.
+ * For every this many bytes of the window size that a zstd frame declares, one byte is added to the
+ * frame's decoding cost (see `DecompressedOutput.costBytes`). The decoder allocates the window, and
+ * an allocation of 64 MiB or more triggers garbage collection in V8, so such a frame takes
+ * milliseconds even if it is tiny.
  */
 export const zstdWindowBytesPerCostByte = 256
 

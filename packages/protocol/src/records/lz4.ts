@@ -15,7 +15,10 @@ const frameMagic = 0x184d2204
 /** The low four bits of a skippable frame's magic number may have any value. */
 const skippableMagic = 0x184d2a50
 const endMark = 0
-/** Marks an uncompressed block; the other bits are its size. */
+/**
+ * The bit in a block's size field that marks the block as uncompressed. The other bits hold the
+ * size.
+ */
 const storedFlag = 0x80000000
 const sizeMask = 0x7fffffff
 
@@ -114,8 +117,8 @@ function skipFrame(view: Buffer, at: number): number | undefined {
 /** Decodes the frame at `start` into `output`. Returns the frame's end offset. */
 function decodeFrame(view: Buffer, start: number, output: DecompressedOutput): number {
   const frame = walkFrame(view, start, output)
-  // The cost depends on the declared block size, because the decoder clears a buffer of that size
-  // for every frame.
+  // The frame's decoding cost depends on its declared maximum block size, because the decoder
+  // clears a buffer of that size for every frame.
   output.beginFrame(frame.maxBlockBytes / 16)
   const part = decompressed(view.subarray(start, frame.end), output)
   if (part.length !== (frame.declaredBytes ?? part.length)) {
@@ -158,9 +161,9 @@ function walkFrame(view: Buffer, start: number, output: DecompressedOutput): Fra
 }
 
 /**
- * Returns the position after the frame's end mark. The decompressed size of the blocks is computed
- * only if they could exceed the output limit when all have the frame's maximum block size, which
- * the native decoder enforces.
+ * Scans the frame's blocks and returns the position after its end mark. The native decoder rejects
+ * a block that decompresses to more than `maxBlockBytes`, which gives an upper bound for the
+ * output. The exact decompressed size is computed only if that bound exceeds the output limit.
  */
 function walkBlocks(
   view: Buffer,

@@ -57,8 +57,8 @@ export function openRecords(
 }
 
 /**
- * The decompressed body of the batch; see `decompress` for `limit`, which does not apply to an
- * uncompressed batch. Throws RecordsError.
+ * Returns the batch's records as decompressed bytes. `limit` is as for `decompress`, and does not
+ * apply to an uncompressed batch. Throws RecordsError if decompression fails.
  */
 export function openedBytes(
   batch: Uint8Array,
@@ -70,7 +70,7 @@ export function openedBytes(
     throw new RecordsError('UNSUPPORTED_COMPRESSION_TYPE', 'unknown compression type')
   }
   const body = batch.subarray(batchHeaderBytes, header.sizeInBytes)
-  // An empty batch, which compaction leaves, has nothing to decompress.
+  // Compaction can leave a batch without records, which has nothing to decompress.
   if (compression === 'none' || (header.recordCount === 0 && body.length === 0)) return body
   return decompress(compression, body, limit)
 }

@@ -53,7 +53,10 @@ function isWide(value: number | bigint): boolean {
   return typeof value === 'bigint' || Math.abs(value) > maxExactVarlong
 }
 
-/** Wraps around at 64 bits, as a difference of two timestamps does in Java. */
+/**
+ * Zigzag-encodes a value as a bigint. The value wraps around at 64 bits, as a difference of two
+ * timestamps does in Java.
+ */
 function wideZigzag(value: number | bigint): bigint {
   const wrapped = BigInt.asIntN(64, BigInt(value))
   return (wrapped << 1n) ^ (wrapped >> 63n)

@@ -17,9 +17,9 @@ const xerialMagicBytes = 8
 const xerialBlockBytes = 32 * 1024
 
 /**
- * The decoding cost of one block, which is checked against the decompressed size limit. The cost is
- * low because a block needs only a native call and no decoder setup. It equals the smallest block
- * size that snappy-java can use.
+ * The decoding cost of one block, as an equivalent number of output bytes. The total cost is
+ * checked against the decompressed size limit. The cost is low because a block needs only a native
+ * call and no decoder setup. It equals the smallest block size that snappy-java can use.
  */
 const blockCostBytes = 1024
 

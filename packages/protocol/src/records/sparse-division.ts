@@ -11,16 +11,16 @@ export const pageBytes = 64 * 1024
 export interface Divider {
   readonly memory: { readonly buffer: ArrayBuffer }
   /**
-   * For each i, XORs the bytes at `from + i + term`, for every term in `termBytes`, into the byte
-   * at `at + i`, up to `end`. Always processes a multiple of `stepBytes` bytes, and at least that
-   * many, so it may write beyond `end`.
+   * For each byte position `at + i` below `end`, and for each `term` in `termBytes`, XORs the byte
+   * at `from + i + term` into that position. The number of bytes processed is rounded up to a
+   * non-zero multiple of `stepBytes`, so this may write beyond `end`.
    */
   divide(at: number, end: number, from: number): void
 }
 
 /**
- * Declares only the members that this file uses. The global does not exist if Node runs with
- * `--jitless`.
+ * The global `WebAssembly` object, with only the members that this file uses. It does not exist if
+ * Node runs with `--jitless`.
  */
 declare const WebAssembly: {
   readonly Module: new (bytes: Uint8Array) => object

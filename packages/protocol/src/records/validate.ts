@@ -52,8 +52,8 @@ export function validateRecords(
   records: Uint8Array,
   rules: RecordRules,
 ): ValidRecords | InvalidRecords {
-  // `RecordCursor` checks that the offset deltas increase and do not exceed `lastOffsetDelta`.
-  // Together with this check, that guarantees that they are exactly 0, 1, 2 and so on.
+  // `RecordCursor` checks that the offset deltas increase and do not exceed `lastOffsetDelta`. If
+  // the check below also passes, the deltas must be exactly 0, 1, 2 and so on.
   if (header.lastOffsetDelta !== header.recordCount - 1) {
     const message =
       `the last offset delta of a batch of ${header.recordCount} records ` +

@@ -17,7 +17,7 @@ const { zstdCompressSync, zstdDecompressSync } = zlib as {
   readonly zstdCompressSync?: Coder
   readonly zstdDecompressSync?: Coder
 }
-/** ZSTD_c_compressionLevel */
+/** The id of zstd's compression level parameter, ZSTD_c_compressionLevel. */
 const zstdLevelParameter = 100
 const defaultZstdLevel = 3
 

@@ -15,7 +15,10 @@ const flag = { singleSegment: 0x20, checksum: 0x04 } as const
  */
 const repeatedByteBlock = 1
 
-/** The decoder rejects a larger window before it allocates one. */
+/**
+ * The largest window size that the zstd decoder accepts. It rejects a frame that declares a larger
+ * window without allocating any memory for that window.
+ */
 const maxWindowBytes = 2 ** 27
 
 export interface ZstdFrame {
@@ -25,7 +28,10 @@ export interface ZstdFrame {
   readonly windowBytes: number
 }
 
-/** The frame, skippable or not, that begins at `start`. Throws RecordsError INVALID_RECORD. */
+/**
+ * Scans the frame, skippable or not, that begins at `start`. Throws RecordsError INVALID_RECORD if
+ * the frame is malformed or truncated.
+ */
 export function zstdFrameAt(view: Buffer, start: number): ZstdFrame {
   const magic = uintAt(view, start, 4)
   if ((magic & ~0xf) === skippableMagic) {

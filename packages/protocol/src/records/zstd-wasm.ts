@@ -69,7 +69,10 @@ function hasOversizedWindow([magic, , , , flags = 0, descriptor = 0]: Uint8Array
   return !isSkippable && !isSingleSegment && descriptor > 0x88
 }
 
-/** Returns a copy of the output, or the library's negative error code. */
+/**
+ * Runs a zstd library function on `input`. Returns a copy of its output, or the library's negative
+ * error code.
+ */
 function call(
   input: Uint8Array,
   capacity: number,

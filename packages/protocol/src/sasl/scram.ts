@@ -90,7 +90,10 @@ export class ScramServer {
   }
 }
 
-/** The client's side: call `first`, `challenged`, `answer`, then `check`. Throws DecodeError. */
+/**
+ * The client's side of the exchange: call `first`, `challenged`, `answer` and `check`, in that
+ * order. An invalid message from the broker throws DecodeError.
+ */
 export class ScramClient {
   readonly #mechanism: ScramMechanism
   readonly #bare: string

@@ -12,7 +12,7 @@ export function plainMessage({ user, password }: PlainMessage): Uint8Array {
   return Buffer.from(`\0${user}\0${password}`)
 }
 
-/** Throws DecodeError. */
+/** Parses a SASL PLAIN message. Throws DecodeError if it is invalid. */
 export function readPlainMessage(message: Uint8Array): PlainMessage {
   const parts = textOf(message).split('\0')
   const [authzid, user = '', password = ''] = parts
@@ -33,7 +33,9 @@ export function bearerMessage(
   return Buffer.from(`n,,\x01auth=Bearer ${token}\x01${more.join('')}\x01`)
 }
 
-/** Returns the bearer token. Throws DecodeError. */
+/**
+ * Returns the bearer token in an OAUTHBEARER message. Throws DecodeError if the message is invalid.
+ */
 export function readBearerMessage(message: Uint8Array): string {
   const [header = '', ...pairs] = textOf(message).split('\x01')
   const isWhole = /^n,(?:a=[^,]*)?,$/.test(header) && pairs.slice(-2).join('') === ''
