@@ -286,7 +286,8 @@ export class RunLoop<K, V> {
     if (isFatalItself) throw error
     if (isFatal) {
       const at = `${partition.key} at offset ${partition.fetch.position}`
-      const message = `the handler of ${at} threw ${restarts} times, exceeding restart.maxRestarts`
+      const problem = `the handler threw ${restarts} times, exceeding restart.maxRestarts`
+      const message = `${problem}; the last failure was in ${at}`
       throw new KafkaError('ERR_HANDLER', message, { ...where, cause: error, fatal: true })
     }
     const waitMs = backoffMs(core.options.retry, restarts, random)

@@ -252,7 +252,10 @@ export function textOfAcl(acl: FullAcl): string {
   return `${principal} ${may} ${operation} ${what}${host === '*' ? '' : ` from ${host}`}`
 }
 
-/** Describes a step in one line, such as `broker 4 leaves`. The text never contains a secret. */
+/**
+ * Describes a step in one line, such as `broker 4 leaves`. The text never contains a secret. Do not
+ * reword these texts: `plan()` returns nothing else, so programs identify the steps by them.
+ */
 export function textOfStep(step: Step): string {
   switch (step.kind) {
     case 'create':

@@ -40,7 +40,7 @@ export function failingJobs(observed: Observations): Finding | undefined {
   if (retrying.length + postponed.length + newlyDead === 0) return undefined
   const lastDead = queue?.lastDead
   const error = lastDead ? ` The last one, ${lastDead.id}, failed with: ${lastDead.error}` : ''
-  const dead = `${counted(newlyDead, 'job')} became dead letters in ${durationText(windowMs)}.${error}`
+  const dead = `${counted(newlyDead, 'job')} became ${newlyDead === 1 ? 'a dead letter' : 'dead letters'} in ${durationText(windowMs)}.${error}`
   const order = queue?.isOrdered && retrying.length > 0
   const succeeded = sum(partitions, consumed) - newlyDead
   const redrive = ` \`klamm queue peek ${name} --state dead\` shows the dead letters; after a fix, \`klamm queue redrive ${name} --all\` runs them again.`
