@@ -58,7 +58,7 @@ export async function runIamClients(seed: number): Promise<IamResult> {
     const random = seededRandom(`iam ${seed} ${id}`)
     for (let i = 0; i < connectionsPerClient; i++) {
       const { signal } = new AbortController()
-      const connection = await RawConnection.open(network, cluster.loginAddress(1), signal)
+      const connection = await RawConnection.open(network, cluster.saslAddress(1), signal)
       await new IamClient(connection, { clock, random, result }).run()
       connection.close()
     }

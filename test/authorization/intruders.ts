@@ -178,7 +178,7 @@ class Intruder {
       const brokerId = random.pick(brokerIds)
       this.#principal = random.chance(0.5) ? 'User:alice' : 'User:ANONYMOUS'
       const isUser = this.#principal === 'User:alice'
-      const address = isUser ? cluster.loginAddress(brokerId) : cluster.address(brokerId)
+      const address = isUser ? cluster.saslAddress(brokerId) : cluster.address(brokerId)
       const connection = await RawConnection.open(env.network, address, never)
       if (isUser) await logIn(connection, env.secrets)
       const vocabulary = await this.#vocabulary(connection)

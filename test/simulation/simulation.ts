@@ -147,9 +147,10 @@ class Run {
       brokers: brokerIds.map(id => `broker-${id}`),
       faults: clientFaults,
     })
-    this.ghost.onPromise = moment => nemesis.reached(moment)
-    this.#checkers.onElected = brokerId => nemesis.reached('election', brokerId)
-    this.#checkers.onProposed = (brokerId, leader) => nemesis.reached('join', brokerId, leader)
+    this.ghost.onPromise = moment => nemesis.onTriggerEvent(moment)
+    this.#checkers.onElected = brokerId => nemesis.onTriggerEvent('election', brokerId)
+    this.#checkers.onProposed = (brokerId, leader) =>
+      nemesis.onTriggerEvent('join', brokerId, leader)
     nemesis.start()
     clientNemesis.start()
     const endMs = scheduler.nowMs + durationMs

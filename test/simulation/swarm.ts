@@ -7,7 +7,7 @@ import type { StoreSizes } from '../../packages/broker/src/storage/segments/segm
 import {
   type Conditions,
   type FaultSettings,
-  withFlips,
+  withBitFlips,
 } from '../../packages/cluster/src/simulation/faults.ts'
 import { type GroupProtocols, groupProtocols } from './clients/group-protocols.ts'
 import { type Rarities, rarities } from './rarities.ts'
@@ -86,7 +86,7 @@ const groups: readonly (readonly (readonly AssignorName[])[])[] = [
 
 export function swarmOptions(random: Random, brokerCount: number): SwarmOptions {
   const swarm = anySwarm(random, brokerCount)
-  return random.fork('flipBit').chance(0.1) ? withFlips(swarm) : swarm
+  return random.fork('flipBit').chance(0.1) ? withBitFlips(swarm) : swarm
 }
 
 function anySwarm(random: Random, brokerCount: number): SwarmOptions {

@@ -4,7 +4,7 @@ import { expect, test, vi } from 'vitest'
 import {
   integerList,
   nonNegativeInteger,
-  pair,
+  parseNameValue,
   parseOffsetSpec,
   positive,
   time,
@@ -28,11 +28,15 @@ test('what is no time, number or pair is refused with what is wanted', () => {
     expect(() => nonNegativeInteger(text)).toThrow('non-negative integer')
   expect(() => positive('0')).toThrow('greater than 0')
   expect(() => integerList('1,,2')).toThrow('non-negative integer')
-  for (const text of ['a', '=1']) expect(() => pair(text)).toThrow('name=value')
+  for (const text of ['a', '=1']) expect(() => parseNameValue(text)).toThrow('name=value')
 })
 
 test('pairs are gathered; a value may have an equals sign, or be nothing', () => {
-  expect(pair('c=', pair('b=x=y', pair('a=1')))).toEqual({ a: '1', b: 'x=y', c: '' })
+  expect(parseNameValue('c=', parseNameValue('b=x=y', parseNameValue('a=1')))).toEqual({
+    a: '1',
+    b: 'x=y',
+    c: '',
+  })
 })
 
 test.each([

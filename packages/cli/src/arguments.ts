@@ -33,7 +33,7 @@ export function integerList(text: string): readonly number[] {
 }
 
 /** Collects the values of a repeatable `name=value` option. */
-export function pair(
+export function parseNameValue(
   text: string,
   before: Readonly<Record<string, string>> = {},
 ): Readonly<Record<string, string>> {
@@ -43,13 +43,16 @@ export function pair(
 }
 
 /**
- * A parser like `pair` for `--property`. It accepts only the given boolean (`switches`) and string
- * (`texts`) property names.
+ * A parser like `parseNameValue` for `--property`. It accepts only the given boolean (`switches`)
+ * and string (`texts`) property names.
  */
-export function properties(switches: readonly string[], texts: readonly string[]): typeof pair {
+export function properties(
+  switches: readonly string[],
+  texts: readonly string[],
+): typeof parseNameValue {
   return (text, before) => {
-    const [name = '', value = ''] = Object.entries(pair(text))[0] ?? []
-    if (texts.includes(name)) return pair(text, before)
+    const [name = '', value = ''] = Object.entries(parseNameValue(text))[0] ?? []
+    if (texts.includes(name)) return parseNameValue(text, before)
     if (!switches.includes(name)) {
       throw new InvalidArgumentError(
         `the name must be one of ${[...switches, ...texts].join(', ')}`,

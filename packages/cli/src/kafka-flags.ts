@@ -19,7 +19,7 @@ function inUtc(time: string): string {
   return /T[\d:.]+$/.test(time) ? `${time}Z` : time
 }
 
-function samePlace(a: string, b: string): boolean {
+function isSamePosition(a: string, b: string): boolean {
   return (namedOffsetSpec(a) ?? a) === (namedOffsetSpec(b) ?? b)
 }
 
@@ -40,7 +40,7 @@ export const kafkaFlags: Readonly<Record<string, readonly Alias[]>> = {
   ],
   'klamm consume': [
     topic,
-    { flags: '--from-beginning', for: '--from', value: 'start', areCompatible: samePlace },
+    { flags: '--from-beginning', for: '--from', value: 'start', areCompatible: isSamePosition },
     { flags: '-c, --max-messages <number>', for: '--count' },
     { flags: '-G <group>', for: '--group' },
     { flags: '-J', for: '--print', value: 'json' },
@@ -56,7 +56,7 @@ export const kafkaFlags: Readonly<Record<string, readonly Alias[]>> = {
   'klamm group lag': [group],
   'klamm group seek': [
     group,
-    { flags: '--to-earliest', for: '--to', value: 'start', areCompatible: samePlace },
+    { flags: '--to-earliest', for: '--to', value: 'start', areCompatible: isSamePosition },
     { flags: '--to-latest', for: '--to', value: 'end' },
     { flags: '--to-datetime <time>', for: '--to', map: inUtc },
   ],

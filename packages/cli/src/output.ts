@@ -36,7 +36,7 @@ export function printRows<Row>(
   }
   const table = new Table({
     head: columns.map(({ title }) => styleText('bold', title)),
-    chars: plain,
+    chars: borderlessChars,
     style: { head: [], border: [], 'padding-left': 0, 'padding-right': 2 },
   })
   for (const row of rows) table.push(columns.map(({ cell }) => textOf(cell(row))))
@@ -115,7 +115,7 @@ function escaped(character: string): string {
 }
 
 /** Table style without borders: easy to read and to process with other tools. */
-const plain = Object.fromEntries(
+const borderlessChars = Object.fromEntries(
   [
     'top',
     'top-mid',

@@ -10,7 +10,7 @@ export interface Progress extends Disposable {
 const barWidth = 30
 
 /** The shell's exit code for a process terminated by SIGINT. */
-const interrupted = 130
+const sigintExitCode = 130
 
 /**
  * The notice printed if the user presses Ctrl-C during a reassignment. The reassignment itself
@@ -34,7 +34,7 @@ export function progressOf(what: string, afterwards?: string): Progress {
   const leave = (): void => {
     clear()
     if (afterwards !== undefined) printStatus(afterwards)
-    process.exit(interrupted)
+    process.exit(sigintExitCode)
   }
   process.once('SIGINT', leave)
   return {

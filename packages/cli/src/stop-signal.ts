@@ -1,7 +1,7 @@
 // Ctrl-C and SIGTERM: the first signal starts a graceful shutdown, a second one forces an exit.
 
 /** The part of `process` that is used here; tests pass a fake. */
-export interface Signalled {
+export interface SignalSource {
   on(signal: 'SIGINT' | 'SIGTERM', run: () => void): unknown
   exit(code: number): void
 }
@@ -13,17 +13,17 @@ export interface Signalled {
 const sameSignalMs = 300
 
 /** The shell's exit code for a process terminated by SIGINT. */
-const interrupted = 130
+const sigintExitCode = 130
 
 /** Resolves at the first stop signal. A later one exits the process immediately. */
-export function stopSignal(target: Signalled, nowMs: () => number): Promise<void> {
+export function stopSignal(target: SignalSource, nowMs: () => number): Promise<void> {
   return new Promise(resolve => {
     let firstMs: number | undefined
     const onSignal = (): void => {
       if (firstMs === undefined) {
         firstMs = nowMs()
         resolve()
-      } else if (nowMs() - firstMs >= sameSignalMs) target.exit(interrupted)
+      } else if (nowMs() - firstMs >= sameSignalMs) target.exit(sigintExitCode)
     }
     target.on('SIGINT', onSignal)
     target.on('SIGTERM', onSignal)

@@ -60,8 +60,8 @@ export const diagnostics = {
   /** The client was throttled (KIP-219): { clientId, brokerId, address, lane, throttleTimeMs }. */
   throttle: plain('throttle'),
   /**
-   * Traces one `send` call until all its records are acknowledged: { clientId, topic, messages,
-   * headers }.
+   * Traces one `send` call until all its records are acknowledged:
+   * { clientId, topic, messages, headers }.
    */
   producerSend: tracing<SendEvent>('producer.send'),
   /** A batch got a response: { clientId, topic, partition, records, bytes, attempts, error }. */

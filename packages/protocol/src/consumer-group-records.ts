@@ -21,7 +21,7 @@ import {
 import { decodeVersioned, encodeVersioned } from './versioned.ts'
 
 /** The first tag of Klamm-specific fields, which Kafka's tools ignore. */
-export const ownTag = 10_000
+export const firstKlammTag = 10_000
 
 /** Encodes and decodes the keys and values of one record type. Decoding throws DecodeError. */
 export class RecordType<Key extends Fields, Value extends Fields> {
@@ -79,7 +79,7 @@ export const consumerGroupRecordTypes = {
     /** A hash of the subscribed topics' metadata. Klamm and Kafka compute it differently. */
     metadataHash: int64Rounded({ tag: 0 }),
     /** Klamm-specific: when the epoch started, in ms since the Unix epoch. */
-    epochTimestamp: int64({ tag: ownTag }),
+    epochTimestamp: int64({ tag: firstKlammTag }),
   }),
   memberMetadata: new RecordType('ConsumerGroupMemberMetadata', 5, memberKey, {
     instanceId: nullableString(),
@@ -102,7 +102,7 @@ export const consumerGroupRecordTypes = {
      * Klamm-specific. Set if the member runs in the same process as an embedded cluster, and empty
      * otherwise. The id identifies one run of that cluster, from its start until it stops.
      */
-    runId: string({ tag: ownTag }),
+    runId: string({ tag: firstKlammTag }),
   }),
   targetMetadata: new RecordType('ConsumerGroupTargetAssignmentMetadata', 6, groupKey, {
     assignmentEpoch: int32(),

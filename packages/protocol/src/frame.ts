@@ -164,7 +164,7 @@ export class FrameReader {
     // number of bytes received so far. Fill it completely before allocating a larger one.
     if (block !== undefined && block.length >= maxPreallocatedBytes) neededBytes = 1
     if (block === undefined || block.length - this.#coalescedBytes < neededBytes) {
-      block = this.#newBlock()
+      block = this.#moveToNewBuffer()
     }
     return block.subarray(this.#coalescedBytes)
   }
@@ -173,7 +173,7 @@ export class FrameReader {
   push(chunk: Uint8Array): void {
     if (chunk.byteLength === 0) return
     this.#bufferedBytes += chunk.byteLength
-    if (this.#isFromRoom(chunk)) this.#extendLastChunk(chunk.byteLength)
+    if (this.#isDirectRead(chunk)) this.#extendLastChunk(chunk.byteLength)
     else if (this.#chunks.length > 0 && chunk.byteLength < smallChunkBytes) this.#coalesce(chunk)
     else {
       this.#chunks.push(chunk)
@@ -185,7 +185,7 @@ export class FrameReader {
   hasNext(): boolean {
     if (this.#frameBytes < 0) {
       if (this.#bufferedBytes < 4) return false
-      this.#frameBytes = this.#checked(int32At(this.#take(4), 0))
+      this.#frameBytes = this.#checkedFrameSize(int32At(this.#take(4), 0))
     }
     return this.#missingBytes <= 0
   }
@@ -213,7 +213,7 @@ export class FrameReader {
     return this.#frameBytes - this.#bufferedBytes
   }
 
-  #checked(frameBytes: number): number {
+  #checkedFrameSize(frameBytes: number): number {
     if (frameBytes < 0 || frameBytes > this.maxFrameBytes) {
       throw new DecodeError(
         `frame size must be 0 to ${this.maxFrameBytes} bytes, got ${frameBytes}`,
@@ -222,7 +222,7 @@ export class FrameReader {
     return frameBytes
   }
 
-  #isFromRoom(chunk: Uint8Array): boolean {
+  #isDirectRead(chunk: Uint8Array): boolean {
     const block = this.#coalescingBuffer
     if (!this.#usesDirectReads || block === undefined || chunk.buffer !== block.buffer) return false
     return chunk.byteOffset === block.byteOffset + this.#coalescedBytes
@@ -257,7 +257,7 @@ export class FrameReader {
    * Moves the buffered bytes to the start of a new buffer, sized for the frame if its size is
    * known.
    */
-  #newBlock(): Buffer {
+  #moveToNewBuffer(): Buffer {
     const bytes = this.#bufferedBytes
     const neededBytes = this.#missingBytes > 0 ? this.#frameBytes : bytes + smallChunkBytes
     const allowedBytes = Math.max(maxPreallocatedBytes, 2 * bytes)

@@ -2,7 +2,7 @@
 // __consumer_offsets in Kafka's format. The state of share partitions is stored in
 // __share_group_state in Klamm's own format (decision 46).
 
-import { ownTag, RecordType } from './consumer-group-records.ts'
+import { firstKlammTag, RecordType } from './consumer-group-records.ts'
 import { array, bool, bytes, int32, int64, nullableString, string, uuid } from './schema.ts'
 
 export const shareGroupRecordTypes = {
@@ -15,8 +15,8 @@ export const shareGroupRecordTypes = {
       clientId: string(),
       clientHost: string(),
       subscribedTopicNames: array(string()),
-      runId: nullableString({ tag: ownTag }),
-      sessionTimeoutMs: int32({ tag: ownTag + 1 }),
+      runId: nullableString({ tag: firstKlammTag }),
+      sessionTimeoutMs: int32({ tag: firstKlammTag + 1 }),
     },
   ),
   metadata: new RecordType(
@@ -28,11 +28,11 @@ export const shareGroupRecordTypes = {
       /** Klamm writes 0 here, and lists the topics in `topics` instead. */
       metadataHash: int64(),
       /** In milliseconds since the Unix epoch. */
-      epochTimestamp: int64({ tag: ownTag }),
+      epochTimestamp: int64({ tag: firstKlammTag }),
       /** The topic id is zero if the topic does not exist. */
       topics: array(
         { name: string(), topicId: uuid(), partitionCount: int32(), isCreatedLater: bool() },
-        { tag: ownTag + 1 },
+        { tag: firstKlammTag + 1 },
       ),
     },
   ),

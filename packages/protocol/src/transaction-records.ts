@@ -16,7 +16,7 @@ import {
 import { decodeVersioned, encodeVersioned } from './versioned.ts'
 
 /** The first tag of Klamm-specific fields, far above the tags that Kafka uses. */
-const ownTag = 10_000
+const firstKlammTag = 10_000
 
 const TransactionLogKey = dataSchema({
   name: 'TransactionLogKey',
@@ -47,12 +47,12 @@ const TransactionLogValue = dataSchema({
     transactionStartTimestampMs: int64(),
     clientTransactionVersion: int16({ since: 1, tag: 2, default: 0 }),
     /** Klamm-specific, ignored by Kafka's tools: the producer epoch before the last epoch bump. */
-    previousProducerEpoch: int16({ since: 1, tag: ownTag, default: -1 }),
+    previousProducerEpoch: int16({ since: 1, tag: firstKlammTag, default: -1 }),
     /**
      * Klamm-specific: the cause of the last epoch bump. 0: an InitProducerId request; 1: an EndTxn
      * request; 2: a transaction timeout.
      */
-    bumpCause: int8({ since: 1, tag: ownTag + 1, default: 0 }),
+    bumpCause: int8({ since: 1, tag: firstKlammTag + 1, default: 0 }),
   },
 })
 

@@ -99,7 +99,7 @@ export class Writer {
    * the length plus one as a uvarint; the other form encodes the length as an int16.
    */
   string(value: string, compact: boolean): void {
-    if (value.length <= shortStringLength && this.#shortAscii(value, compact)) return
+    if (value.length <= shortStringLength && this.#tryWriteShortAscii(value, compact)) return
     const byteLength = Buffer.byteLength(value)
     assert(byteLength <= maxStringBytes, 'cannot write a string longer than 32767 bytes')
     if (compact) this.uvarint(byteLength + 1)
@@ -165,7 +165,7 @@ export class Writer {
     return chunks
   }
 
-  #shortAscii(value: string, compact: boolean): boolean {
+  #tryWriteShortAscii(value: string, compact: boolean): boolean {
     const length = value.length
     // The compact length of a short string fits in one byte.
     const prefix = compact ? 1 : 2

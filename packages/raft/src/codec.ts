@@ -86,7 +86,7 @@ interface CompiledLayout {
 }
 
 /** The number of header items that precede the message fields in every packet. */
-const headLength = 5
+const headerItemCount = 5
 
 const compiled = new Map<string, CompiledLayout>()
 const byCode = new Map<number, CompiledLayout>()
@@ -118,10 +118,10 @@ export function decodePacket(encoded: Uint8Array, bytesMax = packetBytesMax): Pa
   const layout = byCode.get(count.unpack(code))
   if (layout === undefined) throw new RaftDecodeError(`unknown message kind ${code}`)
   const { kind, fields } = layout
-  if (wire.length !== headLength + fields.length)
+  if (wire.length !== headerItemCount + fields.length)
     throw new RaftDecodeError(`wrong number of fields in ${kind} message`)
   const message: Record<string, unknown> = { kind, term: count.unpack(term) }
-  let next = headLength
+  let next = headerItemCount
   for (const { name, field } of fields) message[name] = field.unpack(wire[next++])
   // The cast is safe: every field was checked against the layout of this message kind.
   const decoded: object = message

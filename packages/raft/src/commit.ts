@@ -25,7 +25,7 @@ export type EntryBody =
   | { readonly kind: 'noop' }
 
 /** Appends to the leader's own log. The entry is sent to followers with the next `Ready`. */
-export function appendOwn(core: RaftCore, body: EntryBody): LogPosition {
+export function appendAsLeader(core: RaftCore, body: EntryBody): LogPosition {
   const { leadership, log } = core
   assert(leadership !== undefined, 'cannot create a Raft log entry: this node is not the leader')
   const position = { term: core.term, index: log.lastIndex + 1 }
@@ -49,7 +49,7 @@ export function appendOwn(core: RaftCore, body: EntryBody): LogPosition {
  */
 export function trackVoters(core: RaftCore, leadership: Leadership, lastIndex: LogIndex): void {
   for (const voter of core.membership.voters) {
-    if (!sameVoter(voter, core.id)) leadership.follow(voter, lastIndex, core.nowMs)
+    if (!sameVoter(voter, core.id)) leadership.addFollower(voter, lastIndex, core.nowMs)
   }
 }
 
@@ -62,7 +62,7 @@ export function voterValues(
   own: number,
   other: (voter: VoterId) => number,
 ): number[] {
-  const voters = core.rules.counted(core.membership, core.log.commitIndex)
+  const voters = core.rules.quorumVoters(core.membership, core.log.commitIndex)
   return voters.map(voter => (sameVoter(voter, core.id) ? own : other(voter)))
 }
 
@@ -87,7 +87,7 @@ export function maybeCommit(core: RaftCore): void {
   leadership.needsBroadcast = true
   if (!hadCommitted && core.hasCommittedInTerm) leadership.reads.startPostponed(index)
   const { membership } = core
-  if (rules.mustRetire(membership.isVoter(core.id), membership.index <= index)) {
+  if (rules.mustStepDownAfterRemoval(membership.isVoter(core.id), membership.index <= index)) {
     stepDownAfterRemoval(core, leadership)
   }
 }

@@ -125,7 +125,7 @@ export class RaftCore {
   }
 
   /** The reason to return when rejecting a leader-only operation. */
-  get notLeading(): 'notLeader' | 'unreadable' {
+  get notLeaderReason(): 'notLeader' | 'unreadable' {
     return this.#role === 'unreadable' ? 'unreadable' : 'notLeader'
   }
 

@@ -50,7 +50,7 @@ function storeEntries(core: RaftCore, message: Append): void {
   const { log, membership, rules } = core
   const { entries, prevIndex } = message
   const firstNew = log.firstNew(prevIndex, entries)
-  const cut = rules.cutFrom(firstNew, prevIndex + entries.length, log.lastIndex)
+  const cut = rules.truncationIndex(firstNew, prevIndex + entries.length, log.lastIndex)
   if (cut !== undefined) {
     log.truncateFrom(cut)
     if (rules.revertsConfiguration()) membership.truncatedFrom(cut)
@@ -88,7 +88,7 @@ export function onSnapshotChunk(core: RaftCore, from: VoterId, message: Snapshot
     accept(core, from, snapshotIndex)
     return
   }
-  const snapshot = assemble(core, message)
+  const snapshot = addSnapshotChunk(core, message)
   if (snapshot !== undefined) {
     install(core, snapshot)
     accept(core, from, snapshotIndex)
@@ -99,7 +99,7 @@ export function onSnapshotChunk(core: RaftCore, from: VoterId, message: Snapshot
 }
 
 /** Adds a chunk, and returns the snapshot if it is now complete. */
-function assemble(core: RaftCore, chunk: SnapshotChunk): Snapshot | undefined {
+function addSnapshotChunk(core: RaftCore, chunk: SnapshotChunk): Snapshot | undefined {
   if (chunk.totalBytes > core.config.snapshotBytesMax) return undefined
   if (!core.partialSnapshot?.isPartOf(chunk)) core.partialSnapshot = new PartialSnapshot(chunk)
   const partial = core.partialSnapshot

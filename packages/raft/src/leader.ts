@@ -1,7 +1,7 @@
 // Leader behaviour: appends the first entry of a term, handles follower responses, sends
 // heartbeats, and steps down when it loses contact with a majority.
 
-import { appendOwn, type EntryBody, maybeCommit, trackVoters, voterValues } from './commit.ts'
+import { appendAsLeader, type EntryBody, maybeCommit, trackVoters, voterValues } from './commit.ts'
 import type { RaftCore } from './core.ts'
 import { Leadership } from './leadership.ts'
 import type {
@@ -22,7 +22,7 @@ import {
 } from './replication.ts'
 import { becomeFollower } from './roles.ts'
 import { continueSnapshot, retrySnapshot } from './snapshot-transfer.ts'
-import { proceedTransfer } from './transfer.ts'
+import { maybeSendTimeoutNow } from './transfer.ts'
 import { entryBytes, type VoterId } from './types.ts'
 
 export function becomeLeader(core: RaftCore): void {
@@ -38,7 +38,7 @@ export function becomeLeader(core: RaftCore): void {
     leadership.uncommittedBytes += entryBytes(entry)
   }
   trackVoters(core, leadership, lastIndex)
-  appendOwn(core, firstEntry(core))
+  appendAsLeader(core, firstEntry(core))
 }
 
 /**
@@ -53,16 +53,16 @@ function firstEntry(core: RaftCore): EntryBody {
 }
 
 export function onAppendAccepted(core: RaftCore, from: VoterId, message: AppendAccepted): void {
-  const progress = contacted(core, from)
+  const progress = recordContact(core, from)
   if (progress === undefined) return
   if (appendAccepted(core, progress, message)) maybeCommit(core)
   if (core.leadership === undefined) return
-  proceedTransfer(core)
+  maybeSendTimeoutNow(core)
   sendAppends(core, progress)
 }
 
 export function onAppendRejected(core: RaftCore, from: VoterId, message: AppendRejected): void {
-  const progress = contacted(core, from)
+  const progress = recordContact(core, from)
   if (progress !== undefined) appendRejected(core, progress, message)
 }
 
@@ -71,7 +71,7 @@ export function onHeartbeatResponse(
   from: VoterId,
   message: HeartbeatResponse,
 ): void {
-  const progress = contacted(core, from)
+  const progress = recordContact(core, from)
   if (progress === undefined || core.leadership === undefined) return
   const round = Math.min(message.round, core.leadership.reads.round)
   progress.ackedRound = Math.max(progress.ackedRound, round)
@@ -84,14 +84,14 @@ export function onSnapshotChunkResponse(
   from: VoterId,
   message: SnapshotChunkResponse,
 ): void {
-  const progress = contacted(core, from)
+  const progress = recordContact(core, from)
   if (progress !== undefined) continueSnapshot(core, progress, message)
 }
 
 /**
  * Records contact with a follower. Returns undefined for an untracked node, such as a removed one.
  */
-function contacted(core: RaftCore, from: VoterId): Progress | undefined {
+function recordContact(core: RaftCore, from: VoterId): Progress | undefined {
   const progress = core.leadership?.follower(from)
   if (progress !== undefined) progress.lastContactMs = core.nowMs
   return progress
@@ -132,7 +132,7 @@ export function tickLeader(core: RaftCore, leadership: Leadership): void {
   const quorumContactMs = quorumValue(
     voterValues(core, nowMs, voter => leadership.follower(voter)?.aliveAtMs ?? leadership.sinceMs),
   )
-  if (rules.mustResign(nowMs - quorumContactMs, config.checkQuorumMs)) {
+  if (rules.hasLostQuorum(nowMs - quorumContactMs, config.checkQuorumMs)) {
     becomeFollower(core, core.term, undefined)
     return
   }

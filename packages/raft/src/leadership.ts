@@ -58,7 +58,7 @@ export class Leadership {
    * Starts replicating to a node. The leader does not know yet how much of the log the node has, so
    * it probes backwards from `lastIndex`.
    */
-  follow(id: VoterId, lastIndex: LogIndex, nowMs: number): Progress {
+  addFollower(id: VoterId, lastIndex: LogIndex, nowMs: number): Progress {
     const present = this.follower(id)
     if (present !== undefined) return present
     const { inflightAppendsMax, inflightBytesMax } = this.#config

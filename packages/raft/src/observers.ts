@@ -40,7 +40,7 @@ export function onObserve(core: RaftCore, from: VoterId, message: Observe): void
   }
   const known = leadership.follower(from)
   if (known === undefined && observerCount(core, leadership) >= core.config.observersMax) return
-  const progress = leadership.follow(from, core.log.lastIndex, core.nowMs)
+  const progress = leadership.addFollower(from, core.log.lastIndex, core.nowMs)
   // A sender with a different term does not follow this leader yet, so its message must not count
   // as contact for check-quorum.
   if (known === undefined || message.term === core.term) progress.lastContactMs = core.nowMs

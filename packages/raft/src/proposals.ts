@@ -1,7 +1,7 @@
 // Operations that change the log: proposing an entry, adding or removing a voter, and compaction.
 
 import { assert } from '@klamm/base'
-import { appendOwn } from './commit.ts'
+import { appendAsLeader } from './commit.ts'
 import type { RaftCore } from './core.ts'
 import { changedConfiguration } from './membership.ts'
 import type {
@@ -23,7 +23,7 @@ export function propose(core: RaftCore, data: Uint8Array): ProposeResult {
   if (waiting > 0 && waiting + data.length > config.uncommittedBytesMax) {
     return refused(core, 'busy')
   }
-  return { ok: true, position: appendOwn(core, { kind: 'normal', data }) }
+  return { ok: true, position: appendAsLeader(core, { kind: 'normal', data }) }
 }
 
 export function proposeConfigChange(core: RaftCore, change: ConfigChange): ConfigChangeResult {
@@ -39,7 +39,7 @@ export function proposeConfigChange(core: RaftCore, change: ConfigChange): Confi
   if (change.kind === 'addVoter' && !isCaughtUp(core, change.voter)) {
     return refused(core, 'notCaughtUp')
   }
-  return { ok: true, position: appendOwn(core, { kind: 'config', configuration }) }
+  return { ok: true, position: appendAsLeader(core, { kind: 'config', configuration }) }
 }
 
 /**
@@ -55,7 +55,7 @@ function isCaughtUp(core: RaftCore, voter: VoterId): boolean {
 }
 
 function proposalRefusal(core: RaftCore): ProposeRefusal | undefined {
-  if (core.leadership === undefined) return core.notLeading
+  if (core.leadership === undefined) return core.notLeaderReason
   return core.leadership.transfer === undefined ? undefined : 'transferring'
 }
 

@@ -26,7 +26,7 @@ export interface Rules {
    * The voters that count toward a quorum. A configuration change takes effect as soon as its entry
    * is appended (Raft thesis §4.1).
    */
-  counted(membership: Membership, commitIndex: LogIndex): readonly VoterId[]
+  quorumVoters(membership: Membership, commitIndex: LogIndex): readonly VoterId[]
 
   /** Whether the candidate's log is at least as up to date as the voter's (Raft §5.4.1). */
   isUpToDate(candidate: LogPosition, own: LogPosition): boolean
@@ -77,7 +77,11 @@ export interface Rules {
    * is at `provenIndex`, or undefined if nothing is truncated. Only a conflicting entry causes a
    * truncation: a delayed, shorter append must not remove entries that newer appends added.
    */
-  cutFrom(firstNew: LogIndex, provenIndex: LogIndex, lastIndex: LogIndex): LogIndex | undefined
+  truncationIndex(
+    firstNew: LogIndex,
+    provenIndex: LogIndex,
+    lastIndex: LogIndex,
+  ): LogIndex | undefined
 
   /** Whether truncating a configuration entry reverts that configuration. */
   revertsConfiguration(): boolean
@@ -101,10 +105,10 @@ export interface Rules {
   termAfterPreVote(term: Term, candidateTerm: Term): Term
 
   /** A removed leader steps down once its removal is committed. */
-  mustRetire(isVoter: boolean, isCommitted: boolean): boolean
+  mustStepDownAfterRemoval(isVoter: boolean, isCommitted: boolean): boolean
 
   /** A leader steps down after `limitMs` without contact with a majority (check-quorum). */
-  mustResign(silenceMs: number, limitMs: number): boolean
+  hasLostQuorum(silenceMs: number, limitMs: number): boolean
 }
 
 export interface HeldMessage {
@@ -116,7 +120,7 @@ export interface HeldMessage {
 export const standardRules: Rules = {
   mayCommit: (entryTerm, currentTerm) => entryTerm === currentTerm,
   ownMatch: durableIndex => durableIndex,
-  counted: membership => membership.voters,
+  quorumVoters: membership => membership.voters,
   isUpToDate: (candidate, own) =>
     candidate.term > own.term || (candidate.term === own.term && candidate.index >= own.index),
   mayVoteFor: (votedFor, candidate) => votedFor === undefined || sameVoter(votedFor, candidate),
@@ -130,15 +134,15 @@ export const standardRules: Rules = {
   isOutdated: (messageTerm, term) => messageTerm < term,
   followerCommit: (leaderCommit, provenIndex) => Math.min(leaderCommit, provenIndex),
   heartbeatCommit: (commitIndex, matchIndex) => Math.min(commitIndex, matchIndex),
-  cutFrom: (firstNew, provenIndex, lastIndex) =>
+  truncationIndex: (firstNew, provenIndex, lastIndex) =>
     firstNew <= provenIndex && firstNew <= lastIndex ? firstNew : undefined,
   revertsConfiguration: () => true,
   mayChangeConfiguration: (hasCommittedInTerm, isPending) => hasCommittedInTerm && !isPending,
   isReadConfirmed: (readRound, quorumRound) => readRound <= quorumRound,
   mayStartRead: hasCommittedInTerm => hasCommittedInTerm,
   termAfterPreVote: term => term,
-  mustRetire: (isVoter, isCommitted) => !isVoter && isCommitted,
-  mustResign: (silenceMs, limitMs) => silenceMs >= limitMs,
+  mustStepDownAfterRemoval: (isVoter, isCommitted) => !isVoter && isCommitted,
+  hasLostQuorum: (silenceMs, limitMs) => silenceMs >= limitMs,
 }
 
 /**

@@ -50,8 +50,8 @@ const termRules = {
 export function step(core: RaftCore, packet: Packet): void {
   const { from, message } = packet
   if (!isAddressedToSelf(core, packet.to) || sameVoter(from, core.id)) return
-  if (message.term > core.term && !higherTerm(core, from, message)) return
-  if (message.term < core.term && !lowerTerm(core, from, message)) return
+  if (message.term > core.term && !handleHigherTerm(core, from, message)) return
+  if (message.term < core.term && !handleLowerTerm(core, from, message)) return
   handle(core, from, message)
 }
 
@@ -64,7 +64,7 @@ function isAddressedToSelf(core: RaftCore, to: VoterId): boolean {
  * Applies `termRules` to a message with a higher term. Returns true if the message should then be
  * passed to its handler.
  */
-function higherTerm(core: RaftCore, from: VoterId, message: Message): boolean {
+function handleHigherTerm(core: RaftCore, from: VoterId, message: Message): boolean {
   switch (termRules[message.kind].higher) {
     case 'handle':
       return true
@@ -104,7 +104,7 @@ function isFromTrackedPeer(core: RaftCore, from: VoterId): boolean {
  * Applies `termRules` to a message with a lower term. Returns true if the message should then be
  * passed to its handler.
  */
-function lowerTerm(core: RaftCore, from: VoterId, message: Message): boolean {
+function handleLowerTerm(core: RaftCore, from: VoterId, message: Message): boolean {
   switch (termRules[message.kind].lower) {
     case 'handle':
       return true

@@ -14,7 +14,7 @@ export function hasReady(core: RaftCore): boolean {
     core.failedReads.length > 0 ||
     core.restored !== undefined ||
     hasUnwritten(core) ||
-    applyEnd(core) > core.appliedIndex ||
+    lastApplicableIndex(core) > core.appliedIndex ||
     (core.confirmedReads[0]?.index ?? Number.POSITIVE_INFINITY) <= core.appliedIndex ||
     (core.leadership !== undefined &&
       (core.leadership.needsBroadcast || core.leadership.reads.needsRound))
@@ -83,13 +83,13 @@ function takeRestored(core: RaftCore): Snapshot | undefined {
  * The last index that can be applied: entries must be both committed and durable on this node. The
  * index does not advance while a snapshot from the leader is being installed.
  */
-function applyEnd(core: RaftCore): number {
+function lastApplicableIndex(core: RaftCore): number {
   if (core.restoring !== undefined || core.restored !== undefined) return core.appliedIndex
   return Math.min(core.log.commitIndex, core.durableIndex)
 }
 
 function takeApply(core: RaftCore): readonly Entry[] {
-  const end = applyEnd(core)
+  const end = lastApplicableIndex(core)
   if (end <= core.appliedIndex) return []
   const entries = core.log.slice(core.appliedIndex + 1, end, core.config.applyBytesMax)
   core.appliedIndex += entries.length

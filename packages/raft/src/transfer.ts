@@ -9,7 +9,7 @@ import { sameVoter, type VoterId } from './types.ts'
 export function startTransfer(core: RaftCore, wanted: VoterId | undefined): TransferResult {
   const { leadership } = core
   const leader = core.leader
-  if (leadership === undefined) return { ok: false, reason: core.notLeading, leader }
+  if (leadership === undefined) return { ok: false, reason: core.notLeaderReason, leader }
   if (leadership.transfer !== undefined) return { ok: false, reason: 'transferring', leader }
   const to = wanted ?? mostUpToDate(core, leadership)
   if (to === undefined || sameVoter(to, core.id) || !core.membership.isVoter(to)) {
@@ -18,12 +18,12 @@ export function startTransfer(core: RaftCore, wanted: VoterId | undefined): Tran
   const deadlineMs = core.nowMs + core.config.transferTimeoutMs
   leadership.transfer = { to, deadlineMs, sentTimeoutNow: false }
   leadership.needsBroadcast = true
-  proceedTransfer(core)
+  maybeSendTimeoutNow(core)
   return { ok: true, to }
 }
 
 /** Sends `timeoutNow` once the target has the whole log, which it needs to win the election. */
-export function proceedTransfer(core: RaftCore): void {
+export function maybeSendTimeoutNow(core: RaftCore): void {
   const transfer = core.leadership?.transfer
   if (transfer === undefined || transfer.sentTimeoutNow) return
   const progress = core.leadership?.follower(transfer.to)

@@ -45,7 +45,7 @@ export class SimLogger implements Logger {
 
   #write(level: LogLevel, message: string, fields: LogFields | undefined): void {
     if (severity[level] < severity[this.#level]) return
-    const text = JSON.stringify({ ...this.#fields, ...fields }, plain)
+    const text = JSON.stringify({ ...this.#fields, ...fields }, traceReplacer)
     this.#record(level, text === '{}' ? message : `${message} ${text}`)
   }
 }
@@ -54,7 +54,7 @@ export class SimLogger implements Logger {
  * A replacer for `JSON.stringify`. It omits stack traces, because their paths and line numbers must
  * not affect the hash of the simulation's event trace.
  */
-function plain(_key: string, value: unknown): unknown {
+function traceReplacer(_key: string, value: unknown): unknown {
   if (typeof value === 'bigint') return `${value}`
   if (value instanceof Error) return `${value.name}: ${value.message}`
   if (value instanceof Uint8Array) return toHex(value.subarray(0, 32))

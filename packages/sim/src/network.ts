@@ -311,25 +311,25 @@ class Attempt {
 
   fail(code: 'refused' | 'timeout', what: string): void {
     if (this.isOver) return
-    this.#over()
+    this.#finish()
     const error = new NetworkError(code, `${what} ${this.key}`)
     this.node.gate.enter(() => this.#settle.reject(error))
   }
 
   succeed(stream: SimStream): void {
     assert(!this.isOver, 'a connection attempt succeeded after it had already ended')
-    this.#over()
+    this.#finish()
     this.node.gate.enter(() => this.#settle.resolve(stream))
   }
 
-  #over(): void {
+  #finish(): void {
     this.#isOver = true
     this.#signal?.removeEventListener('abort', this.#abort)
   }
 
   readonly #abort = (): void => {
     if (this.#isOver) return
-    this.#over()
+    this.#finish()
     this.#settle.reject(this.#signal?.reason)
   }
 }

@@ -127,7 +127,7 @@ class SimEnvironment implements Environment {
     const { disk, gate, record, durability } = this.#context
     this.#throwIfUnusable()
     if (!gate.isAlive) return never
-    const stored = puts.map(put => this.#stored(put))
+    const stored = puts.map(put => this.#toStoredPut(put))
     let bytes = 0
     for (const put of stored) bytes += put.key.length + (put.value?.length ?? 0)
     if (bytes > Math.max(disk.freeBytes, this.#spareBytes)) {
@@ -195,7 +195,7 @@ class SimEnvironment implements Environment {
     if (this.#isClosed) throw new StorageError('closed', `${this.name} is closed`)
   }
 
-  #stored(put: Put): StoredPut {
+  #toStoredPut(put: Put): StoredPut {
     assert(put.key.length >= 1 && put.key.length <= 64, 'a key must be 1 to 64 bytes')
     if (this.#context.isAppendOnly) {
       assert(put.value !== null, 'keys must not be deleted from an append-only database')

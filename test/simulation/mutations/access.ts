@@ -55,7 +55,7 @@ export const accessMutations: readonly Mutation[] = [
     what: 'the controller authorizes a forwarded request with the broker’s address',
     hunt,
     apply: () =>
-      method(Dispatch.prototype, 'answerForwarded', original => {
+      method(Dispatch.prototype, 'handleForwarded', original => {
         return function (frame, context) {
           return original.call(this, frame, { ...context, remoteAddress: '10.9.0.1:1' })
         }

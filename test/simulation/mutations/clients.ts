@@ -111,7 +111,7 @@ export const clientMutations: readonly Mutation[] = [
     name: 'cli-renumbers-unanswered-batch',
     what: 'a sequence error is taken as proof that no earlier attempt of the batch can be stored',
     apply: () =>
-      method(Accumulator.prototype, 'answered', original => {
+      method(Accumulator.prototype, 'onBatchResponse', original => {
         return function (queue, batch, answer, nowMs) {
           if (answer.error === 'OUT_OF_ORDER_SEQUENCE_NUMBER' && !batch.isAbandoned) {
             for (const each of queue.batches()) each.ambiguity = undefined

@@ -78,12 +78,12 @@ export function start(path: string): void {
     return
   }
   const files = new CompiledFiles(cachePathFor(path))
-  const saveOnExit = (): void => files.keep(false)
+  const saveOnExit = (): void => files.saveCache(false)
   // Save the cache once, after a delay. If we waited until the process exits, V8 might already have
   // discarded the bytecode of functions that are no longer in use.
   const timer = setTimeout(() => {
     process.off('exit', saveOnExit)
-    files.keep(true)
+    files.saveCache(true)
   }, saveAfterMs)
   timer.unref()
   process.once('exit', saveOnExit)
@@ -113,7 +113,7 @@ export class CompiledFiles {
   readonly #requires = new Map<string, NodeJS.Require>()
   /** V8 accepts cached code only if it was compiled with the same flags. */
   readonly #flags = cachedDataVersionTag()
-  #hasNew = false
+  #hasNewCode = false
   /** A reusable buffer for reading files. */
   #buffer: WeakRef<Buffer> | undefined
 
@@ -157,14 +157,14 @@ export class CompiledFiles {
   }
 
   #compile(path: string): { readonly script: Script; readonly sourceCrc: number } {
-    const source = this.#wrapped(path)
+    const source = this.#readWrappedSource(path)
     const sourceCrc = crc32(source)
     const kept = this.#cache.files.get(path)
     this.#cache.files.delete(path)
     const cachedData = kept?.sourceCrc === sourceCrc ? kept.code : undefined
     const options = { filename: path, ...(cachedData === undefined ? {} : { cachedData }) }
     const script = new Script(source.toString('latin1'), options)
-    if (cachedData === undefined || script.cachedDataRejected === true) this.#hasNew = true
+    if (cachedData === undefined || script.cachedDataRejected === true) this.#hasNewCode = true
     return { script, sourceCrc }
   }
 
@@ -172,7 +172,7 @@ export class CompiledFiles {
    * Returns the file's source wrapped in a function, in a buffer that is valid until the next call.
    * Using a string instead of a buffer would copy the source three times.
    */
-  #wrapped(path: string): Buffer {
+  #readWrappedSource(path: string): Buffer {
     const file = openSync(path, 'r')
     try {
       const end = head.length + fstatSync(file).size
@@ -192,9 +192,9 @@ export class CompiledFiles {
   }
 
   /** Saves the code cache. Files that are loaded after the save are recompiled at every start. */
-  keep(isWhole: boolean): void {
+  saveCache(isWhole: boolean): void {
     if (this.#cachePath === undefined) return
-    if (!this.#hasNew && (this.#cache.wholeRuns >= learningRuns || !isWhole)) return
+    if (!this.#hasNewCode && (this.#cache.wholeRuns >= learningRuns || !isWhole)) return
     // Retain the cache entries of files that this run did not load, because another program with
     // the same entry file may need them. Drop the entries of files that no longer exist.
     const files = new Map([...this.#cache.files].filter(([path]) => existsSync(path)))
@@ -206,9 +206,9 @@ export class CompiledFiles {
     }
     if (cachedDataVersionTag() === this.#flags) compile()
     else withDefaultV8Flags(compile)
-    const wholeRuns = (this.#hasNew ? 0 : this.#cache.wholeRuns) + (isWhole ? 1 : 0)
+    const wholeRuns = (this.#hasNewCode ? 0 : this.#cache.wholeRuns) + (isWhole ? 1 : 0)
     const ours = { wholeRuns, flags: this.#flags, files }
-    if (files.size > 0 && !hasMore(readCache(this.#cachePath), ours))
+    if (files.size > 0 && !shouldKeepTheirs(readCache(this.#cachePath), ours))
       writeCache(this.#cachePath, ours)
   }
 }
@@ -217,7 +217,7 @@ export class CompiledFiles {
  * Whether to keep the cache that another process wrote (`theirs`) instead of overwriting it. If
  * several processes start at the same time, the largest cache is kept.
  */
-function hasMore(theirs: CodeCache | undefined, ours: CodeCache): boolean {
+function shouldKeepTheirs(theirs: CodeCache | undefined, ours: CodeCache): boolean {
   if (theirs?.flags !== ours.flags || theirs.wholeRuns < ours.wholeRuns) return false
   let moreBytes = 0
   for (const [path, { sourceCrc, code }] of ours.files) {

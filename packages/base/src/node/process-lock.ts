@@ -31,7 +31,7 @@ export async function lockDirectory(directory: string): Promise<ProcessLock> {
   const server = (await tryLock(path)) ?? (await tryReplaceStaleLock(path))
   if (server === undefined) throw inUse()
   server.unref()
-  stack.defer(() => released(server))
+  stack.defer(() => releaseSocketLock(server))
   if (stack.use(tryLockExclusive(directory)) === undefined) throw inUse()
   const locks = stack.move()
   return { directory, [Symbol.asyncDispose]: () => locks.disposeAsync() }
@@ -79,7 +79,7 @@ function acceptsConnections(path: string): Promise<boolean> {
   })
 }
 
-function released(server: Server): Promise<void> {
+function releaseSocketLock(server: Server): Promise<void> {
   if (!server.listening) return Promise.resolve()
   return new Promise(resolve => server.close(() => resolve()))
 }

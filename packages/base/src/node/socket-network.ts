@@ -232,7 +232,7 @@ function listenOnce(
       // only an individual connection.
       server.removeAllListeners('error')
       server.on('error', () => {})
-      resolve({ address: boundAddress(server, address), close: () => closed(server) })
+      resolve({ address: boundAddress(server, address), close: () => stopListening(server) })
     },
   )
   return promise
@@ -256,7 +256,7 @@ function boundAddress(server: Server, requested: Address): Address {
  * Stops the server from accepting connections. Does not use Node's close callback, which would wait
  * for all accepted connections to close.
  */
-function closed(server: Server): Promise<void> {
+function stopListening(server: Server): Promise<void> {
   if (server.listening) server.close()
   return new Promise(resolve => setImmediate(resolve))
 }

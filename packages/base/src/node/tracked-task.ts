@@ -55,11 +55,11 @@ class TaskInContext implements TrackedTask {
   }
 
   run<T>(work: () => Promise<T>): Promise<T> {
-    return this.#marks.run(this.#renewed(), () => this.#onStack.run(work))
+    return this.#marks.run(this.#renewMark(), () => this.#onStack.run(work))
   }
 
   enter(): void {
-    this.#marks.enterWith(this.#renewed())
+    this.#marks.enterWith(this.#renewMark())
   }
 
   get isCurrent(): boolean {
@@ -74,7 +74,7 @@ class TaskInContext implements TrackedTask {
     this.#mark.isLive = false
   }
 
-  #renewed(): readonly Mark[] {
+  #renewMark(): readonly Mark[] {
     this.end()
     this.#mark = { isLive: true }
     return [...(this.#marks.getStore() ?? []).filter(({ isLive }) => isLive), this.#mark]

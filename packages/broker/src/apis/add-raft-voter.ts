@@ -4,7 +4,7 @@
 import { AddRaftVoter, type AddRaftVoterRequest, type AddRaftVoterResponse } from '@klamm/protocol'
 import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
-import { votersChanged } from './voter-change.ts'
+import { handleVoterChange } from './voter-change.ts'
 
 type Needs = Pick<BrokerServices, 'clock' | 'clusterId' | 'changeVoters'>
 
@@ -16,7 +16,7 @@ export const addRaftVoter = handler({
   handle(needs: Needs, { signal }, request: AddRaftVoterRequest): Promise<AddRaftVoterResponse> {
     const { clusterId, voterId: nodeId, voterDirectoryId: directoryId, timeoutMs } = request
     const change = { kind: 'addVoter', voter: { nodeId, directoryId } } as const
-    return votersChanged(needs, change, { clusterId, timeoutMs, signal })
+    return handleVoterChange(needs, change, { clusterId, timeoutMs, signal })
   },
   refuse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, errorMessage: null }),
 })

@@ -39,7 +39,7 @@ export const alterPartition = handler({
       errorCode: errorCodes[reply.error],
       topics: reply.topics.map(({ topicId, partitions }) => ({
         topicId,
-        partitions: partitions.map(answer),
+        partitions: partitions.map(partitionResponse),
       })),
     }
   },
@@ -61,7 +61,7 @@ function proposed(partition: Partition, apiVersion: number): ProposedPartition {
   }
 }
 
-function answer({ error, leaderRecoveryState, ...state }: AlteredPartition) {
+function partitionResponse({ error, leaderRecoveryState, ...state }: AlteredPartition) {
   return {
     ...state,
     errorCode: errorCodes[error],

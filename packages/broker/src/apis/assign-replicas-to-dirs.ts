@@ -14,7 +14,7 @@ import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'controller'>
 type Directory = AssignReplicasToDirsRequest['directories'][number]
-type Answer = AssignReplicasToDirsResponse['directories'][number]
+type DirectoryResponse = AssignReplicasToDirsResponse['directories'][number]
 
 export const assignReplicasToDirs = handler({
   schema: AssignReplicasToDirs,
@@ -53,7 +53,7 @@ export const assignReplicasToDirs = handler({
   refuse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, directories: [] }),
 })
 
-function refused({ id, topics }: Directory): Answer {
+function refused({ id, topics }: Directory): DirectoryResponse {
   const errorCode = errorCodes.INVALID_REQUEST
   return {
     id,

@@ -37,7 +37,7 @@ export const createTopics = handler({
     )
     const layers = clusterLayers(metadata.image, staticConfigs)
     const { throttleTimeMs } = changes
-    return { throttleTimeMs, topics: created.map(topic => answer(topic, layers)) }
+    return { throttleTimeMs, topics: created.map(topic => topicResponse(topic, layers)) }
   },
   refuse: ({ topics }, errorCode) => ({
     throttleTimeMs: 0,
@@ -67,7 +67,7 @@ function newTopic(topic: CreateTopicsRequest['topics'][number]): NewTopic {
   }
 }
 
-function answer(topic: CreatedTopic, layers: BrokerLayers): Topic {
+function topicResponse(topic: CreatedTopic, layers: BrokerLayers): Topic {
   const { name, error, message } = topic
   if (error !== 'NONE') {
     return { ...emptyResult, name, errorCode: errorCodes[error], errorMessage: message ?? null }

@@ -31,7 +31,7 @@ export const deleteTopics = handler({
       active.deleteTopics(references, changes.admitAt(nowMs)),
     )
     const { throttleTimeMs } = changes
-    return { throttleTimeMs, responses: deleted.map(topic => answer(topic, apiVersion)) }
+    return { throttleTimeMs, responses: deleted.map(topic => topicResponse(topic, apiVersion)) }
   },
   refuse: (request, errorCode, { apiVersion }) => ({
     throttleTimeMs: 0,
@@ -52,7 +52,7 @@ function referencesIn(request: DeleteTopicsRequest, apiVersion: number): TopicRe
   }))
 }
 
-function answer(
+function topicResponse(
   { name, topicId, error, message }: DeletedTopic,
   apiVersion: number,
 ): DeleteTopicsResponse['responses'][number] {

@@ -25,9 +25,9 @@ export const describeAcls = handler({
     const filter = aclFilterOf(request)
     if (filter === undefined) throw new KafkaError('INVALID_REQUEST', unknownCodeMessage)
     const found = metadata.image.acls.all().filter(acl => isAclMatching(filter, acl))
-    return { ...answer(errorCodes.NONE), resources: byResource(found) }
+    return { ...responseWith(errorCodes.NONE), resources: byResource(found) }
   },
-  refuse: (_request, errorCode) => answer(errorCode),
+  refuse: (_request, errorCode) => responseWith(errorCode),
 })
 
 /** Groups ACLs by resource pattern. The input must already be sorted by resource pattern. */
@@ -50,6 +50,6 @@ function byResource(acls: readonly Acl[]): Resource[] {
   return resources
 }
 
-function answer(errorCode: number): DescribeAclsResponse {
+function responseWith(errorCode: number): DescribeAclsResponse {
   return { throttleTimeMs: 0, errorCode, errorMessage: null, resources: [] }
 }

@@ -40,9 +40,9 @@ export const electLeaders = handler({
     const elected = await controller.run(active =>
       active.electLeaders({ electionType, partitions }),
     )
-    return answer(errorCodes.NONE, byTopic(elected))
+    return responseWith(errorCodes.NONE, byTopic(elected))
   },
-  refuse: (_request, errorCode) => answer(errorCode, []),
+  refuse: (_request, errorCode) => responseWith(errorCode, []),
 })
 
 function byTopic(elected: readonly ElectedPartition[]): TopicResult[] {
@@ -57,6 +57,9 @@ function byTopic(elected: readonly ElectedPartition[]): TopicResult[] {
   }))
 }
 
-function answer(errorCode: number, replicaElectionResults: TopicResult[]): ElectLeadersResponse {
+function responseWith(
+  errorCode: number,
+  replicaElectionResults: TopicResult[],
+): ElectLeadersResponse {
   return { throttleTimeMs: 0, errorCode, replicaElectionResults }
 }

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import type { Partition } from '../partition/partition.ts'
 import { batchOf, brokers, partitionImage } from '../partition/testing/replica.ts'
 import { appendProduced } from '../produce/append.ts'
-import { ClientAccount } from '../quota/client-account.ts'
+import { ClientQuotaUsage } from '../quota/client-quota-usage.ts'
 import { TokenBucket } from '../quota/token-bucket.ts'
 import { unrestricted } from '../security/authorization/access.ts'
 import { brokerPrincipal } from '../security/principal.ts'
@@ -203,10 +203,10 @@ test('a client gets no more at once than its quota, and does not wait for what i
   const { services, partition } = await ledTopic()
   const batch = await produced(partition, 'a')
   await produced(partition, 'b')
-  const account = new ClientAccount({
+  const account = new ClientQuotaUsage({
     produced: [],
     fetched: [new TokenBucket(batch.byteLength, 1, 0)],
-    workedMs: undefined,
+    requestTimeMs: undefined,
     changed: undefined,
     maxThrottleMs: 1_000,
   })

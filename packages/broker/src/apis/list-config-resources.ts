@@ -29,9 +29,9 @@ export const listConfigResources = handler({
     const asked = resourceTypes.length === 0 ? all : resourceTypes
     const types = apiVersion === 0 ? [clientMetrics] : asked
     if (types.some(type => !configResourceTypes.has(type))) {
-      return answer(errorCodes.UNSUPPORTED_VERSION, [])
+      return responseWith(errorCodes.UNSUPPORTED_VERSION, [])
     }
-    return answer(
+    return responseWith(
       errorCodes.NONE,
       types.flatMap(resourceType => {
         const type = configResourceTypes.get(resourceType)
@@ -40,7 +40,7 @@ export const listConfigResources = handler({
       }),
     )
   },
-  refuse: (_request, errorCode) => answer(errorCode, []),
+  refuse: (_request, errorCode) => responseWith(errorCode, []),
 })
 
 function namesOf({ topics, cluster, configs }: MetadataImage, type: ConfigResourceType): string[] {
@@ -49,7 +49,7 @@ function namesOf({ topics, cluster, configs }: MetadataImage, type: ConfigResour
   return configs.resources().flatMap(resource => (resource.type === type ? [resource.name] : []))
 }
 
-function answer(
+function responseWith(
   errorCode: number,
   configResources: ListConfigResourcesResponse['configResources'],
 ): ListConfigResourcesResponse {

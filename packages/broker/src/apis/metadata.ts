@@ -63,7 +63,9 @@ export const metadata = handler({
       ? [...image.topics.values()]
           .filter(({ name }) => access.may('describe', 'topic', name))
           .map(topic => found(image, topic, asking))
-      : uniqueTopics(request.topics ?? [], apiVersion).map(asked => answer(needs, asking, asked))
+      : uniqueTopics(request.topics ?? [], apiVersion).map(asked =>
+          topicResponse(needs, asking, asked),
+        )
     return { ...clusterFields(needs, asking), topics }
   },
   refuse: (request, errorCode) => ({
@@ -131,7 +133,11 @@ function uniqueTopics(topics: readonly RequestedTopic[], apiVersion: number): Re
   return [...once.values()]
 }
 
-function answer(needs: Needs, asking: RequestScope, { name, topicId }: RequestedTopic): Topic {
+function topicResponse(
+  needs: Needs,
+  asking: RequestScope,
+  { name, topicId }: RequestedTopic,
+): Topic {
   const { image } = needs.metadata
   // The id takes precedence over the name, which may now belong to another topic.
   if (name === null || topicId !== zeroUuid) {

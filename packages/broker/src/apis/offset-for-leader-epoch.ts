@@ -19,12 +19,12 @@ export const offsetForLeaderEpoch: Handler<Needs, typeof OffsetForLeaderEpoch> =
   schema: OffsetForLeaderEpoch,
   versions: [2, 4],
   handle: ({ partitions }: Needs, _context, request) =>
-    responseFor(request, (topic, question) => answer(partitions, topic, question)),
+    responseFor(request, (topic, question) => partitionResponse(partitions, topic, question)),
   refuse: (request, errorCode) =>
     responseFor(request, (_topic, { partition }) => withoutOffset(partition, errorCode)),
 })
 
-function answer(
+function partitionResponse(
   partitions: Needs['partitions'],
   topic: string,
   question: PartitionRequest,

@@ -3,7 +3,7 @@
 import { zeroUuid } from '@klamm/base'
 import { errorCodes } from '@klamm/protocol'
 import { expect, test } from 'vitest'
-import { ClientAccount } from '../quota/client-account.ts'
+import { ClientQuotaUsage } from '../quota/client-quota-usage.ts'
 import { TokenBucket } from '../quota/token-bucket.ts'
 import { createPartitions } from './create-partitions.ts'
 import { createTopics } from './create-topics.ts'
@@ -15,11 +15,11 @@ const { NONE, THROTTLING_QUOTA_EXCEEDED: refused } = errorCodes
 const topic = { numPartitions: 3, replicationFactor: 1, assignments: [], configs: [] }
 
 /** One partition a second, two at once. */
-function account(nowMs: number): ClientAccount {
-  return new ClientAccount({
+function account(nowMs: number): ClientQuotaUsage {
+  return new ClientQuotaUsage({
     produced: [],
     fetched: [],
-    workedMs: undefined,
+    requestTimeMs: undefined,
     changed: new TokenBucket(1, 2, nowMs),
     maxThrottleMs: 10_000,
   })

@@ -85,7 +85,11 @@ export const produce: Handler<Needs, typeof Produce> = handler({
       for (const draft of partitionResponses) {
         if (draft.errorCode !== errorCodes.NOT_LEADER_OR_FOLLOWER) continue
         const isById = apiVersion >= 13
-        hint(draft, partitions.find(isById ? topicId : undefined, name, draft.index), hints)
+        addLeaderHint(
+          draft,
+          partitions.find(isById ? topicId : undefined, name, draft.index),
+          hints,
+        )
       }
     }
     const nodeEndpoints = leaderEndpoints(metadata.image, context.listenerName, hints)
@@ -134,7 +138,11 @@ function respondWhenStored(
   pending.onCancel(giveUp)
 }
 
-function hint(draft: MutablePartitionResponse, { image }: Located, hints: Set<number>): void {
+function addLeaderHint(
+  draft: MutablePartitionResponse,
+  { image }: Located,
+  hints: Set<number>,
+): void {
   draft.currentLeader = leaderHint(image)
   if (image !== undefined) hints.add(image.leader)
 }

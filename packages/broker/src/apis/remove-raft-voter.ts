@@ -8,7 +8,7 @@ import {
 } from '@klamm/protocol'
 import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
-import { votersChanged } from './voter-change.ts'
+import { handleVoterChange } from './voter-change.ts'
 
 type Needs = Pick<BrokerServices, 'clock' | 'clusterId' | 'changeVoters'>
 
@@ -30,7 +30,7 @@ export const removeRaftVoter = handler({
   ): Promise<RemoveRaftVoterResponse> {
     const { clusterId, voterId: nodeId, voterDirectoryId: directoryId } = request
     const change = { kind: 'removeVoter', voter: { nodeId, directoryId } } as const
-    return votersChanged(needs, change, { clusterId, timeoutMs, signal })
+    return handleVoterChange(needs, change, { clusterId, timeoutMs, signal })
   },
   refuse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, errorMessage: null }),
 })

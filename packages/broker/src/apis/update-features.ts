@@ -27,12 +27,12 @@ export const updateFeatures = handler({
     const { error, message } = await controller.run(active =>
       active.updateFeatures(updates, request.validateOnly),
     )
-    return answer(request, errorCodes[error], message)
+    return responseWith(request, errorCodes[error], message)
   },
-  refuse: (request, errorCode) => answer(request, errorCode),
+  refuse: (request, errorCode) => responseWith(request, errorCode),
 })
 
-function answer(
+function responseWith(
   { featureUpdates }: UpdateFeaturesRequest,
   errorCode: number,
   message?: string,

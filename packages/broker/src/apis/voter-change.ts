@@ -8,7 +8,7 @@ import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'clock' | 'clusterId' | 'changeVoters'>
 
-export async function votersChanged(
+export async function handleVoterChange(
   { clock, clusterId, changeVoters }: Needs,
   change: ConfigChange,
   asked: {
@@ -19,20 +19,20 @@ export async function votersChanged(
   },
 ) {
   if (asked.clusterId !== null && asked.clusterId !== clusterId) {
-    return answer('INCONSISTENT_CLUSTER_ID', `cluster id must be ${clusterId}`)
+    return responseWith('INCONSISTENT_CLUSTER_ID', `cluster id must be ${clusterId}`)
   }
   using deadline = new Deadline(clock, asked.timeoutMs, 'changing the voters', asked.signal)
   try {
     await changeVoters(change, deadline.signal)
-    return answer('NONE', null)
+    return responseWith('NONE', null)
   } catch (error) {
-    if (error instanceof TimeoutError) return answer('REQUEST_TIMED_OUT', error.message)
+    if (error instanceof TimeoutError) return responseWith('REQUEST_TIMED_OUT', error.message)
     // Rethrow NOT_CONTROLLER so that the request goes to the current quorum leader.
     if (!(error instanceof KafkaError) || error.errorName === 'NOT_CONTROLLER') throw error
-    return answer(error.errorName, error.message)
+    return responseWith(error.errorName, error.message)
   }
 }
 
-function answer(error: keyof typeof errorCodes, errorMessage: string | null) {
+function responseWith(error: keyof typeof errorCodes, errorMessage: string | null) {
   return { throttleTimeMs: 0, errorCode: errorCodes[error], errorMessage }
 }

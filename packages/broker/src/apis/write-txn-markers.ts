@@ -91,11 +91,12 @@ function write(
   }
 }
 
-type Answered = WriteTxnMarkersResponse['markers'][number]['topics'][number]['partitions'][number]
+type PartitionResponse =
+  WriteTxnMarkersResponse['markers'][number]['topics'][number]['partitions'][number]
 
 function responseFor(
   { markers }: WriteTxnMarkersRequest,
-  answer: (marker: MarkerToAppend, topicName: string, partitionIndex: number) => Answered,
+  answer: (marker: MarkerToAppend, topicName: string, partitionIndex: number) => PartitionResponse,
 ): WriteTxnMarkersResponse {
   return {
     markers: markers.map(({ topics, transactionResult: isCommit, ...fields }) => ({

@@ -54,7 +54,7 @@ export function shareGroupConfig(
 ): ShareGroupConfig {
   const text = (name: keyof typeof groupConfigs) =>
     (values.get(name) ?? groupConfigs[name].default).trim()
-  const ranged = (name: keyof typeof groupConfigs) => rangedValue(name, values, layers)
+  const ranged = (name: keyof typeof groupConfigs) => clampedValue(name, values, layers)
   const sessionTimeoutMs = ranged('share.session.timeout.ms')
   const heartbeatMs = ranged('share.heartbeat.interval.ms')
   const type = text('klamm.backoff.type')
@@ -150,7 +150,7 @@ export const shareRanges: ReadonlyMap<string, readonly [string, string, string]>
  * The effective value of a group config that has a range. The group's override is clamped to the
  * range, because the broker's minimum or maximum may have changed since the override was set.
  */
-function rangedValue(
+function clampedValue(
   name: string,
   values: ReadonlyMap<string, string>,
   layers: BrokerLayers,

@@ -16,7 +16,7 @@ export function staticConfigNames(): readonly string[] {
 }
 
 /** The name without its listener prefix. */
-export function generalName(name: string): string {
+export function withoutListenerPrefix(name: string): string {
   return brokerKey(name)?.base ?? name
 }
 
@@ -25,7 +25,7 @@ export function generalName(name: string): string {
  * config name is unknown.
  */
 export function staticConfigProblem(name: string, value: string): string | undefined {
-  const definition = staticBrokerDefinitions.get(generalName(name))
+  const definition = staticBrokerDefinitions.get(withoutListenerPrefix(name))
   return definition === undefined ? undefined : problemWith(definition, value)
 }
 

@@ -105,7 +105,7 @@ interface PartitionRead {
 
 export class FetchReader {
   readonly #options: FetchReaderOptions
-  readonly #readings: PartitionRead[]
+  readonly #partitionReads: PartitionRead[]
   /** While the fetch is waiting for data, calling this function ends the wait. */
   #endWait: (() => void) | undefined
   /**
@@ -123,7 +123,7 @@ export class FetchReader {
   constructor(options: FetchReaderOptions) {
     this.#options = options
     options.fetch.onWake = this.#woken
-    this.#readings = options.fetch.partitions.map(request => this.#begin(request))
+    this.#partitionReads = options.fetch.partitions.map(request => this.#begin(request))
   }
 
   /** Resolves with one result per partition to read, in order. */
@@ -145,7 +145,7 @@ export class FetchReader {
   #maxWaitMs(): number {
     const { maxWaitMs, follower, replicaLagTimeMaxMs } = this.#options
     if (follower === undefined || maxWaitMs <= defaultWaitMs) return maxWaitMs
-    for (const { located } of this.#readings) {
+    for (const { located } of this.#partitionReads) {
       if (!located.partition?.leader?.isFollowerIdle(follower.replicaId)) return defaultWaitMs
     }
     return Math.min(maxWaitMs, grantedWaitMs(replicaLagTimeMaxMs()))
@@ -224,9 +224,9 @@ export class FetchReader {
    */
   #addWoken(): void {
     const { fetch, lookup } = this.#options
-    for (const request of fetch.partitions.slice(this.#readings.length)) {
+    for (const request of fetch.partitions.slice(this.#partitionReads.length)) {
       const located = lookup.find(request.topicId, request.topicName, request.partitionIndex)
-      this.#readings.push({ request, located, verdict: undefined })
+      this.#partitionReads.push({ request, located, verdict: undefined })
     }
   }
 
@@ -243,7 +243,7 @@ export class FetchReader {
     const plan = new ReadPlan(isShort ? limitedToAvailableMemory(limits, availableBytes) : limits)
     let mustRespond = false
     this.#throttleWaitMs = Number.POSITIVE_INFINITY
-    const data = this.#readings.map(reading => {
+    const data = this.#partitionReads.map(reading => {
       const fetched = this.#read(plan, reading, availableBytes !== undefined)
       if (fetched.error !== 'NONE' || fetched.divergingEpoch !== undefined) mustRespond = true
       if (fetched.preferredReadReplica >= 0) mustRespond = true
@@ -284,7 +284,7 @@ export class FetchReader {
     const { chunks, sizeBytes } = result
     plan.read(sizeBytes)
     this.#recordBytes(partition, sizeBytes)
-    this.#notePropagation(partition)
+    this.#recordHighWatermarkSent(partition)
     const isCommitted = this.#options.limits.isolation === 'readCommitted'
     const aborted = isCommitted ? partition.log.abortedIn(fromOffset, result.nextOffset) : undefined
     return found(located, partition, chunks, sizeBytes, aborted)
@@ -336,11 +336,11 @@ export class FetchReader {
     const { follower } = this.#options
     if (follower === undefined || partition?.leader === undefined) return false
     const owes = partition.leader.followerLacksHighWatermark(follower.replicaId)
-    if (owes) this.#notePropagation(partition)
+    if (owes) this.#recordHighWatermarkSent(partition)
     return owes
   }
 
-  #notePropagation(partition: Partition): void {
+  #recordHighWatermarkSent(partition: Partition): void {
     const { follower } = this.#options
     if (follower === undefined) return
     partition.leader?.highWatermarkSent(follower.replicaId, partition.highWatermark)
@@ -368,7 +368,7 @@ export class FetchReader {
       }
       if (memory !== undefined && memory.availableBytes === undefined)
         leave.push(memory.whenAvailable(done))
-      for (const { located } of this.#readings) {
+      for (const { located } of this.#partitionReads) {
         const unsubscribe = located.partition?.subscribe(who, this.#woken)
         if (unsubscribe !== undefined) leave.push(unsubscribe)
       }

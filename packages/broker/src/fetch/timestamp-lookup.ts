@@ -36,7 +36,7 @@ const noRecords = -2
  * A cache of the actual max timestamps of batches, by base offset. The cached values remain valid
  * because a leader's log is never truncated.
  */
-const corrections = new WeakMap<PartitionLeader, Map<number, number>>()
+const actualMaxTimestamps = new WeakMap<PartitionLeader, Map<number, number>>()
 
 /**
  * One lookup by timestamp among a partition's records before `endOffset`. On failure, the methods
@@ -64,7 +64,7 @@ export class TimestampLookup {
     const isFound = (record: TimestampedOffset | undefined) => timestampOf(record) >= timestamp
     const record = await this.#search(first, timestamp)
     if (isFound(record)) return record
-    for await (const batches of this.#steps(first.lastOffset + 1)) {
+    for await (const batches of this.#indexChunks(first.lastOffset + 1)) {
       for (const batch of batches) {
         if (this.#maxTimestampOf(batch) < timestamp) continue
         const later = await this.#search(batch, timestamp)
@@ -99,7 +99,7 @@ export class TimestampLookup {
   }
 
   async #firstRecord(): Promise<TimestampedOffset | undefined> {
-    for await (const batches of this.#steps(0)) {
+    for await (const batches of this.#indexChunks(0)) {
       for (const batch of batches) {
         const record = await this.#search(batch, -1)
         if (record !== undefined) return record
@@ -111,7 +111,7 @@ export class TimestampLookup {
   /** The batches not yet read that may have a greater timestamp than `best`, greatest first. */
   async #candidates(best: TimestampedOffset | undefined, opened: ReadonlySet<number>) {
     let candidates: BatchInfo[] = []
-    for await (const batches of this.#steps(0)) {
+    for await (const batches of this.#indexChunks(0)) {
       candidates = batches
         .filter(batch => this.#mayContainBetter(batch, best) && !opened.has(batch.baseOffset))
         .concat(candidates)
@@ -130,14 +130,14 @@ export class TimestampLookup {
 
   #maxTimestampOf(batch: BatchInfo): number {
     if (batch.recordCount === 0) return noRecords
-    const known = this.#leader === undefined ? undefined : corrections.get(this.#leader)
+    const known = this.#leader === undefined ? undefined : actualMaxTimestamps.get(this.#leader)
     return known?.get(batch.baseOffset) ?? maxTimestampOf(batch)
   }
 
   /**
    * Yields the index entries from `fromOffset` on, in chunks. The log may change between chunks.
    */
-  async *#steps(fromOffset: number): AsyncGenerator<BatchInfo[]> {
+  async *#indexChunks(fromOffset: number): AsyncGenerator<BatchInfo[]> {
     const { log } = this.#partition
     for (let offset = fromOffset; ; ) {
       while (!this.#work.mayRunInline) await this.#yield()
@@ -169,7 +169,7 @@ export class TimestampLookup {
     if (outcome.error !== 'NONE') throw errorOf(outcome)
     this.#checkLeader()
     const { record } = outcome
-    if (timestampOf(record) < timestamp) this.#correct(batch, timestampOf(record))
+    if (timestampOf(record) < timestamp) this.#cacheMaxTimestamp(batch, timestampOf(record))
     // Refund the cost of the matching batch to the request's decompression budget. Every successful
     // lookup reads one matching batch, so charging for that batch would limit the number of
     // partitions that one request can query.
@@ -191,10 +191,10 @@ export class TimestampLookup {
     return { kind: 'search', batch, timestamp, startOffset, endOffset }
   }
 
-  #correct({ baseOffset, lastOffset }: BatchInfo, maxTimestamp: number): void {
+  #cacheMaxTimestamp({ baseOffset, lastOffset }: BatchInfo, maxTimestamp: number): void {
     if (this.#leader === undefined || lastOffset >= this.#endOffset) return
-    const known = corrections.get(this.#leader) ?? new Map<number, number>()
-    corrections.set(this.#leader, known)
+    const known = actualMaxTimestamps.get(this.#leader) ?? new Map<number, number>()
+    actualMaxTimestamps.set(this.#leader, known)
     if (known.size < maxCorrectedTimestamps) known.set(baseOffset, maxTimestamp)
   }
 

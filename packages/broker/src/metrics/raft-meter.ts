@@ -25,7 +25,7 @@ class Sums {
   maxLatencyMs = 0
 }
 
-const partMs = 30_000
+const intervalMs = 30_000
 
 export class RaftMeter {
   readonly #clock: Clock
@@ -36,7 +36,7 @@ export class RaftMeter {
 
   constructor(clock: Clock) {
     this.#clock = clock
-    this.#recent = new SlidingWindow(partMs, clock.monotonicMs(), () => new Sums())
+    this.#recent = new SlidingWindow(intervalMs, clock.monotonicMs(), () => new Sums())
   }
 
   /** Stops timing the pending proposals, because the next leader decides whether they commit. */

@@ -9,7 +9,7 @@ export interface Recent<T> {
 }
 
 export class SlidingWindow<T> {
-  readonly #partMs: number
+  readonly #intervalMs: number
   readonly #empty: () => T
   #before: T | undefined
   #now: T
@@ -17,7 +17,7 @@ export class SlidingWindow<T> {
 
   /** Each interval lasts `partMs`, so the window covers between `partMs` and `2 * partMs`. */
   constructor(partMs: number, nowMs: number, empty: () => T) {
-    this.#partMs = partMs
+    this.#intervalMs = partMs
     this.#empty = empty
     this.#now = empty()
     this.#startedMs = nowMs
@@ -25,11 +25,11 @@ export class SlidingWindow<T> {
 
   /** Returns the current interval, after starting a new one if the previous one has ended. */
   at(nowMs: number): T {
-    const passed = Math.floor((nowMs - this.#startedMs) / this.#partMs)
+    const passed = Math.floor((nowMs - this.#startedMs) / this.#intervalMs)
     if (passed > 0) {
       this.#before = passed === 1 ? this.#now : this.#empty()
       this.#now = this.#empty()
-      this.#startedMs += passed * this.#partMs
+      this.#startedMs += passed * this.#intervalMs
     }
     return this.#now
   }
@@ -38,6 +38,6 @@ export class SlidingWindow<T> {
     const now = this.at(nowMs)
     const spanMs = nowMs - this.#startedMs
     if (this.#before === undefined) return { parts: [now], spanMs }
-    return { parts: [this.#before, now], spanMs: spanMs + this.#partMs }
+    return { parts: [this.#before, now], spanMs: spanMs + this.#intervalMs }
   }
 }

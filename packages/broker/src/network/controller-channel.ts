@@ -150,7 +150,7 @@ export class ControllerChannel {
     const bytes = frame.byteLength
     const body = { requestData: frame, ...toEnvelope(sender) }
     try {
-      await acquired(this.#forwarded, bytes, deadline.signal)
+      await acquireBytes(this.#forwarded, bytes, deadline.signal)
       const response = await this.request(Envelope, 0, body, {
         timeoutMs: forwardTimeoutMs,
         signal: deadline.signal,
@@ -177,7 +177,7 @@ export class ControllerChannel {
  * Resolves once `bytes` are reserved from the budget. If the signal aborts first, rejects with its
  * reason and reserves nothing.
  */
-function acquired(budget: ByteBudget, bytes: number, signal: AbortSignal): Promise<void> {
+function acquireBytes(budget: ByteBudget, bytes: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     const onAbort = (): void => {
       waiter?.cancel()

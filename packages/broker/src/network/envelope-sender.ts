@@ -16,7 +16,7 @@ import { hostOf } from '../security/remote-host.ts'
 type EnvelopeSender = Pick<RequestOf<typeof Envelope>, 'requestPrincipal' | 'clientHostAddress'>
 
 /** Used for in-process clients, which have no IP address. */
-const thisHost = Uint8Array.of(127, 0, 0, 1)
+const loopbackAddress = Uint8Array.of(127, 0, 0, 1)
 
 export function toEnvelope({ principal, remoteAddress }: Sender): EnvelopeSender {
   const host = hostOf(remoteAddress)
@@ -24,7 +24,7 @@ export function toEnvelope({ principal, remoteAddress }: Sender): EnvelopeSender
     requestPrincipal: encodePrincipal({ ...principal, tokenAuthenticated: false }),
     clientHostAddress: ipaddr.isValid(host)
       ? Uint8Array.from(ipaddr.parse(host).toByteArray())
-      : thisHost,
+      : loopbackAddress,
   }
 }
 

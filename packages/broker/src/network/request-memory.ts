@@ -24,7 +24,7 @@ export interface RequestClaim {
   /** When bytes of a large partial frame last arrived. */
   lastBytesMs: number
   /** Size of the partial frame if its buffer was preallocated, otherwise 0. */
-  advancedBytes: number
+  preallocatedBytes: number
 }
 
 interface Turn {
@@ -101,7 +101,7 @@ export class RequestMemory {
   /** The connections whose partial frame exceeds `freeRequestBytesPerConnection`, oldest first. */
   readonly #large = new Set<RequestClaim>()
   #largeBytes = 0
-  #advancedBytes = 0
+  #preallocatedBytes = 0
   #takenBytes = 0
   #isExhausted = false
   #turn: Turn | undefined
@@ -124,7 +124,7 @@ export class RequestMemory {
   }
 
   claim(holder: RequestHolder): RequestClaim {
-    return { holder, receivingBytes: 0, inProgressBytes: 0, lastBytesMs: 0, advancedBytes: 0 }
+    return { holder, receivingBytes: 0, inProgressBytes: 0, lastBytesMs: 0, preallocatedBytes: 0 }
   }
 
   /** Updates the bytes that the connection holds. */
@@ -132,7 +132,7 @@ export class RequestMemory {
     const received = receivingBytes - claim.receivingBytes
     const begun = inProgressBytes - claim.inProgressBytes
     if (received === 0 && begun === 0) return
-    this.#noteLarge(claim, receivingBytes)
+    this.#trackLargeFrame(claim, receivingBytes)
     claim.receivingBytes = receivingBytes
     claim.inProgressBytes = inProgressBytes
     this.#takenBytes += received + begun
@@ -166,11 +166,12 @@ export class RequestMemory {
    * clients' requests a little slower.
    */
   reserveBuffer(claim: RequestClaim, frameBytes: number): boolean {
-    if (claim.advancedBytes > 0) return true
+    if (claim.preallocatedBytes > 0) return true
     const { each, all } = preallocatedRequestBytes
-    if (this.#isExhausted || frameBytes > Math.min(each, all - this.#advancedBytes)) return false
-    claim.advancedBytes = frameBytes
-    this.#advancedBytes += frameBytes
+    if (this.#isExhausted || frameBytes > Math.min(each, all - this.#preallocatedBytes))
+      return false
+    claim.preallocatedBytes = frameBytes
+    this.#preallocatedBytes += frameBytes
     return true
   }
 
@@ -179,8 +180,8 @@ export class RequestMemory {
    * no longer referenced.
    */
   releaseBuffer(claim: RequestClaim): void {
-    this.#advancedBytes -= claim.advancedBytes
-    claim.advancedBytes = 0
+    this.#preallocatedBytes -= claim.preallocatedBytes
+    claim.preallocatedBytes = 0
   }
 
   /** Dequeues a connection that has paused for a reason other than a lack of request memory. */
@@ -204,7 +205,7 @@ export class RequestMemory {
     this.setHeldBytes(claim, 0, claim.inProgressBytes)
   }
 
-  #noteLarge(claim: RequestClaim, receivingBytes: number): void {
+  #trackLargeFrame(claim: RequestClaim, receivingBytes: number): void {
     const before = this.#large.has(claim) ? claim.receivingBytes : 0
     if (receivingBytes <= freeRequestBytesPerConnection) {
       if (before > 0) this.#large.delete(claim)

@@ -36,7 +36,7 @@ export class RequestTurns {
   /** Resume callbacks of the queued connections, in arrival order. */
   readonly #queue = new Set<() => void>()
   /** The resume callback of the connection that may start one request now. */
-  #called: (() => void) | undefined
+  #permitted: (() => void) | undefined
   #workedMs = 0
 
   constructor(clock: Clock) {
@@ -49,8 +49,8 @@ export class RequestTurns {
    * once.
    */
   mayBegin(resume: () => void): boolean {
-    if (this.#called === resume) {
-      this.#called = undefined
+    if (this.#permitted === resume) {
+      this.#permitted = undefined
       return true
     }
     if (this.#queue.size === 0 && !this.#isTimeUsedUp) return true
@@ -75,9 +75,9 @@ export class RequestTurns {
     for (const resume of this.#queue) {
       if (this.#isTimeUsedUp) break
       this.#queue.delete(resume)
-      this.#called = resume
+      this.#permitted = resume
       resume()
-      this.#called = undefined
+      this.#permitted = undefined
     }
     if (this.#queue.size > 0) this.#nextTurn.schedule()
   }

@@ -22,7 +22,7 @@ export class OffsetWaiters {
    */
   #heap: Heap<Waiter> | undefined
   /** Number of cancelled waiters still in the heap. */
-  #abandoned = 0
+  #cancelledCount = 0
 
   /** The number of waiters, including cancelled ones that have not been purged yet. */
   get size(): number {
@@ -41,7 +41,7 @@ export class OffsetWaiters {
     return () => {
       if (waiter.done === undefined) return
       waiter.done = undefined
-      this.#abandoned += 1
+      this.#cancelledCount += 1
       this.#purge()
     }
   }
@@ -69,7 +69,7 @@ export class OffsetWaiters {
 
   #complete(waiter: Waiter, error: ErrorName): void {
     const { done } = waiter
-    if (done === undefined) this.#abandoned -= 1
+    if (done === undefined) this.#cancelledCount -= 1
     waiter.done = undefined
     done?.(error)
   }
@@ -79,8 +79,8 @@ export class OffsetWaiters {
    * Amortized O(1) per waiter.
    */
   #purge(): void {
-    if (this.#abandoned <= maxUnpurgedWaiters || this.#abandoned * 2 <= this.size) return
+    if (this.#cancelledCount <= maxUnpurgedWaiters || this.#cancelledCount * 2 <= this.size) return
     this.#heap?.retain(({ done }) => done !== undefined)
-    this.#abandoned = 0
+    this.#cancelledCount = 0
   }
 }

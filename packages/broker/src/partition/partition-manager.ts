@@ -155,7 +155,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     // unchanged partitions too.
     if (wasReplaced) this.#apply(allTopicsAsCreated(latest))
     if (!isFirst) return
-    this.#settle()
+    this.#finishStartupRecovery()
     this.#quarantined.report()
     this.#scheduleTick()
     this.#scheduleCheckpoint()
@@ -245,7 +245,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
       const place = { topicId, topicName: topic.name, partitionIndex }
       this.#assign({ ...place, partition, previous: partition })
     }
-    this.#settle()
+    this.#finishStartupRecovery()
   }
 
   /**
@@ -253,7 +253,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
    * A store that lost its most recent writes must not be written before then, or the loss could not
    * be detected after another restart.
    */
-  #settle(): void {
+  #finishStartupRecovery(): void {
     if (this.#isSettled || !this.#quarantined.areReported) return
     this.#isSettled = true
     this.#deleteStrays()

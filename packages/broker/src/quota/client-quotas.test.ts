@@ -15,24 +15,24 @@ function quotas(limits: Readonly<Record<string, number>>, key = 'producer_byte_r
 /** For how many ms the client is held up when it produces so many bytes at once. */
 function produce(held: ClientQuotas, client: string, bytes: number, nowMs = 0) {
   const [user = '', clientId = ''] = client.split('/')
-  return held.accountOf(user, clientId, nowMs)?.answered('produce', bytes, nowMs)
+  return held.usageOf(user, clientId, nowMs)?.recordRequestBytes('produce', bytes, nowMs)
 }
 
 test('where nobody has a quota nothing is accounted for', () => {
   const held = new ClientQuotas(windowSeconds)
-  expect(held.accountOf('u', 'c', 0)).toBeUndefined()
+  expect(held.usageOf('u', 'c', 0)).toBeUndefined()
   held.update(quotas({ 'u/c': 1 }))
-  expect(held.accountOf('u', 'c', 0)).toBeDefined()
+  expect(held.usageOf('u', 'c', 0)).toBeDefined()
   held.update(undefined)
-  expect(held.accountOf('u', 'c', 0)).toBeUndefined()
+  expect(held.usageOf('u', 'c', 0)).toBeUndefined()
 })
 
 test('a quota of the alias applies, unless the name has one that is as specific', () => {
   const throttleMs = (limits: Readonly<Record<string, number>>) => {
     const held = new ClientQuotas(windowSeconds)
     held.update(quotas(limits))
-    held.accountOf('u', 'c', 0)
-    return held.accountOf('u', 'c', 0, 'alias')?.answered('produce', windowSeconds + 2, 0)
+    held.usageOf('u', 'c', 0)
+    return held.usageOf('u', 'c', 0, 'alias')?.recordRequestBytes('produce', windowSeconds + 2, 0)
   }
   expect(throttleMs({ 'alias/': 1, '*/': 100 })).toBe(2_000)
   expect(throttleMs({ 'alias/c': 1, 'u/': 100 })).toBe(2_000)
@@ -90,7 +90,7 @@ test('nobody is held up for longer than a window at once, but the debt stays', (
 
 test('however many consumers share a rate, together they get little more', () => {
   const held = new ClientQuotas(windowSeconds)
-  held.limitAll({ produced: undefined, fetched: 1_000 }, 0)
+  held.setTotalRates({ produced: undefined, fetched: 1_000 }, 0)
   const batchBytes = 100
   const seconds = 100
   // When each of them asks again; each has no end of records to read.
@@ -98,10 +98,11 @@ test('however many consumers share a rate, together they get little more', () =>
   let bytes = 0
   for (let nowMs = 0; nowMs < seconds * 1_000; nowMs = Math.min(...nextMs)) {
     const asking = nextMs.indexOf(Math.min(...nextMs))
-    const account = held.accountOf('u', `consumer-${asking}`, nowMs)
+    const account = held.usageOf('u', `consumer-${asking}`, nowMs)
     const answerBytes = Math.max(batchBytes, account?.maxFetchBytes(nowMs) ?? 0)
     bytes += answerBytes
-    nextMs[asking] = nowMs + Math.max(1, account?.answered('fetch', answerBytes, nowMs) ?? 0)
+    nextMs[asking] =
+      nowMs + Math.max(1, account?.recordRequestBytes('fetch', answerBytes, nowMs) ?? 0)
   }
   expect(bytes).toBeGreaterThan(1_000 * seconds)
   expect(bytes).toBeLessThan(1_000 * (seconds + windowSeconds) * 1.5)
@@ -110,18 +111,18 @@ test('however many consumers share a rate, together they get little more', () =>
 test('each request counts where it belongs: bytes in, bytes out, time', () => {
   const held = new ClientQuotas(windowSeconds)
   held.update(quotas({ '/c': 100 }, 'consumer_byte_rate'))
-  const consumer = held.accountOf('u', 'c', 0)
+  const consumer = held.usageOf('u', 'c', 0)
   expect(consumer?.maxFetchBytes(0)).toBe(1_000)
-  expect(consumer?.answered('produce', 1_000_000, 0)).toBe(0)
-  expect(consumer?.answered('fetch', 1_100, 0)).toBe(1_000)
-  expect(consumer?.answered('other', 0, 0)).toBe(0)
+  expect(consumer?.recordRequestBytes('produce', 1_000_000, 0)).toBe(0)
+  expect(consumer?.recordRequestBytes('fetch', 1_100, 0)).toBe(1_000)
+  expect(consumer?.recordRequestBytes('other', 0, 0)).toBe(0)
   held.update(quotas({ '/c': 5 }, 'request_percentage'))
-  const worker = held.accountOf('u', 'c', 0)
+  const worker = held.usageOf('u', 'c', 0)
   expect(worker?.maxFetchBytes(0)).toBe(Infinity)
   // 5 % of 10 s are 500 ms; 100 ms more take 2 s.
-  worker?.worked(600, 0)
-  expect(worker?.answered('other', 0, 0)).toBe(2_000)
-  expect(worker?.answered('fetch', 1_000_000, 500)).toBe(1_500)
+  worker?.recordRequestTime(600, 0)
+  expect(worker?.recordRequestBytes('other', 0, 0)).toBe(2_000)
+  expect(worker?.recordRequestBytes('fetch', 1_000_000, 500)).toBe(1_500)
 })
 
 test('who makes up client ids does not fill the memory, and frees nobody else', () => {

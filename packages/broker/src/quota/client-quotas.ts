@@ -1,7 +1,7 @@
 // Resolves which quotas apply to a client and tracks their usage (KIP-13, KIP-55, KIP-124,
 // KIP-599).
 
-import { ClientAccount } from './client-account.ts'
+import { ClientQuotaUsage } from './client-quota-usage.ts'
 import { TokenBucket } from './token-bucket.ts'
 
 /**
@@ -40,8 +40,8 @@ export class ClientQuotas {
   /** Undefined while no quotas are set, which skips all lookups. */
   #limitsOf: LimitsOf | undefined
   /** Each client's quota usage, by user and then by client id. Cleared when the quotas change. */
-  readonly #accounts = new Map<string, Map<string, ClientAccount>>()
-  #accountCount = 0
+  readonly #usages = new Map<string, Map<string, ClientQuotaUsage>>()
+  #usageCount = 0
   /** Keyed by quota name and the user and client id that share the bucket. */
   readonly #buckets = new Map<string, TokenBucket>()
 
@@ -54,7 +54,7 @@ export class ClientQuotas {
   }
 
   /** Sets the broker-wide rates, which apply in addition to per-client quotas. */
-  limitAll({ produced, fetched }: TotalRates, nowMs: number): void {
+  setTotalRates({ produced, fetched }: TotalRates, nowMs: number): void {
     const bucket = (known: TokenBucket | undefined, rate: number | undefined) => {
       if (rate === undefined) return undefined
       known?.change(rate, nowMs)
@@ -64,65 +64,63 @@ export class ClientQuotas {
       produced: bucket(this.#totals.produced, produced),
       fetched: bucket(this.#totals.fetched, fetched),
     }
-    this.#clearAccounts()
+    this.#clearUsages()
   }
 
   /** Replaces the quotas; undefined means that none are set. */
   update(limitsOf: LimitsOf | undefined): void {
     this.#limitsOf = limitsOf
-    this.#clearAccounts()
+    this.#clearUsages()
     if (limitsOf === undefined) this.#buckets.clear()
   }
 
   /** Whether any quota is set. */
-  get isNeeded(): boolean {
+  get hasQuotas(): boolean {
     const { produced, fetched } = this.#totals
     return this.#limitsOf !== undefined || produced !== undefined || fetched !== undefined
   }
 
   /** The number of tracked clients or of token buckets, whichever is larger. */
   get size(): number {
-    return Math.max(this.#accountCount, this.#buckets.size)
+    return Math.max(this.#usageCount, this.#buckets.size)
   }
 
   /**
    * Returns the object that tracks this client's quota usage, or undefined if no quota is set.
    * `alias` is a second name of the user, which quotas also match (see `UserNames`).
    */
-  accountOf(
+  usageOf(
     name: string,
     clientId: string,
     nowMs: number,
     alias?: string,
-  ): ClientAccount | undefined {
-    if (!this.isNeeded) return undefined
-    const known = this.#accounts.get(keyOf(name, alias))?.get(clientId)
-    return (
-      known ?? this.#createAccount(this.#limitsOf ?? noLimits, { name, alias }, clientId, nowMs)
-    )
+  ): ClientQuotaUsage | undefined {
+    if (!this.hasQuotas) return undefined
+    const known = this.#usages.get(keyOf(name, alias))?.get(clientId)
+    return known ?? this.#createUsage(this.#limitsOf ?? noLimits, { name, alias }, clientId, nowMs)
   }
 
-  #createAccount(limitsOf: LimitsOf, user: User, clientId: string, nowMs: number): ClientAccount {
-    if (this.#accountCount >= maxTracked) this.#evict(nowMs)
+  #createUsage(limitsOf: LimitsOf, user: User, clientId: string, nowMs: number): ClientQuotaUsage {
+    if (this.#usageCount >= maxTracked) this.#evict(nowMs)
     const bucket = (key: string, unitsPerSecond = 1) =>
       this.#bucket(limitsOf, key, unitsPerSecond, user, clientId, nowMs)
-    const account = new ClientAccount({
+    const account = new ClientQuotaUsage({
       produced: present([bucket('producer_byte_rate'), this.#totals.produced]),
       fetched: present([bucket('consumer_byte_rate'), this.#totals.fetched]),
       // The quota is a percentage of each second, and one percent is 10 ms.
-      workedMs: bucket('request_percentage', 10),
+      requestTimeMs: bucket('request_percentage', 10),
       changed: bucket('controller_mutation_rate'),
       // Responses carry the throttle time as an int32.
       maxThrottleMs: Math.min(this.#windowSeconds * 1_000, 2 ** 31 - 1),
     })
     const userKey = keyOf(user.name, user.alias)
-    let ofUser = this.#accounts.get(userKey)
+    let ofUser = this.#usages.get(userKey)
     if (ofUser === undefined) {
       ofUser = new Map()
-      this.#accounts.set(userKey, ofUser)
+      this.#usages.set(userKey, ofUser)
     }
     ofUser.set(clientId, account)
-    this.#accountCount += 1
+    this.#usageCount += 1
     return account
   }
 
@@ -156,15 +154,15 @@ export class ClientQuotas {
   }
 
   #evict(nowMs: number): void {
-    this.#clearAccounts()
+    this.#clearUsages()
     for (const [id, bucket] of this.#buckets) if (bucket.isUnused(nowMs)) this.#buckets.delete(id)
     // If the map is still full, a client is probably inventing client ids, so drop all buckets.
     if (this.#buckets.size >= maxTracked) this.#buckets.clear()
   }
 
-  #clearAccounts(): void {
-    this.#accounts.clear()
-    this.#accountCount = 0
+  #clearUsages(): void {
+    this.#usages.clear()
+    this.#usageCount = 0
   }
 }
 

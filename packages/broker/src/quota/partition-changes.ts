@@ -1,6 +1,6 @@
 // Charges the partitions that a request creates or deletes to the client's quota (KIP-599).
 
-import type { ClientAccount } from './client-account.ts'
+import type { ClientQuotaUsage } from './client-quota-usage.ts'
 
 /**
  * Applies the controller mutation quota to one request. If the client's API version supports this
@@ -8,12 +8,12 @@ import type { ClientAccount } from './client-account.ts'
  * later. An older client's request succeeds, and the client is throttled afterwards.
  */
 export class PartitionChanges {
-  readonly #account: ClientAccount | undefined
+  readonly #account: ClientQuotaUsage | undefined
   readonly #mayRefuse: boolean
   #throttleTimeMs = 0
 
   /** `account` tracks the client's quota usage; it is undefined if no quota is set. */
-  constructor(account: ClientAccount | undefined, mayRefuse: boolean) {
+  constructor(account: ClientQuotaUsage | undefined, mayRefuse: boolean) {
     this.#account = account
     this.#mayRefuse = mayRefuse
   }
@@ -26,10 +26,10 @@ export class PartitionChanges {
     const account = this.#account
     if (account === undefined) return () => true
     return partitionCount => {
-      const owedMs = account.changesWaitMs(nowMs)
+      const owedMs = account.mutationThrottleMs(nowMs)
       const isAdmitted = owedMs === 0 || !this.#mayRefuse
       if (isAdmitted) account.changed(partitionCount, nowMs)
-      this.#throttleTimeMs = this.#mayRefuse ? owedMs : account.changesWaitMs(nowMs)
+      this.#throttleTimeMs = this.#mayRefuse ? owedMs : account.mutationThrottleMs(nowMs)
       return isAdmitted
     }
   }

@@ -117,7 +117,8 @@ function validate(task: ValidateTask, meter: CostMeter): TaskOutcome<ValidateTas
   const header = readBatchHeader(batch)
   const records = meter.open(batch, header)
   if (records === undefined) return undefined
-  if (meter.javaProblem !== undefined) throw new RecordsError('INVALID_RECORD', meter.javaProblem)
+  if (meter.javaConsumerError !== undefined)
+    throw new RecordsError('INVALID_RECORD', meter.javaConsumerError)
   // The scan is not charged to the cost meter, because scanning the bytes takes less time than
   // receiving or decompressing them.
   let maxTimestamp: number | bigint | undefined = scanRecords(records, header, rules)
@@ -169,7 +170,7 @@ class CostMeter {
   costBytes = 0
   decompressedBytes = 0
   /** The reason why Kafka's Java consumer could not decompress the batch, if there is one. */
-  javaProblem: string | undefined
+  javaConsumerError: string | undefined
   readonly #maxCostBytes: number
 
   constructor(maxCostBytes: number) {
@@ -204,7 +205,7 @@ class CostMeter {
       this.decompressedBytes = Math.max(output.costBytes, batch.length)
       this.costBytes += Math.max(output.costBytes, inputCostBytes)
     }
-    this.javaProblem = output.javaProblem
+    this.javaConsumerError = output.javaIncompatibility
     return records
   }
 }

@@ -73,7 +73,7 @@ export class Fetcher implements AsyncDisposable {
   /** Signaled when a partition becomes ready for its next fetch. */
   readonly #partitionReady: Notifier
   /** Whether a request is in flight and the leader has not yet been asked to answer it early. */
-  #mayBeParked = false
+  #mayBeWaitingAtLeader = false
   /** The throttle has delayed a partition since the last request. */
   #isThrottled = false
   readonly #releaseTimers = new Set<Timer>()
@@ -150,8 +150,8 @@ export class Fetcher implements AsyncDisposable {
    * request then includes all partitions.
    */
   #releaseInFlight(): void {
-    if (!this.#mayBeParked) return
-    this.#mayBeParked = false
+    if (!this.#mayBeWaitingAtLeader) return
+    this.#mayBeWaitingAtLeader = false
     this.#scope.spawn('ending a fetch wait early', signal => this.#release(signal))
   }
 
@@ -208,7 +208,7 @@ export class Fetcher implements AsyncDisposable {
         signal,
       )
       const body = this.#request(request, maxWaitMs)
-      this.#mayBeParked = true
+      this.#mayBeWaitingAtLeader = true
       response = await channel.request(Fetch, fetchVersion, body, deadline.signal)
     } catch (error) {
       if (signal.aborted) return
@@ -218,7 +218,7 @@ export class Fetcher implements AsyncDisposable {
       this.#planner.failed(clock.monotonicMs())
       return
     } finally {
-      this.#mayBeParked = false
+      this.#mayBeWaitingAtLeader = false
     }
     if (response.responses.length > 0) this.#lastActivityMs = clock.monotonicMs()
     const error = errorNameOf(response.errorCode)

@@ -19,7 +19,7 @@ import {
 } from '@klamm/protocol'
 import { expect, test, vi } from 'vitest'
 import type { Connection } from '../network/connection.ts'
-import { ClientAccount } from '../quota/client-account.ts'
+import { ClientQuotaUsage } from '../quota/client-quota-usage.ts'
 import { TokenBucket } from '../quota/token-bucket.ts'
 import { unrestricted } from '../security/authorization/access.ts'
 import { anonymous, brokerPrincipal } from '../security/principal.ts'
@@ -291,11 +291,11 @@ test('what belongs to the controller is forwarded as it came, unless it is here'
 
 test('before a login is done nothing else is answered, and tokens may come without requests', async () => {
   const steps: [string, unknown][] = []
-  const state = { expectsBareToken: false }
+  const state = { expectsRawToken: false }
   const sasl = {
     allows: (apiKey: number) => apiKey === 18,
-    get expectsBareToken() {
-      return state.expectsBareToken
+    get expectsRawToken() {
+      return state.expectsRawToken
     },
     authenticate: async (token: Uint8Array) => {
       steps.push(['token', [...token]])
@@ -306,7 +306,7 @@ test('before a login is done nothing else is answered, and tokens may come witho
   const { dispatch } = dispatching([heartbeat(() => heartbeatAnswer), versions])
   await expect(dispatch.answer(stranger, beat)).rejects.toThrow('before SASL authentication')
   expect(await dispatch.answer(stranger, frameOf(ApiVersions, 0, {}))).toBeDefined()
-  state.expectsBareToken = true
+  state.expectsRawToken = true
   const answer = concatBytes((await dispatch.answer(stranger, Uint8Array.of(1, 2))) ?? [])
   expect([...answer]).toEqual([0, 0, 0, 1, 9])
   await expect(dispatch.answer(stranger, Uint8Array.of(2))).rejects.toThrow('authentication failed')
@@ -341,11 +341,11 @@ test('a controller that does not answer is a refusal', async () => {
 test('a forwarded request is answered as a whole frame, under the id of the client', async () => {
   const { dispatch } = dispatching([createTopics, heartbeat(() => heartbeatAnswer), peersOnly])
   const context = connectionOf('client') as never
-  const frame = await dispatch.answerForwarded(create, context)
+  const frame = await dispatch.handleForwarded(create, context)
   expect(decodeResponse(CreateTopics, 7, frame).correlationId).toBe(42)
   // What a broker asks for itself is not forwarded either.
   for (const other of [beat, frameOf(AllocateProducerIds, 0, {})]) {
-    await expect(dispatch.answerForwarded(other, context)).rejects.toMatchObject({
+    await expect(dispatch.handleForwarded(other, context)).rejects.toMatchObject({
       errorName: 'INVALID_REQUEST',
     })
   }
@@ -353,7 +353,7 @@ test('a forwarded request is answered as a whole frame, under the id of the clie
 
 test('only the active controller answers what was forwarded', async () => {
   const { dispatch } = dispatching([createTopics], { isController: () => false })
-  await expect(dispatch.answerForwarded(create, client as never)).rejects.toMatchObject({
+  await expect(dispatch.handleForwarded(create, client as never)).rejects.toMatchObject({
     errorName: 'NOT_CONTROLLER',
   })
 })
@@ -369,7 +369,7 @@ test.each([
     const { body } = await answerOf(CreateTopics, 7, dispatch.answer(client, create))
     expect(body.throttleTimeMs).toBe(errorCodes[errorName])
     const context = connectionOf('client') as never
-    const forwarded = dispatch.answerForwarded(create, context)
+    const forwarded = dispatch.handleForwarded(create, context)
     // What may be repeated is asked of the next controller; else the client has its answer.
     if (isIdempotent) await expect(forwarded).rejects.toMatchObject({ errorName })
     else {
@@ -397,10 +397,10 @@ test('Produce is advertised from 0, though it is served from 3', () => {
 })
 
 test('who has used too much is told at once for how long it is not read', async () => {
-  const account = new ClientAccount({
+  const account = new ClientQuotaUsage({
     produced: [],
     fetched: [],
-    workedMs: new TokenBucket(1, 10, 0),
+    requestTimeMs: new TokenBucket(1, 10, 0),
     changed: undefined,
     maxThrottleMs: 10_000,
   })
@@ -426,10 +426,10 @@ test('who has used too much is told at once for how long it is not read', async 
 test('a client that the controller holds up is not read from, be it here or elsewhere', async () => {
   for (const isController of [true, false]) {
     const connection = connectionOf('client')
-    const account = new ClientAccount({
+    const account = new ClientQuotaUsage({
       produced: [],
       fetched: [],
-      workedMs: undefined,
+      requestTimeMs: undefined,
       changed: undefined,
       maxThrottleMs: 10_000,
     })

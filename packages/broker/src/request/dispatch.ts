@@ -22,7 +22,7 @@ import {
   ShareFetch,
 } from '@klamm/protocol'
 import type { Connection, ResponseChunks } from '../network/connection.ts'
-import type { ClientAccount } from '../quota/client-account.ts'
+import type { ClientQuotaUsage } from '../quota/client-quota-usage.ts'
 import { type AuditEvent, isAudited, itemsOf } from '../security/audit/audit-events.ts'
 import { type Access, unrestricted } from '../security/authorization/access.ts'
 import type { Sender } from '../security/principal.ts'
@@ -49,7 +49,7 @@ export interface DispatchOptions<Services> {
   /** Returns a client's permissions, by principal and address. */
   readonly accessOf: (sender: Sender) => Access
   /** Returns the object that tracks a client's quota usage; undefined if it has no quota. */
-  readonly accountOf: (user: Principal, clientId: string | null) => ClientAccount | undefined
+  readonly accountOf: (user: Principal, clientId: string | null) => ClientQuotaUsage | undefined
   /**
    * Records an audit event. Called for each request that tries to change state, while ACLs are
    * enforced.
@@ -98,7 +98,7 @@ export class Dispatch<Services> {
     if (interception !== undefined) return this.#intercepted(interception, connection, frame)
     // The synchronous part of the handling runs now; an exception becomes a rejected promise.
     try {
-      return this.#answer(connection, frame)
+      return this.#dispatch(connection, frame)
     } catch (error) {
       return Promise.reject(error)
     }
@@ -131,7 +131,7 @@ export class Dispatch<Services> {
       account: undefined,
       signal,
     }
-    this.#mustBeController(handler)
+    this.#requireController(handler)
     const response = await this.#runInterBrokerHandler(handler, context, request)
     // The cast is safe: the handler was looked up by this schema's API key.
     return response as ResponseOf<S>
@@ -141,7 +141,7 @@ export class Dispatch<Services> {
    * Handles a request that another broker forwarded (KIP-590). `context` identifies the original
    * client. Resolves with the response frame.
    */
-  async answerForwarded(frame: Uint8Array, context: RequestContext): Promise<Uint8Array> {
+  async handleForwarded(frame: Uint8Array, context: RequestContext): Promise<Uint8Array> {
     const header = peekRequestHeader(frame)
     const handler = this.#byKey.get(header.apiKey)
     if (handler === undefined || !isVersionServed(handler, header.apiVersion)) {
@@ -150,7 +150,7 @@ export class Dispatch<Services> {
     if (handler.runsOn !== 'controller' || handler.allowedCallers === 'peer') {
       throw new KafkaError('INVALID_REQUEST', `API key ${header.apiKey} cannot be forwarded`)
     }
-    this.#mustBeController(handler)
+    this.#requireController(handler)
     const { schema } = handler
     const request = decodeRequest(schema, header.apiVersion, frame, header.bodyOffset)
     const inner = {
@@ -172,7 +172,7 @@ export class Dispatch<Services> {
     request: RequestOf<ApiSchema>,
   ): Promise<ResponseOf<ApiSchema>> {
     try {
-      const response = await this.#answerOf(handler, context, request)
+      const response = await this.#runHandler(handler, context, request)
       assert(response !== noResponse, 'the handler of an inter-broker request gave no response')
       return response
     } catch (error) {
@@ -187,7 +187,7 @@ export class Dispatch<Services> {
     }
   }
 
-  #mustBeController({ runsOn }: Handler<Services>): void {
+  #requireController({ runsOn }: Handler<Services>): void {
     if (runsOn !== 'controller' || this.#options.isController()) return
     throw new KafkaError('NOT_CONTROLLER', 'this broker is not the active controller')
   }
@@ -198,7 +198,7 @@ export class Dispatch<Services> {
     frame: Uint8Array,
   ): Promise<ResponseChunks> {
     const isDone = error === undefined && loses !== 'request'
-    const answer = isDone ? await this.#answer(connection, frame) : undefined
+    const answer = isDone ? await this.#dispatch(connection, frame) : undefined
     if (delayMs > 0) await this.#options.clock.sleep(delayMs, connection.signal)
     if (loses !== undefined) throw new CloseConnection('connection closed by fault injection')
     return error === undefined ? answer : this.#errorResponse(connection, frame, error)
@@ -235,7 +235,7 @@ export class Dispatch<Services> {
     }
   }
 
-  #answer(connection: Connection, frame: Uint8Array): Promise<ResponseChunks> {
+  #dispatch(connection: Connection, frame: Uint8Array): Promise<ResponseChunks> {
     const header = peekRequestHeader(frame)
     const handler = this.#byKey.get(header.apiKey)
     const isServed = handler !== undefined && isVersionServed(handler, header.apiVersion)
@@ -309,15 +309,15 @@ export class Dispatch<Services> {
   ) {
     const { clock } = this.#options
     const { account } = context
-    if (account === undefined) return this.#answerOf(handler, context, request)
+    if (account === undefined) return this.#runHandler(handler, context, request)
     const beganMs = clock.monotonicMs()
-    const response = this.#answerOf(handler, context, request)
+    const response = this.#runHandler(handler, context, request)
     const nowMs = clock.monotonicMs()
-    account.worked(nowMs - beganMs, nowMs)
+    account.recordRequestTime(nowMs - beganMs, nowMs)
     return response
   }
 
-  #answerOf(handler: Handler<Services>, context: RequestContext, request: RequestOf<ApiSchema>) {
+  #runHandler(handler: Handler<Services>, context: RequestContext, request: RequestOf<ApiSchema>) {
     const mustAudit = context.access.isEnforced && isAudited(handler.schema, request)
     if (mustAudit) return this.#runWithAudit(handler, context, request)
     return handleAllowed(handler, this.#options.services, context, request)
@@ -352,10 +352,10 @@ export class Dispatch<Services> {
   ): number {
     if (account === undefined) return 0
     const nowMs = this.#options.clock.monotonicMs()
-    if (key === Produce.key) return account.answered('produce', requestBytes, nowMs)
+    if (key === Produce.key) return account.recordRequestBytes('produce', requestBytes, nowMs)
     const isFetch = key === Fetch.key || key === ShareFetch.key
-    if (isFetch) return account.answered('fetch', totalBytes(chunks ?? []), nowMs)
-    return account.answered('other', 0, nowMs)
+    if (isFetch) return account.recordRequestBytes('fetch', totalBytes(chunks ?? []), nowMs)
+    return account.recordRequestBytes('other', 0, nowMs)
   }
 
   async #forward(

@@ -47,7 +47,7 @@ export function handleAllowed<Services>(
 }
 
 function mustBeAllowed({ whole }: AccessRow, context: RequestContext, request: Request): void {
-  const error = whole?.refusal(request, context, request)
+  const error = whole?.authorizationError(request, context, request)
   if (error !== undefined) throw new KafkaError(error, `needs ${whole?.text}`)
 }
 
@@ -55,7 +55,7 @@ function refusedItems({ items = [] }: AccessRow, context: RequestContext, reques
   const refused: DeniedItem[] = []
   for (const each of items) {
     listOf(request, each.requestField).forEach((item, index) => {
-      const error = each.need.refusal(item, context, request)
+      const error = each.need.authorizationError(item, context, request)
       if (error !== undefined) refused.push({ items: each, index, item, error })
     })
   }

@@ -3,7 +3,7 @@
 import { assert } from '@klamm/base'
 import type { ApiSchema, RequestOf, ResponseOf } from '@klamm/protocol'
 import type { ListenerKind } from '../network/listener-kind.ts'
-import type { ClientAccount } from '../quota/client-account.ts'
+import type { ClientQuotaUsage } from '../quota/client-quota-usage.ts'
 import type { SaslSession } from '../security/authentication/sasl-session.ts'
 import type { Access } from '../security/authorization/access.ts'
 import type { GuardedApi } from '../security/authorization/acl-table.ts'
@@ -31,7 +31,7 @@ export interface RequestContext {
   /** The client's permissions. The ACLs that acl-table.ts requires are already checked. */
   readonly access: Access
   /** Tracks the client's quota usage. Undefined if the client has no quota. */
-  readonly account: ClientAccount | undefined
+  readonly account: ClientQuotaUsage | undefined
   /** Aborted when the connection closes or the broker stops. */
   readonly signal: AbortSignal
 }

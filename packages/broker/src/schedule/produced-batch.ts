@@ -39,7 +39,7 @@ import { sizeRejectionReasonOf, type Targets } from './targets.ts'
  * Batches produced to a schedule topic are decompressed and checked on the event loop, so they have
  * their own limits.
  */
-const batchLimits = { records: 100_000, openedBytes: 16 * 1024 * 1024, cronSchedules: 1_000 }
+const batchLimits = { records: 100_000, decompressedBytes: 16 * 1024 * 1024, cronSchedules: 1_000 }
 const maxRecordErrors = 100
 
 export interface ProduceContext {
@@ -77,7 +77,7 @@ export function checkProducedBatch(
   let batchIndex = 0
   let headerCount = 0
   try {
-    const cursor = openRecords(batch, header, batchLimits.openedBytes)
+    const cursor = openRecords(batch, header, batchLimits.decompressedBytes)
     while (cursor.next()) {
       headerCount += cursor.headerCount
       if (headerCount > maxBatchHeaders) return tooLarge(`${maxBatchHeaders} headers`)

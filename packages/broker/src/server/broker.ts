@@ -7,8 +7,8 @@ import type { PartitionManager } from '../partition/partition-manager.ts'
 import type { Quorum } from '../quorum/quorum.ts'
 import { Registration } from '../quorum/registration.ts'
 import { BrokerStores } from '../storage/broker-stores.ts'
+import { BrokerComponents } from './broker-components.ts'
 import { advertisedEndpoints, type BrokerOptions, brokerTimes } from './broker-options.ts'
-import { BrokerParts } from './broker-parts.ts'
 import { startLogTasks } from './log-tasks.ts'
 import { stateReport } from './reporter.ts'
 
@@ -48,7 +48,7 @@ export async function openBroker(env: Env, options: BrokerOptions): Promise<Brok
 export class Broker implements AsyncDisposable {
   readonly #env: Env
   readonly #options: BrokerOptions
-  readonly #parts: BrokerParts
+  readonly #components: BrokerComponents
   /** The running components. */
   readonly #running = new AsyncDisposableStack()
   /** Shuts the broker down once, so that all callers that stop it wait for the same shutdown. */
@@ -65,7 +65,7 @@ export class Broker implements AsyncDisposable {
         (await this.#registration?.confirmNotFenced(signal)) === true,
       onFailure: this.#onFailure,
     }
-    this.#parts = this.#running.use(new BrokerParts(env, options, stores, context))
+    this.#components = this.#running.use(new BrokerComponents(env, options, stores, context))
   }
 
   get brokerId(): number {
@@ -74,31 +74,31 @@ export class Broker implements AsyncDisposable {
 
   /** The bound listener addresses with their actual ports, in the order of the options. */
   get addresses(): readonly Address[] {
-    return this.#parts.listeners.addresses
+    return this.#components.listeners.addresses
   }
 
   /** All local replicas. For tests and tools. */
   get partitions(): PartitionManager {
-    return this.#parts.partitions
+    return this.#components.partitions
   }
 
   /** Exposed so that the simulation tests can check the fetch session cache. */
-  get fetchSessions(): BrokerParts['fetchSessions'] {
-    return this.#parts.fetchSessions
+  get fetchSessions(): BrokerComponents['fetchSessions'] {
+    return this.#components.fetchSessions
   }
 
   get quorum(): Quorum {
-    return this.#parts.quorum
+    return this.#components.quorum
   }
 
   async start(): Promise<void> {
     const { cleaner } = this.#options
-    this.#parts.disk.start()
-    this.#running.use(this.#parts.listeners)
-    await this.#parts.listeners.open((connection, frame) =>
-      this.#parts.dispatch.answer(connection, frame),
+    this.#components.disk.start()
+    this.#running.use(this.#components.listeners)
+    await this.#components.listeners.open((connection, frame) =>
+      this.#components.dispatch.answer(connection, frame),
     )
-    this.#parts.quorum.start()
+    this.#components.quorum.start()
     this.#registration = this.#running.use(this.#startRegistration(this.addresses))
     const { clock, random, log } = this.#env
     this.#running.use(
@@ -106,10 +106,10 @@ export class Broker implements AsyncDisposable {
         clock,
         random: random.fork('log tasks'),
         log,
-        partitions: this.#parts.partitions,
-        store: this.#parts.stores.segments,
-        disk: this.#parts.disk,
-        layers: () => this.#parts.layers(),
+        partitions: this.#components.partitions,
+        store: this.#components.stores.segments,
+        disk: this.#components.disk,
+        layers: () => this.#components.layers(),
         cleaner,
         onFailure: this.#onFailure,
       }),
@@ -123,7 +123,7 @@ export class Broker implements AsyncDisposable {
 
   /** Checks the free disk space now, instead of at the next periodic check. */
   checkDiskSpace(): void {
-    this.#parts.disk.check()
+    this.#components.disk.check()
   }
 
   /** For metrics and health checks. Takes time linear in the number of partitions. */
@@ -134,17 +134,17 @@ export class Broker implements AsyncDisposable {
       clusterId,
       isRegistered: this.#brokerEpoch() >= 0,
       isServing: this.isServing,
-      ...this.#parts.listeners.report(),
-      disk: this.#parts.diskReport(),
-      uncleanElections: this.#parts.uncleanElections.count,
-      schedules: this.#parts.schedules.report(),
-      sharePartitions: this.#parts.sharePartitions.report(),
+      ...this.#components.listeners.report(),
+      disk: this.#components.diskReport(),
+      uncleanElections: this.#components.uncleanElections.count,
+      schedules: this.#components.schedules.report(),
+      sharePartitions: this.#components.sharePartitions.report(),
       ...stateReport({
         brokerId,
         staticConfigs: config,
-        partitions: this.#parts.partitions,
-        groups: this.#parts.groups,
-        quorum: this.#parts.quorum,
+        partitions: this.#components.partitions,
+        groups: this.#components.groups,
+        quorum: this.#components.quorum,
       }),
     }
   }
@@ -163,7 +163,7 @@ export class Broker implements AsyncDisposable {
     // because exiting is the fastest way for the other brokers to detect the failure.
     const mayHandOver = this.#brokerEpoch() >= 0 && !this.#hasFailed
     if (handOverMs > 0 && mayHandOver) await this.#transferLeadership(handOverMs)
-    if (!this.#hasFailed) this.#parts.stores.closeCleanly(this.#brokerEpoch())
+    if (!this.#hasFailed) this.#components.stores.closeCleanly(this.#brokerEpoch())
     await this.#shutDownOnce()
   }
 
@@ -176,14 +176,14 @@ export class Broker implements AsyncDisposable {
   failed(error: unknown): void {
     if (this.#hasFailed) return
     this.#hasFailed = true
-    this.#parts.stores.markUnclean()
+    this.#components.stores.markUnclean()
     this.#env.log.error('fatal error: the broker must stop', { error })
     this.#options.onFailure(error)
   }
 
   async #transferLeadership(timeoutMs: number): Promise<void> {
     const { clock } = this.#env
-    const { quorum } = this.#parts
+    const { quorum } = this.#components
     const endMs = clock.monotonicMs() + timeoutMs
     let controllerSeenMs = clock.monotonicMs()
     const { promise: timedOut, resolve } = Promise.withResolvers<void>()
@@ -207,25 +207,25 @@ export class Broker implements AsyncDisposable {
     return Registration.start({
       clock: this.#env.clock,
       log: this.#env.log,
-      controller: this.#parts.controllerChannel,
+      controller: this.#components.controllerChannel,
       request: {
         brokerId,
         clusterId,
-        incarnationId: this.#parts.incarnationId,
+        incarnationId: this.#components.incarnationId,
         listeners: advertisedEndpoints(this.#options, bound),
         features: supportedFeatures.map(({ name, minLevel, maxLevel }) => {
           return { name, minSupportedVersion: minLevel, maxSupportedVersion: maxLevel }
         }),
         rack: zone,
         isMigratingZkBroker: false,
-        logDirs: [this.#parts.stores.directoryId],
-        previousBrokerEpoch: this.#parts.stores.cleanBrokerEpoch,
+        logDirs: [this.#components.stores.directoryId],
+        previousBrokerEpoch: this.#components.stores.cleanBrokerEpoch,
       },
       heartbeatIntervalMs: brokerTimes(this.#options.config).heartbeatIntervalMs,
-      mayUnfence: () => this.#parts.partitions.mayUnfence,
-      hasDiskSpace: () => !this.#parts.disk.isFull,
-      publishedEpoch: () => this.#parts.partitions.brokerEpoch,
-      metadataOffset: () => this.#parts.quorum.image.position.offset,
+      mayUnfence: () => this.#components.partitions.mayUnfence,
+      hasDiskSpace: () => !this.#components.disk.isFull,
+      publishedEpoch: () => this.#components.partitions.brokerEpoch,
+      metadataOffset: () => this.#components.quorum.image.position.offset,
       onFailure: this.#onFailure,
     })
   }

@@ -10,7 +10,7 @@ import {
   type QuotasImage,
 } from '../metadata/index.ts'
 import type { MetadataPublisher } from '../metadata/publisher.ts'
-import type { ClientAccount } from '../quota/client-account.ts'
+import type { ClientQuotaUsage } from '../quota/client-quota-usage.ts'
 import { ClientQuotas, type EntityName, type TotalRates } from '../quota/client-quotas.ts'
 import { ConnectionRates } from '../quota/connection-rates.ts'
 
@@ -62,17 +62,17 @@ export class QuotaPublisher implements MetadataPublisher {
     const fetched = rate('max.egress.bytes.per.second')
     if (produced === this.#total.produced && fetched === this.#total.fetched) return
     this.#total = { produced, fetched }
-    this.#clients.limitAll(this.#total, this.#clock.monotonicMs())
+    this.#clients.setTotalRates(this.#total, this.#clock.monotonicMs())
   }
 
   /**
    * Returns the object that tracks a client's quota usage; undefined if no quota is set. A client
    * id longer than `maxClientIdLength` is treated as the empty id.
    */
-  accountOf(user: string, clientId: string | null, alias?: string): ClientAccount | undefined {
-    if (!this.#clients.isNeeded) return undefined
+  accountOf(user: string, clientId: string | null, alias?: string): ClientQuotaUsage | undefined {
+    if (!this.#clients.hasQuotas) return undefined
     const name = clientId === null || clientId.length > maxClientIdLength ? '' : clientId
-    return this.#clients.accountOf(user, name, this.#clock.monotonicMs(), alias)
+    return this.#clients.usageOf(user, name, this.#clock.monotonicMs(), alias)
   }
 
   /** Whether to accept a new connection now. `maxRate` is the broker-wide limit. */

@@ -35,7 +35,7 @@ export const maxShareSessionPartitions = 500_000
 export const maxShareIdLength = { group: 32_767, member: 255 } as const
 
 /** Size of the cache of decompressed batches, which lets consecutive fetches share a batch. */
-export const maxOpenedBatchesBytes = 32 * 1024 * 1024
+export const parsedBatchCacheBytes = 32 * 1024 * 1024
 
 /**
  * If a batch's size is in this range, only the batch's acquired records are sent. Extracting
@@ -45,7 +45,7 @@ export const maxOpenedBatchesBytes = 32 * 1024 * 1024
 export const slicedBatchBytes = { min: 2 * 1024, max: 8 * 1024 * 1024 } as const
 
 /** How many bytes of batches are parsed to read record keys before yielding to the event loop. */
-export const maxOpenedBytesPerStep = 4 * 1024 * 1024
+export const maxParsedBytesPerStep = 4 * 1024 * 1024
 
 /** Size limit of one write to a dead letter or back-off topic; one record is always allowed. */
 export const copyBatchLimits = { records: 500, bytes: 512 * 1024 } as const

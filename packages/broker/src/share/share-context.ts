@@ -7,7 +7,7 @@ import type { SharePersister } from '../coordinator/share/share-persister.ts'
 import type { MetadataImage } from '../metadata/index.ts'
 import type { TopicsOnDemand } from '../metadata/topics-on-demand.ts'
 import type { InternalProducer } from '../produce/internal-producer.ts'
-import type { OpenedBatches } from './opened-batches.ts'
+import type { ParsedBatchCache } from './parsed-batches.ts'
 
 export interface ShareOptions {
   readonly brokerId: number
@@ -24,7 +24,7 @@ export interface ShareOptions {
 
 export interface ShareContext extends ShareOptions {
   readonly scope: TaskScope
-  readonly openedBatches: OpenedBatches
+  readonly openedBatches: ParsedBatchCache
   /**
    * The number of unfinished records on this broker. Each share partition updates it; see
    * `maxUnfinishedRecords`.

@@ -12,13 +12,13 @@ import {
 import type { Partition } from '../partition/partition.ts'
 import type { PlannedBatch } from './core/acquisition-plan.ts'
 import { type LogBatch, noKey, noRecord, type ShareLog } from './core/share-inputs.ts'
-import { maxDecodedHeaders, maxOpenedBytesPerStep, slicedBatchBytes } from './limits.ts'
+import { maxDecodedHeaders, maxParsedBytesPerStep, slicedBatchBytes } from './limits.ts'
 import {
-  OpenedBatch,
-  type OpenedBatches,
-  openBatch,
+  ParsedBatch,
+  type ParsedBatchCache,
+  parseBatch,
   type UnreadableBatch,
-} from './opened-batches.ts'
+} from './parsed-batches.ts'
 
 /** Why a record cannot be read. */
 export interface MissingRecord {
@@ -33,11 +33,11 @@ export class ShareLogReader implements ShareLog {
   readonly startOffset: number
   readonly endOffset: number
   readonly #partition: Partition
-  readonly #cache: OpenedBatches
+  readonly #cache: ParsedBatchCache
   #openedBytes = 0
-  #last: { readonly batch: LogBatch; readonly opened: OpenedBatch | UnreadableBatch } | undefined
+  #last: { readonly batch: LogBatch; readonly opened: ParsedBatch | UnreadableBatch } | undefined
 
-  constructor(partition: Partition, cache: OpenedBatches, isReadCommitted: boolean) {
+  constructor(partition: Partition, cache: ParsedBatchCache, isReadCommitted: boolean) {
     this.#partition = partition
     this.#cache = cache
     this.startOffset = partition.log.logStartOffset
@@ -45,7 +45,7 @@ export class ShareLogReader implements ShareLog {
   }
 
   get mayRead(): boolean {
-    return this.#openedBytes < maxOpenedBytesPerStep
+    return this.#openedBytes < maxParsedBytesPerStep
   }
 
   batches(from: number, to: number): Iterable<LogBatch> {
@@ -69,7 +69,7 @@ export class ShareLogReader implements ShareLog {
 
   record(offset: number): RecordCursor | MissingRecord {
     const opened = offset < this.startOffset ? undefined : this.#openedAt(offset)
-    if (opened !== undefined && !(opened instanceof OpenedBatch)) {
+    if (opened !== undefined && !(opened instanceof ParsedBatch)) {
       return { problem: `its batch is unreadable: ${opened.problem}`, isDeleted: false }
     }
     const problem = 'retention or compaction has deleted it'
@@ -101,10 +101,10 @@ export class ShareLogReader implements ShareLog {
     const isWhole = spans[0]?.first === batch.baseOffset && spans[0].end > batch.lastOffset
     if (isWhole || batch.sizeInBytes < min || batch.sizeInBytes > max) return undefined
     const opened = this.#open(batch, max)
-    return opened instanceof OpenedBatch ? opened.slice(spans) : undefined
+    return opened instanceof ParsedBatch ? opened.slice(spans) : undefined
   }
 
-  #openedAt(offset: number): OpenedBatch | UnreadableBatch | undefined {
+  #openedAt(offset: number): ParsedBatch | UnreadableBatch | undefined {
     const last = this.#last
     if (last !== undefined && last.batch.baseOffset <= offset && offset <= last.batch.lastOffset) {
       return last.opened
@@ -115,17 +115,17 @@ export class ShareLogReader implements ShareLog {
     return this.#last.opened
   }
 
-  #open(batch: LogBatch, maxBytes: number): OpenedBatch | UnreadableBatch {
+  #open(batch: LogBatch, maxBytes: number): ParsedBatch | UnreadableBatch {
     const { key: logKey, log } = this.#partition
     // The offset alone is not enough as a cache key, because truncation and compaction can put a
     // different batch at the same offset.
     const key = `${logKey} ${log.truncationCount} ${batch.baseOffset} ${batch.crc}`
     const cached = this.#cache.get(key)
-    if (cached instanceof OpenedBatch || (cached && cached.maxBytes >= maxBytes)) return cached
+    if (cached instanceof ParsedBatch || (cached && cached.maxBytes >= maxBytes)) return cached
     const [bytes] = this.#read(batch.baseOffset, batch.lastOffset + 1)
     if (bytes === undefined) return offline
-    const opened = openBatch(bytes, maxBytes)
-    this.#openedBytes += opened instanceof OpenedBatch ? opened.sizeInBytes : bytes.length
+    const opened = parseBatch(bytes, maxBytes)
+    this.#openedBytes += opened instanceof ParsedBatch ? opened.sizeInBytes : bytes.length
     if (batch.recordCount > 1) this.#cache.set(key, opened)
     return opened
   }

@@ -9,7 +9,7 @@ import type { MetadataPublisher } from '../metadata/publisher.ts'
 import type { SharePartitionReport } from '../metrics/report.ts'
 import type { Partition } from '../partition/partition.ts'
 import { maxSharePartitions, sharePartitionIdleMs } from './limits.ts'
-import { OpenedBatches } from './opened-batches.ts'
+import { ParsedBatchCache } from './parsed-batches.ts'
 import { guarded, type ShareContext, type ShareOptions } from './share-context.ts'
 import { ShareGroup } from './share-group.ts'
 import { SharePartition } from './share-partition.ts'
@@ -36,7 +36,7 @@ export class SharePartitions implements MetadataPublisher, AsyncDisposable {
     this.context = {
       ...options,
       scope: new TaskScope((_task, error) => options.onFailure(error)),
-      openedBatches: new OpenedBatches(),
+      openedBatches: new ParsedBatchCache(),
       memory: { unfinishedRecords: 0 },
     }
     this.#replicaOf = replicaOf

@@ -41,7 +41,7 @@ export class BrokerStores implements AsyncDisposable {
   readonly segments: SegmentStore
   readonly raft: RaftState
   /** Throttles writes to partition logs. Raft writes are never throttled. */
-  readonly pace: DiskThrottle
+  readonly diskThrottle: DiskThrottle
   /** The broker epoch of the last clean shutdown; -1 if none is recorded (KIP-966). */
   readonly cleanBrokerEpoch: number
   readonly #env: Env
@@ -54,10 +54,13 @@ export class BrokerStores implements AsyncDisposable {
     env: Env,
     meta: MetaStore,
     raft: RaftState,
-    { segments, pace }: { readonly segments: SegmentStore; readonly pace: DiskThrottle },
+    {
+      segments,
+      diskThrottle,
+    }: { readonly segments: SegmentStore; readonly diskThrottle: DiskThrottle },
   ) {
     this.#env = env
-    this.pace = pace
+    this.diskThrottle = diskThrottle
     this.#meta = meta
     this.raft = raft
     this.segments = segments
@@ -102,17 +105,17 @@ export class BrokerStores implements AsyncDisposable {
     })
     stack.defer(() => raft.store.close())
     const minEndSequence = meta.wasCleanlyClosed ? knownEndSequence(meta) : 0
-    const pace = new DiskThrottle(clock)
+    const diskThrottle = new DiskThrottle(clock)
     const segments = await openSegmentStore(storage, {
       ...options.storeSizes,
       log,
       clock,
       onFailure,
       minEndSequence,
-      pace,
+      pace: diskThrottle,
     })
     stack.move()
-    return new BrokerStores(env, meta, raft, { segments, pace })
+    return new BrokerStores(env, meta, raft, { segments, diskThrottle })
   }
 
   /**

@@ -80,7 +80,7 @@ export class Pacer {
     this.#isRunning = false
     this.#timer?.cancel()
     if (this.#settings.rate === undefined) return
-    const count = Math.max(0, this.#dueBy(nowMs) - this.#next)
+    const count = Math.max(0, this.#countDueBy(nowMs) - this.#next)
     this.#meter.unsent(count)
     this.#recordLatencies(this.#next, { count, sentMs: nowMs })
   }
@@ -116,7 +116,7 @@ export class Pacer {
     const { maxInFlight, recordBytes } = this.#settings
     const perSend = Math.min(maxSend.records, Math.ceil(maxSend.bytes / recordBytes))
     const nowMs = this.#clock.monotonicMs()
-    const due = this.#dueBy(nowMs + earlyMs)
+    const due = this.#countDueBy(nowMs + earlyMs)
     while (this.#next < due && this.#inFlight < maxInFlight) {
       this.#send(Math.min(perSend, due - this.#next, maxInFlight - this.#inFlight))
     }
@@ -173,7 +173,7 @@ export class Pacer {
   }
 
   /** The number of records that are due before this time. */
-  #dueBy(ms: number): number {
+  #countDueBy(ms: number): number {
     const { rate = Number.POSITIVE_INFINITY } = this.#settings
     return Math.ceil(((ms - this.#startMs) * rate) / 1_000)
   }

@@ -79,7 +79,7 @@ export class Totals {
     return {
       seconds: rounded(seconds),
       records,
-      ...speeds(records, bytes, seconds),
+      ...throughputOf(records, bytes, seconds),
       latencyMs: percentilesOf(this.#latencies),
       unsent,
       errors: [...this.#errors.values()],
@@ -104,7 +104,7 @@ function pointOf({ phase, endMs }: Interval, intervals: readonly Interval[]): Ti
   return {
     seconds: endMs / 1_000,
     isWarmUp: phase === 'warm-up',
-    ...speeds(records, bytes, seconds),
+    ...throughputOf(records, bytes, seconds),
     errors: sum(({ errors }) => errors.reduce((total, { count }) => total + count, 0)),
     latencyMs: percentilesOf(latencies),
   }
@@ -114,7 +114,7 @@ function decode({ latencies }: Interval) {
   return decodeFromCompressedBase64(latencies, 64)
 }
 
-function speeds(records: number, bytes: number, seconds: number) {
+function throughputOf(records: number, bytes: number, seconds: number) {
   const perSecond = (amount: number): number => (seconds > 0 ? rounded(amount / seconds) : 0)
   return { recordsPerSecond: perSecond(records), mbPerSecond: perSecond(bytes / 1e6) }
 }

@@ -2,7 +2,7 @@
 
 import { durationMs } from '@klamm/base'
 import { Command, InvalidArgumentError, Option } from 'commander'
-import { pair } from '../arguments.ts'
+import { parseNameValue } from '../arguments.ts'
 import { type BenchFlags, benchOptions } from '../bench/bench-options.ts'
 import type { Workload } from '../bench/settings.ts'
 import { withAdmin } from '../options.ts'
@@ -120,7 +120,7 @@ function topicOptions(use: string): Option[] {
     ).conflicts(['partitions', 'replicas', 'config']),
     ...placementOptions('the new topic', 12),
     new Option('-c, --config <name=value>', 'a config of the new topic; may be repeated').argParser(
-      pair,
+      parseNameValue,
     ),
   ]
 }

@@ -2,7 +2,7 @@
 
 import type { ConfigResourceType } from '@klamm/client'
 import { Argument, Command } from 'commander'
-import { pair } from '../arguments.ts'
+import { parseNameValue } from '../arguments.ts'
 import { noticeIgnoredConfigs } from '../ignored-configs.ts'
 import { withAdmin } from '../options.ts'
 import { printRows, printStatus } from '../output.ts'
@@ -61,7 +61,7 @@ function set(): Command {
     .action((type: ConfigResourceType, name: string, given: string[], _options, command: Command) =>
       withAdmin(command, async admin => {
         const values = given.reduce<Readonly<Record<string, string>>>(
-          (before, text) => pair(text, before),
+          (before, text) => parseNameValue(text, before),
           {},
         )
         const configs = Object.fromEntries(

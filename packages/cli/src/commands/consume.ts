@@ -3,7 +3,7 @@
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { nonNegativeInteger, offsetSpecHelp, parseOffsetSpec, properties } from '../arguments.ts'
 import { clusterCheck } from '../consume/cluster-check.ts'
-import { Consuming } from '../consume/consuming.ts'
+import { ConsumeRun } from '../consume/consuming.ts'
 import { openConsumer, type Source } from '../consume/open-consumer.ts'
 import { type FormatOptions, recordFormat } from '../consume/record-format.ts'
 import { offsetStart } from '../consume/start-position.ts'
@@ -43,7 +43,7 @@ export function consumeCommand(nowMs: () => number, stopped: () => AbortSignal):
         const signal = stopped()
         await using consumer = await openConsumer(kafka, admin, source)
         if (count === 0) return
-        await new Consuming(consumer, {
+        await new ConsumeRun(consumer, {
           format,
           count,
           stopsAtEnd,

@@ -1,7 +1,7 @@
 // klamm produce: sends each line of standard input to a topic as one record.
 
 import { Command, InvalidArgumentError, Option } from 'commander'
-import { nonNegativeInteger, pair, properties } from '../arguments.ts'
+import { nonNegativeInteger, parseNameValue, properties } from '../arguments.ts'
 import { explicitTimeoutMs, withAdmin } from '../options.ts'
 import type { ProduceSettings } from '../produce/producing.ts'
 
@@ -33,7 +33,11 @@ export function produceCommand(): Command {
       'the partition to write to; by default it is chosen from the key',
       nonNegativeInteger,
     )
-    .option('-H, --header <name=value>', 'a header to add to every record; may be repeated', pair)
+    .option(
+      '-H, --header <name=value>',
+      'a header to add to every record; may be repeated',
+      parseNameValue,
+    )
     .addOption(
       new Option('-z, --compression <codec>').choices(['none', 'gzip', 'snappy', 'lz4', 'zstd']),
     )
@@ -61,9 +65,9 @@ export function produceCommand(): Command {
         topic,
         deliveryTimeoutMs: explicitTimeoutMs(command),
       }
-      const { Producing } = await import('../produce/producing.ts')
+      const { ProduceRun } = await import('../produce/producing.ts')
       await withAdmin(command, (admin, _globals, kafka) => {
-        return new Producing(kafka, admin, settings).run()
+        return new ProduceRun(kafka, admin, settings).run()
       })
     })
 }

@@ -2,7 +2,7 @@
 
 import type { Admin, QuotaEntity } from '@klamm/client'
 import { Command, InvalidArgumentError } from 'commander'
-import { pair } from '../arguments.ts'
+import { parseNameValue } from '../arguments.ts'
 import { withAdmin } from '../options.ts'
 import { counted, printRows, printStatus } from '../output.ts'
 
@@ -67,7 +67,7 @@ function set(): Command {
     .action((given: string[], options: EntityOptions, command: Command) =>
       withAdmin(command, async admin => {
         const texts = given.reduce<Readonly<Record<string, string>>>(
-          (before, text) => pair(text, before),
+          (before, text) => parseNameValue(text, before),
           {},
         )
         const limits = Object.fromEntries(

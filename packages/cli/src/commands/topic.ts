@@ -2,7 +2,7 @@
 
 import type { Admin, TopicDescription, TopicPartition } from '@klamm/client'
 import { Command, InvalidArgumentError, Option } from 'commander'
-import { integerList, nonNegativeInteger, pair, parseOffsetSpec } from '../arguments.ts'
+import { integerList, nonNegativeInteger, parseNameValue, parseOffsetSpec } from '../arguments.ts'
 import { noticeIgnoredConfigs } from '../ignored-configs.ts'
 import { withAdmin } from '../options.ts'
 import { type Column, counted, printOutcomes, printRows, printStatus } from '../output.ts'
@@ -69,7 +69,11 @@ function create(): Command {
       'the replication factor; chosen by the brokers by default',
       nonNegativeInteger,
     )
-    .option('-c, --config <name=value>', 'a config to set on the topics; may be repeated', pair)
+    .option(
+      '-c, --config <name=value>',
+      'a config to set on the topics; may be repeated',
+      parseNameValue,
+    )
     .option('--if-not-exists', 'do not fail if a topic already exists')
     .action((names: string[], options: CreateOptions, command: Command) =>
       withAdmin(command, async admin => {
@@ -144,7 +148,7 @@ function alter(): Command {
     .option(
       '-c, --config <name=value>',
       'a config to set; an empty value (name=) restores the default; may be repeated',
-      pair,
+      parseNameValue,
     )
     .option('-p, --partitions <count>', 'the new number of partitions', nonNegativeInteger)
     .action((name: string, { config, partitions: count }: CreateOptions, command: Command) => {

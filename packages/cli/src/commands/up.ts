@@ -6,7 +6,7 @@ import { type ApplicationLogger, nodeClock, standardOutput } from '@klamm/base/n
 import { type Cluster, type ClusterSpec, startCluster } from '@klamm/cluster'
 import { type ConsoleServer, startConsole } from '@klamm/console'
 import { Command, Option } from 'commander'
-import { nonNegativeInteger, pair } from '../arguments.ts'
+import { nonNegativeInteger, parseNameValue } from '../arguments.ts'
 import { readConfigFile, warn } from '../config-file.ts'
 import { write } from '../output.ts'
 import { stopSignal } from '../stop-signal.ts'
@@ -78,7 +78,7 @@ export function upCommand(): Command {
       nonNegativeInteger,
       1_000,
     )
-    .option('-c, --config <name=value>', 'a Kafka broker config; may be repeated', pair)
+    .option('-c, --config <name=value>', 'a Kafka broker config; may be repeated', parseNameValue)
     .addOption(
       new Option(
         '--users <file>',

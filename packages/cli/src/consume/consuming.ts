@@ -29,7 +29,7 @@ const lineFeed = Buffer.from('\n')
 /** The cluster is checked after this long without a record, and then at this interval, in ms. */
 const checkIntervalMs = 1_000
 
-export class Consuming {
+export class ConsumeRun {
   readonly #consumer: Consumer
   readonly #settings: ConsumeSettings
   readonly #output = new RecordOutput()

@@ -15,7 +15,7 @@ export interface SenderOptions {
    * safe from then on, but only up to this limit.
    */
   readonly maxSafeBytes: number
-  /** Records up to this size are probably within the topic's size limit; see `maxExactSends`. */
+  /** Records up to this size are probably within the topic's size limit; see `maxSoloSends`. */
   readonly presumedBytes: number
   readonly onFailure: () => void
 }
@@ -35,7 +35,7 @@ const maxPendingBytes = 8 * 1024 * 1024
  * records of up to twice the largest acknowledged size (at most `presumedBytes`) are pipelined too.
  * Lines with sizes in random order rarely reach this count.
  */
-const maxExactSends = 32
+const maxSoloSends = 32
 
 export class LineSender {
   /** The failure with the lowest line number. */
@@ -89,7 +89,7 @@ export class LineSender {
     this.#start(line, record, bytes)
     await this.drained()
     this.#sentAlone += 1
-    const presumed = this.#sentAlone < maxExactSends ? 0 : Math.min(2 * bytes, presumedBytes)
+    const presumed = this.#sentAlone < maxSoloSends ? 0 : Math.min(2 * bytes, presumedBytes)
     this.#safeBytes = Math.max(this.#safeBytes, safeBytes, presumed, Math.min(bytes, maxSafeBytes))
   }
 

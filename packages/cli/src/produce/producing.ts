@@ -38,7 +38,7 @@ const stallMs = 5_000
 const space = 0x20
 const tab = 0x09
 
-export class Producing {
+export class ProduceRun {
   readonly #kafka: Kafka
   readonly #admin: Admin
   readonly #settings: ProduceSettings
@@ -72,7 +72,7 @@ export class Producing {
     // If standard input is a directory, Node reads it as empty instead of reporting an error.
     if (fstatSync(0).isDirectory()) throw new ConfigError('standard input is a directory')
     this.#exists = await topicExists(this.#kafka, topic)
-    if (this.#exists) await this.#learnLimits()
+    if (this.#exists) await this.#loadLimits()
     if (process.stdin.isTTY)
       printStatus(`each line you type is a record for ${topic}; Ctrl-D exits`)
     using _watch = noticeStalls(() => this.#sender)
@@ -138,7 +138,7 @@ export class Producing {
     const { topic, acks, compression, deliveryTimeoutMs } = this.#settings
     if (!this.#exists) {
       await autoCreate(this.#kafka, this.#admin, topic)
-      await this.#learnLimits()
+      await this.#loadLimits()
     }
     const { batchBytes, safeBytes, maxSafeBytes, presumedBytes } = this.#limits
     this.#producer = this.#kafka.producer({ acks, compression, batchBytes, deliveryTimeoutMs })
@@ -151,7 +151,7 @@ export class Producing {
     return this.#sender
   }
 
-  async #learnLimits(): Promise<void> {
+  async #loadLimits(): Promise<void> {
     const { topic, compression } = this.#settings
     this.#limits = sizeLimits(await maxMessageBytesOf(this.#admin, topic), compression !== 'none')
   }

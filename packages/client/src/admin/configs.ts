@@ -117,7 +117,7 @@ export function describeConfigs<O extends ManyOptions>(
   const { resources, includeSynonyms = false, includeDocumentation = false } = query
   const settings = { name: (resource: ConfigResource) => `configs of ${textOfResource(resource)}` }
   return settleMany(core, resources, options, settings, async (pending, deadline) => {
-    await learnBrokers(core, pending, deadline)
+    await refreshUnknownBrokers(core, pending, deadline)
     const shares = groupedBy(pending, brokerOf)
     return requestEach(shares, async (brokerId, share) => {
       const body = {
@@ -205,7 +205,7 @@ export function alterConfigs<O extends ManyOptions>(
 ): Promise<Results<O, ConfigsToAlter, ConfigResource>> {
   const settings = { name: (resource: ConfigResource) => `configs of ${textOfResource(resource)}` }
   return settleMany(core, resources, options, settings, async (pending, deadline) => {
-    await learnBrokers(core, pending, deadline)
+    await refreshUnknownBrokers(core, pending, deadline)
     const shares = groupedBy(pending, brokerOf)
     return requestEach(shares, async (brokerId, share) => {
       const body = {
@@ -276,7 +276,7 @@ function targetOf(brokerId: number): Target {
 }
 
 /** Refreshes metadata if the address of a target broker is unknown. */
-async function learnBrokers(
+async function refreshUnknownBrokers(
   core: ClientCore,
   resources: readonly ConfigResource[],
   { signal }: { readonly signal: AbortSignal | undefined },

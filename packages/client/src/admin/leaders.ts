@@ -58,12 +58,15 @@ async function leadersOf<K extends TopicPartition>(
   for (const each of partitions) {
     const topic = known.get(each.topic)
     if (topic === undefined || KafkaError.is(topic)) {
-      leaders.set(each, topic ?? noPartition(each))
+      leaders.set(each, topic ?? unknownPartitionError(each))
       continue
     }
     const leaderId = topic.partitions[each.partition]?.leaderId
     if (leaderId === undefined || leaderId === -1) core.metadata.invalidate(each.topic)
-    leaders.set(each, leaderId === -1 ? noLeader(each) : (leaderId ?? noPartition(each)))
+    leaders.set(
+      each,
+      leaderId === -1 ? noLeaderError(each) : (leaderId ?? unknownPartitionError(each)),
+    )
   }
   return leaders
 }
@@ -75,12 +78,12 @@ function isLeaderError({ errno }: KafkaError): boolean {
   return isInvalidMetadata(name) || name === 'OFFSET_NOT_AVAILABLE'
 }
 
-function noPartition({ topic, partition }: TopicPartition): KafkaError {
+function unknownPartitionError({ topic, partition }: TopicPartition): KafkaError {
   const message = `${topic} has no partition ${partition}`
   return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', message, { topic, partition })
 }
 
-function noLeader({ topic, partition }: TopicPartition): KafkaError {
+function noLeaderError({ topic, partition }: TopicPartition): KafkaError {
   const message = `${topic}-${partition} has no leader`
   return new KafkaError('LEADER_NOT_AVAILABLE', message, { topic, partition })
 }

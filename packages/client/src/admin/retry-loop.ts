@@ -82,7 +82,7 @@ export async function settleMany<K, T, O extends ManyOptions>(
   const done = new Map<K, T | KafkaError>()
   await run(core, keys, options ?? {}, settings, attempt, done)
   const outcomes: Outcome<K, T>[] = keys.map(key => {
-    const value = done.get(key) ?? missing(settings.name(key))
+    const value = done.get(key) ?? missingResultError(settings.name(key))
     return KafkaError.is(value) ? { key, error: value } : { key, value: value as T }
   })
   // The result type depends on `failures`.
@@ -162,14 +162,14 @@ async function attemptAll<K, T>(
   }
 }
 
-function missing(name: string): KafkaError {
+function missingResultError(name: string): KafkaError {
   return new KafkaError('ERR_PROTOCOL', `${name}: missing from the broker's response`)
 }
 
 /** Combines the failures into one error. */
 function combineErrors(errors: readonly KafkaError[], count: number): KafkaError {
   const [first] = errors
-  if (first === undefined || count === 1) return first ?? missing('nothing')
+  if (first === undefined || count === 1) return first ?? missingResultError('nothing')
   const shown = errors.slice(0, 5).map(({ message }) => message)
   if (errors.length > shown.length) shown.push(`and ${errors.length - shown.length} more`)
   const message = `${errors.length} of ${count} failed: ${shown.join('; ')}`

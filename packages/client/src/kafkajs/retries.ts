@@ -23,7 +23,7 @@ export interface RetryOptions {
 export const foreverMs = 2 ** 31 - 1
 
 /** The backoff after an attempt, in ms; `attempt` counts from 0. */
-export function waitBefore(retry: RetryOptions, attempt: number): number {
+export function backoffAfter(retry: RetryOptions, attempt: number): number {
   const { initialRetryTime = 300, maxRetryTime = 30_000, multiplier = 2 } = retry
   return Math.min(initialRetryTime * multiplier ** attempt, maxRetryTime)
 }
@@ -33,7 +33,7 @@ export function totalBackoffMs(retry: RetryOptions): number {
   const { retries = 5 } = retry
   let totalMs = 0
   for (let attempt = 0; attempt < retries && totalMs < foreverMs; attempt++) {
-    totalMs += Math.max(1, waitBefore(retry, attempt))
+    totalMs += Math.max(1, backoffAfter(retry, attempt))
   }
   return Math.min(totalMs, foreverMs)
 }
@@ -49,7 +49,7 @@ export async function retried<T>(
 ): Promise<T> {
   const { retries = 5 } = retry
   for (let retryCount = 0; ; retryCount++) {
-    const retryTime = waitBefore(retry, retryCount)
+    const retryTime = backoffAfter(retry, retryCount)
     try {
       return await attempt()
     } catch (thrown) {

@@ -37,7 +37,7 @@ export function firstReady<C extends Candidate>(
         errors.push(error)
         if (errors.length === candidates.length) {
           timer.cancel()
-          reject(noneReady(errors))
+          reject(noBrokerError(errors))
         } else next()
       },
     )
@@ -50,7 +50,7 @@ export function firstReady<C extends Candidate>(
  * Returns the error to report when all connection attempts have failed. A non-retriable error, such
  * as failed authentication, takes precedence over the generic connection error.
  */
-function noneReady(errors: readonly unknown[]): unknown {
+function noBrokerError(errors: readonly unknown[]): unknown {
   const permanent = errors.find(error => KafkaError.is(error) && !error.retriable)
   if (permanent !== undefined) return permanent
   if (errors.length === 1) return errors[0]

@@ -12,7 +12,7 @@ import {
   stampProducer,
 } from '@klamm/protocol'
 import type { Batch, RecordSink } from './accumulator/batch.ts'
-import type { Sinks } from './accumulator/parts.ts'
+import type { Sinks } from './accumulator/batch-splitting.ts'
 
 /** Minimum initial capacity of a builder. */
 const minInitialBytes = 512

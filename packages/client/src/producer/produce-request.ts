@@ -3,12 +3,12 @@
 import { zeroUuid } from '@klamm/base'
 import { errorNameOf, type ProduceRequest, type ProduceResponse } from '@klamm/protocol'
 import { requestVersions, type Session } from '../transaction/coordinator-requests.ts'
-import type { BatchAnswer } from './accumulator/reactions.ts'
-import type { Shipment } from './accumulator/shipping.ts'
+import type { BatchResponse } from './accumulator/error-actions.ts'
+import type { RequestBatches } from './accumulator/request-grouper.ts'
 import type { BatchBytes } from './batch-bytes.ts'
 import type { SendCall } from './send-call.ts'
 
-type Item = Shipment<BatchBytes, SendCall>['batches'][number]
+type Item = RequestBatches<BatchBytes, SendCall>['batches'][number]
 type TopicData = ProduceRequest['topicData'][number]
 
 export interface Outgoing {
@@ -31,7 +31,7 @@ export interface RequestDetails {
 }
 
 export function produceRequest(
-  { acks, batches }: Shipment<BatchBytes, SendCall>,
+  { acks, batches }: RequestBatches<BatchBytes, SendCall>,
   { timeoutMs, session, topicIdOf }: RequestDetails,
 ): Outgoing {
   const byName = new Map<string, { items: Map<number, Item>; data: TopicData }>()
@@ -67,12 +67,12 @@ export function produceRequest(
 }
 
 /** Returns one entry per batch; `answer` is undefined if the response omits its partition. */
-export function answersOf(
-  { batches }: Shipment<BatchBytes, SendCall>,
+export function batchResponsesOf(
+  { batches }: RequestBatches<BatchBytes, SendCall>,
   { responses }: ProduceResponse,
   find: Outgoing['find'],
-): { readonly item: Item; readonly answer: BatchAnswer | undefined }[] {
-  const answers = new Map<Item, BatchAnswer>()
+): { readonly item: Item; readonly answer: BatchResponse | undefined }[] {
+  const answers = new Map<Item, BatchResponse>()
   for (const { name, topicId, partitionResponses } of responses) {
     for (const partition of partitionResponses) {
       const item = find(name, topicId, partition.index)
@@ -84,7 +84,7 @@ export function answersOf(
 
 function answerOf(
   response: ProduceResponse['responses'][number]['partitionResponses'][number],
-): BatchAnswer {
+): BatchResponse {
   const { errorCode, baseOffset, logAppendTimeMs, recordErrors, errorMessage } = response
   return {
     error: errorNameOf(errorCode),

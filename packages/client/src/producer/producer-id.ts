@@ -47,7 +47,7 @@ export class ProducerIdRequester {
     })
     const { errorCode, producerId, producerEpoch } = response
     if (errorCode === errorCodes.NONE) {
-      this.#accumulator.identified({ producerId, producerEpoch })
+      this.#accumulator.setProducerId({ producerId, producerEpoch })
       return
     }
     const name = errorNameOf(errorCode)
@@ -85,10 +85,10 @@ export class ProducerIdRequester {
         const failure = { code, message: hintFor(code, message), cause: error }
         // A malformed response may be the result of transient corruption, so retry.
         if (!retriable && code !== 'ERR_PROTOCOL') {
-          this.#accumulator.notIdentified(failure)
+          this.#accumulator.onFatalProducerIdFailure(failure)
           return
         }
-        this.#accumulator.notYetIdentified(failure)
+        this.#accumulator.onRetriableProducerIdFailure(failure)
       }
       await env.clock.sleep(backoff.failed(), signal)
     }

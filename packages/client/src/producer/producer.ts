@@ -73,7 +73,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
       new TransactionDriver({
         core,
         settings: options.transactions,
-        onBegin: identity => accumulator.identified(identity),
+        onBegin: identity => accumulator.setProducerId(identity),
         onAdmitted: onReady,
       })
     const accumulator: Accumulator<BatchBytes, SendCall> = new Accumulator({
@@ -118,7 +118,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     const deadlineMs = env.clock.monotonicMs() + options.requestTimeoutMs
     const closed = scope.signal
     await retrying(env, { retry: options.retry, deadlineMs, signal, closed }, () => {
-      return this.#sender.identify(signal ?? scope.signal)
+      return this.#sender.requestProducerId(signal ?? scope.signal)
     })
   }
 

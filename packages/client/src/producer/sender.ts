@@ -10,17 +10,17 @@ import { KafkaError } from '../errors.ts'
 import { apiVersionsBody } from '../network/channel.ts'
 import type { TransactionDriver } from '../transaction/transaction-driver.ts'
 import type { Accumulator } from './accumulator/accumulator.ts'
-import type { Failure } from './accumulator/reactions.ts'
+import type { Failure } from './accumulator/error-actions.ts'
+import type { LeaderView, RequestBatches } from './accumulator/request-grouper.ts'
 import type { Settlement } from './accumulator/settlement.ts'
-import type { LeaderView, Shipment } from './accumulator/shipping.ts'
 import type { BatchBytes } from './batch-bytes.ts'
 import type { Flushes } from './flushes.ts'
 import type { Intake } from './intake.ts'
-import { answersOf, produceRequest } from './produce-request.ts'
+import { batchResponsesOf, produceRequest } from './produce-request.ts'
 import { ProducerIdRequester } from './producer-id.ts'
 import type { SendCall } from './send-call.ts'
 
-type Sent = Shipment<BatchBytes, SendCall>
+type Sent = RequestBatches<BatchBytes, SendCall>
 
 /** The Produce request's replication timeout, as a fraction of the client's request timeout. */
 const replicationTimeoutFraction = 0.8
@@ -76,7 +76,7 @@ export class Sender implements Disposable {
   }
 
   /** Requests a producer id now. Rejects with KafkaError. */
-  identify(signal: AbortSignal): Promise<void> {
+  requestProducerId(signal: AbortSignal): Promise<void> {
     return this.#identification.request(signal)
   }
 
@@ -128,7 +128,7 @@ export class Sender implements Disposable {
     this.#settleCalls()
     this.#intake.admit()
     for (const topic of this.#accumulator.takeLeaderless()) this.#core.metadata.invalidate(topic)
-    if (this.#transactions !== undefined) this.#transactions.kick()
+    if (this.#transactions !== undefined) this.#transactions.sendPendingRequests()
     else if (this.#accumulator.wantsIdentity) this.#identification.start()
     this.#setTimer(Math.min(this.#accumulator.wakeAtMs, this.#intake.wakeAtMs), nowMs)
   }
@@ -165,7 +165,7 @@ export class Sender implements Disposable {
     over
       .then(
         response => {
-          if (response === undefined) this.#posted(shipment)
+          if (response === undefined) this.#onWritten(shipment)
           else this.#answered(shipment, response, find)
         },
         (error: unknown) => this.#lost(shipment, error, wasSent),
@@ -180,17 +180,17 @@ export class Sender implements Disposable {
   ): void {
     const nowMs = this.#core.env.clock.monotonicMs()
     const { throttleTimeMs } = response
-    this.#accumulator.shipmentDone(shipment, throttleTimeMs > 0 ? nowMs + throttleTimeMs : 0)
+    this.#accumulator.requestDone(shipment, throttleTimeMs > 0 ? nowMs + throttleTimeMs : 0)
     this.#learnLeaders(response, find)
-    for (const { item, answer } of answersOf(shipment, response, find)) {
+    for (const { item, answer } of batchResponsesOf(shipment, response, find)) {
       const { queue, batch } = item
       if (answer === undefined) {
         const message = `the response of broker ${shipment.brokerId} omits ${queue.topic}-${queue.partition}`
         const failure = { code: 'ERR_PROTOCOL', message, retriable: true, wasSent: true } as const
-        this.#accumulator.lost(queue, batch, failure, nowMs)
+        this.#accumulator.onNoResponse(queue, batch, failure, nowMs)
         continue
       }
-      const isStale = this.#accumulator.answered(queue, batch, answer, nowMs)
+      const isStale = this.#accumulator.onBatchResponse(queue, batch, answer, nowMs)
       if (isStale) this.#core.metadata.invalidate(queue.topic)
     }
     this.#settleCalls()
@@ -198,11 +198,11 @@ export class Sender implements Disposable {
   }
 
   /** With acks=0 there is no response: a written batch counts as acknowledged. */
-  #posted(shipment: Sent): void {
-    this.#accumulator.shipmentDone(shipment)
+  #onWritten(shipment: Sent): void {
+    this.#accumulator.requestDone(shipment)
     const nowMs = this.#core.env.clock.monotonicMs()
     for (const { queue, batch } of shipment.batches) {
-      this.#accumulator.answered(queue, batch, postedAnswer, nowMs)
+      this.#accumulator.onBatchResponse(queue, batch, postedAnswer, nowMs)
     }
     this.#settleCalls()
     this.wake()
@@ -210,14 +210,14 @@ export class Sender implements Disposable {
 
   #lost(shipment: Sent, error: unknown, wasSent: boolean): void {
     if (!KafkaError.is(error)) throw error
-    this.#accumulator.shipmentDone(shipment)
+    this.#accumulator.requestDone(shipment)
     const nowMs = this.#core.env.clock.monotonicMs()
     const { code, message } = error
     // A malformed response may be the result of transient corruption, so retry.
     const retriable = error.retriable || code === 'ERR_PROTOCOL'
     const failure = { code, message, cause: error, retriable, wasSent }
     for (const { queue, batch } of shipment.batches) {
-      this.#accumulator.lost(queue, batch, failure, nowMs)
+      this.#accumulator.onNoResponse(queue, batch, failure, nowMs)
       this.#core.metadata.invalidate(queue.topic)
     }
     this.#settleCalls()

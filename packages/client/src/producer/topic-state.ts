@@ -2,8 +2,8 @@
 // partition's queue, and the `send()` calls that are waiting for the topic's metadata.
 
 import type { TopicInfo } from '../metadata/metadata.ts'
+import type { Failure } from './accumulator/error-actions.ts'
 import type { PartitionQueue } from './accumulator/partition-queue.ts'
-import type { Failure } from './accumulator/reactions.ts'
 import type { BatchBytes } from './batch-bytes.ts'
 import type { PartitionsView } from './partitioners/partitioner.ts'
 import type { SendCall } from './send-call.ts'

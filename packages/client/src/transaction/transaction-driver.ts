@@ -8,7 +8,7 @@ import { abortedError, invalid, KafkaError } from '../errors.ts'
 import { retrying } from '../network/retry.ts'
 import { unlessAborted } from '../network/with-timeout.ts'
 import type { ProducerIdentity } from '../producer/accumulator/batch.ts'
-import { transactionBackoff } from '../producer/accumulator/reactions.ts'
+import { transactionBackoff } from '../producer/accumulator/error-actions.ts'
 import {
   coordinatorMayHaveMoved,
   initProducerId,
@@ -132,8 +132,8 @@ export class TransactionDriver {
   }
 
   /**
-   * Whether a batch may be sent to the partition now. After a series of these calls, call `kick` to
-   * send the request that adds any new partitions to the transaction.
+   * Whether a batch may be sent to the partition now. After a series of these calls, call
+   * `sendPendingRequests` to send the request that adds any new partitions to the transaction.
    */
   readonly admits = (partition: Partition): boolean => this.#machine.admitPartition(partition)
 
@@ -142,7 +142,7 @@ export class TransactionDriver {
     for (;;) {
       if (signal.aborted) throw abortedError(signal)
       if (this.#machine.admitGroup(groupId)) return
-      this.kick()
+      this.sendPendingRequests()
       await this.#whenChanged(Number.POSITIVE_INFINITY, signal)
     }
   }
@@ -172,7 +172,7 @@ export class TransactionDriver {
   }
 
   /** Starts sending the state machine's pending requests in the background, if there are any. */
-  kick(): void {
+  sendPendingRequests(): void {
     if (this.#isSending || !this.#machine.hasRequest) return
     this.#isSending = true
     this.core.scope.spawn('transaction', signal => this.#sendWhileNeeded(signal))
@@ -261,7 +261,7 @@ export class TransactionDriver {
       listener?.(outcome)
     }
     this.#changed.notify()
-    this.kick()
+    this.sendPendingRequests()
   }
 
   /** Waits for a state change. Resolves with false on timeout. */

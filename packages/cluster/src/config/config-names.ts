@@ -5,13 +5,13 @@ import {
   brokerSynonymOf,
   conflictOf,
   excerpt,
-  generalName,
   isSecretConfigName,
   staticConfigNames,
   staticConfigProblem,
   staticConfigRejection,
   topicConfigNames,
   topicConfigProblem,
+  withoutListenerPrefix,
 } from '@klamm/broker/config'
 import { closest, distance } from 'fastest-levenshtein'
 
@@ -24,7 +24,7 @@ export function checkedConfig(config: ConfigValues): ReadonlyMap<string, string>
   const checked = new Map(
     Object.entries(config).map(([name, given]) => {
       const value = `${given}`
-      if (!known.has(generalName(name))) {
+      if (!known.has(withoutListenerPrefix(name))) {
         throw new ConfigError(`config: ${unknownBrokerConfig(name, names)}`)
       }
       const rejection = staticConfigRejection(name, value)
@@ -60,7 +60,7 @@ function unknownBrokerConfig(name: string, names: readonly string[]): string {
   const candidates = names.map(each => prefix + each)
   return unknownName(
     name,
-    candidates.filter((each, i) => generalName(each) === names[i]),
+    candidates.filter((each, i) => withoutListenerPrefix(each) === names[i]),
     prefix,
   )
 }

@@ -6,7 +6,7 @@
 import { isIP } from 'node:net'
 import { ConfigError } from '@klamm/base/env'
 import { readTextFile } from '@klamm/base/node'
-import { excerpt, generalName, staticConfigNames } from '@klamm/broker/config'
+import { excerpt, staticConfigNames, withoutListenerPrefix } from '@klamm/broker/config'
 import { checkedConfig, unknownName } from '../config/config-names.ts'
 import { parseYamlDocument } from '../config/yaml/document.ts'
 import { type JsonSchema, memberSchema, typedText, valuesOf } from '../config/yaml/values.ts'
@@ -87,7 +87,7 @@ function settingsIn(schema: JsonSchema, path: readonly string[]): [string, Setti
 function settingOf(name: string, settings: ReadonlyMap<string, Setting>): Setting | undefined {
   if (!name.startsWith(configPrefix)) return settings.get(name)
   const config = configOf(name)
-  const isKnown = staticConfigNames().includes(generalName(config))
+  const isKnown = staticConfigNames().includes(withoutListenerPrefix(config))
   return isKnown ? { path: ['config', config], schema: { type: 'string' } } : undefined
 }
 

@@ -42,7 +42,7 @@ export function planMoves({ partitions, brokers, away, spread }: MoveRequest): P
     brokers.map(({ id, zone }) => [id, { id, zone, replicas: 0, leaders: 0 } satisfies BrokerLoad]),
   )
   const plan = new Plan(loads, partitions, away ?? new Set())
-  plan.replaceAbsent()
+  plan.replaceExcludedReplicas()
   if (spread) plan.spreadReplicas()
   plan.spreadLeaders()
   return plan.moves()
@@ -76,7 +76,7 @@ class Plan {
   }
 
   /** Replaces each replica on an excluded broker, keeping its position in the replica list. */
-  replaceAbsent(): void {
+  replaceExcludedReplicas(): void {
     this.#targets.forEach((replicas, index) => {
       if (this.#isDeferred[index] === true) return
       replicas.forEach((id, place) => {

@@ -16,7 +16,7 @@ import { type BrokerTypeName, brokerTypes } from './broker-types.ts'
 import { isSecretConfig } from './plan/plan-steps.ts'
 import { listenerName, startSpec } from './plan/settings.ts'
 import { sizeBytes } from './size.ts'
-import { hiddenValue, isRejected, withoutStoredRejects } from './stored-configs.ts'
+import { hiddenValue, isRejected, withoutStoredUnsupportedConfigs } from './stored-configs.ts'
 
 /**
  * A number with a unit, such as `10GiB`. The regular expression is only a rough check for editors;
@@ -193,7 +193,7 @@ export function provisionJsonSchema(): z.core.JSONSchema.BaseSchema {
 export function checkProvision(spec: ProvisionSpec, stored?: StoredSpec): CheckedProvision {
   const parsed = schema.safeParse(spec)
   if (!parsed.success) throw validationError(parsed.error.issues, spec, provisionJsonSchema())
-  parsed.data.config = withoutStoredRejects(parsed.data.config, stored?.config ?? {})
+  parsed.data.config = withoutStoredUnsupportedConfigs(parsed.data.config, stored?.config ?? {})
   const { topics, users, acls, access, config } = parsed.data
   checkedConfig(config)
   for (const [i, topic] of topics.entries()) checkTopicConfig(`topics.${i}.config`, topic.config)

@@ -27,7 +27,10 @@ export function isRejected(name: string, value: ConfigValues[string]): boolean {
 /**
  * Returns `config` without the rejected configs that are already in `stored` with the same value.
  */
-export function withoutStoredRejects(config: ConfigValues, stored: ConfigValues): ConfigValues {
+export function withoutStoredUnsupportedConfigs(
+  config: ConfigValues,
+  stored: ConfigValues,
+): ConfigValues {
   const isStored = (name: string): boolean =>
     Object.hasOwn(stored, name) &&
     (isSecretConfigName(name) || `${stored[name]}` === `${config[name]}`)
@@ -41,7 +44,9 @@ export function withoutStoredRejects(config: ConfigValues, stored: ConfigValues)
  * Returns a warning for each unsupported config in the spec. The spec must have passed
  * `checkProvision`, which tolerates such a config only if the cluster already has it.
  */
-export function rejectWarnings({ config = {} }: Pick<ProvisionSpec, 'config'>): string[] {
+export function unsupportedConfigWarnings({
+  config = {},
+}: Pick<ProvisionSpec, 'config'>): string[] {
   return Object.entries(config).flatMap(([name, value]) => {
     const rejection = staticConfigRejection(name, `${value}`)
     if (rejection === undefined) return []
@@ -63,6 +68,6 @@ export function configWarnings(spec: ProvisionSpec): string[] {
       .map(([name]) => name),
     ...topics.flatMap(topic => Object.keys(topic.config ?? {}).filter(isIgnoredTopicConfig)),
   ])
-  const warnings = rejectWarnings(spec)
+  const warnings = unsupportedConfigWarnings(spec)
   return ignored.size === 0 ? warnings : [...warnings, noEffectWarning([...ignored].sort())]
 }

@@ -49,7 +49,7 @@ const clientsTimeoutMs = 5_000
  * leaderships, in ms. If the group coordinator moved during the resulting rebalance, the group
  * would have to rebalance again, which would pause its partitions twice.
  */
-const rebalanceMs = 1_000
+const rebalanceGraceMs = 1_000
 
 export class ServiceBroker implements AsyncDisposable {
   readonly #mode: BrokerMode
@@ -200,7 +200,7 @@ export class ServiceBroker implements AsyncDisposable {
     await using _server = this.#server
     await this.#supervisor.close()
     await clientsClosed
-    const leftMs = this.#consumerClosedMs + rebalanceMs - nodeClock.monotonicMs()
+    const leftMs = this.#consumerClosedMs + rebalanceGraceMs - nodeClock.monotonicMs()
     if (leftMs > 0 && this.#settings.voters.size > 1)
       await nodeClock.sleep(Math.min(leftMs, timeoutMs))
     await this.#host?.stop()

@@ -13,7 +13,7 @@ import { peerNetwork } from '../hosts/peer-network.ts'
 export type ServiceClientOptions = Omit<KafkaOptions, 'brokers' | 'ssl' | 'sasl'>
 
 /** A new connection reloads the key stores if they were last read at least this long ago, in ms. */
-const reloadMs = 60_000
+const keystoreReloadIntervalMs = 60_000
 
 export function serviceClient(
   { peers, voters }: BrokerSettings,
@@ -69,7 +69,8 @@ export function clientNetwork(settings: BrokerSettings, log: Logger): Network {
   let loadedMs = 0
   const current = (): Promise<PeerHosts> => {
     const nowMs = nodeClock.monotonicMs()
-    if (peers !== undefined && (tls === undefined || nowMs - loadedMs < reloadMs)) return peers
+    if (peers !== undefined && (tls === undefined || nowMs - loadedMs < keystoreReloadIntervalMs))
+      return peers
     const before = peers
     loadedMs = nowMs
     // If the key stores cannot be reloaded, keep using the previous ones. The error is not logged

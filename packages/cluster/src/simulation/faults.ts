@@ -47,11 +47,11 @@ export interface Fault {
  * `deletion`: a deletion was acknowledged. `election`: a broker became a partition's leader and may
  * have unreplicated records. `join`: a leader proposed adding a broker to the ISR.
  */
-export type Moment = 'ack' | 'deletion' | 'election' | 'join'
+export type PowerCutTrigger = 'ack' | 'deletion' | 'election' | 'join'
 
 /** A power cut that is timed to happen just after an event of the kind `after`. */
-export interface Cut {
-  readonly after: Moment
+export interface PowerCut {
+  readonly after: PowerCutTrigger
   /** Which occurrence of the event triggers the power cut: 1 for the first, and so on. */
   readonly count: number
   readonly delayMs: number
@@ -92,7 +92,7 @@ export interface ClientFault {
 
 export interface FaultSchedule {
   readonly faults: readonly Fault[]
-  readonly cuts: readonly Cut[]
+  readonly cuts: readonly PowerCut[]
   readonly clientFaults: readonly ClientFault[]
 }
 
@@ -111,7 +111,7 @@ export interface FaultSettings {
    * For each kind of event, the probability that one broker or all brokers lose power just after
    * such an event.
    */
-  readonly cutProbabilities: Readonly<Record<Moment, number>>
+  readonly cutProbabilities: Readonly<Record<PowerCutTrigger, number>>
 }
 
 /**
@@ -119,7 +119,7 @@ export interface FaultSettings {
  * corruption can stay undetected for a long time, and if the other replicas lost data meanwhile,
  * the corrupt replica could become the only copy.
  */
-export function withFlips<T extends FaultSettings>(settings: T): T {
+export function withBitFlips<T extends FaultSettings>(settings: T): T {
   const harmless = { killProcess: 0, cutPower: 0, killAll: 0, failFlush: 0, replaceDisk: 0 }
   return {
     ...settings,
@@ -140,13 +140,18 @@ export interface Conditions {
  * For each kind of event, power cuts are scheduled for about this many occurrences of the event in
  * one simulation run.
  */
-const maxCounts: Record<Moment, number> = {
+const maxCounts: Record<PowerCutTrigger, number> = {
   ack: 100_000,
   deletion: 1_000,
   election: 1_000,
   join: 1_000,
 }
-const maxCutDelaysMs: Record<Moment, number> = { ack: 5, deletion: 5, election: 300, join: 5 }
+const maxCutDelaysMs: Record<PowerCutTrigger, number> = {
+  ack: 5,
+  deletion: 5,
+  election: 300,
+  join: 5,
+}
 /**
  * The longest time for which a leader is isolated. It is shorter than the leader's session timeout,
  * so that no new leader is elected.
@@ -160,7 +165,7 @@ export interface FaultScheduleOptions {
   readonly durationMs: number
 }
 
-const moments: readonly Moment[] = ['ack', 'deletion', 'election', 'join']
+const moments: readonly PowerCutTrigger[] = ['ack', 'deletion', 'election', 'join']
 
 export function randomFaultSchedule(random: Random, options: FaultScheduleOptions): FaultSchedule {
   return {
@@ -190,13 +195,13 @@ function faultsOf(
 }
 
 function cutsOf(
-  after: Moment,
+  after: PowerCutTrigger,
   random: Random,
   { settings, brokerIds }: FaultScheduleOptions,
-): Cut[] {
+): PowerCut[] {
   const probability = settings.cutProbabilities[after]
   if (probability === 0) return []
-  const cuts: Cut[] = []
+  const cuts: PowerCut[] = []
   for (let count = 0; count < maxCounts[after]; ) {
     count += Math.ceil(Math.log(1 - random.float()) / Math.log(1 - probability))
     const victim = random.pick(brokerIds)

@@ -1,6 +1,6 @@
 // Injects the scheduled faults into brokers until `heal` is called, which undoes them all.
 
-import type { Conditions, Cut, Fault, FaultSchedule, Moment } from './faults.ts'
+import type { Conditions, Fault, FaultSchedule, PowerCut, PowerCutTrigger } from './faults.ts'
 import type { SimCluster } from './sim-cluster.ts'
 
 /** The maximum wall clock skew, in ms. */
@@ -16,13 +16,13 @@ const immediateShutdownShare = 0.3
 /** The flush latency of a healthy disk. */
 const quickFlush = { meanExtraFlushMs: 0.5 }
 /** After a broker has been unreachable for this many ms, its partitions have new leaders. */
-const replacedAfterMs = 4_000
+const leaderFailoverMs = 4_000
 
 export class Nemesis {
   readonly #cluster: SimCluster
   readonly #conditions: Conditions
   readonly #schedule: FaultSchedule
-  readonly #counts: Record<Moment, number> = { ack: 0, deletion: 0, election: 0, join: 0 }
+  readonly #counts: Record<PowerCutTrigger, number> = { ack: 0, deletion: 0, election: 0, join: 0 }
   #isStopped = true
   /** The only broker whose disk gets bit flips. */
   #bitFlipBroker: number | undefined
@@ -65,7 +65,7 @@ export class Nemesis {
    * Notifies the fault injector of an event that may trigger a power cut. For an `election` or a
    * `join` event, `broker` is the broker that was elected or is joining the ISR.
    */
-  reached(moment: Moment, broker?: number, leader?: number): void {
+  onTriggerEvent(moment: PowerCutTrigger, broker?: number, leader?: number): void {
     if (this.#isStopped) return
     this.#counts[moment] += 1
     for (const cut of this.#schedule.cuts) {
@@ -87,7 +87,7 @@ export class Nemesis {
     }
   }
 
-  #cutLater({ after, delayMs, absenceMs }: Cut, victim: number | undefined): void {
+  #cutLater({ after, delayMs, absenceMs }: PowerCut, victim: number | undefined): void {
     this.#later(delayMs, () => {
       this.#trace('cut', `${victim ?? 'all'} after ${after}`)
       const victims = victim === undefined ? this.#cluster.brokerIds : [victim]
@@ -121,8 +121,8 @@ export class Nemesis {
       case 'lagBehind':
         // Isolate the broker until its partitions have new leaders. Then stall its disk, so that
         // the broker reconnects before it has persisted the leader changes.
-        this.#partition([[a], this.#others(victim)], replacedAfterMs)
-        this.#later(replacedAfterMs, () => node.disk.stall(durationMs / 4))
+        this.#partition([[a], this.#others(victim)], leaderFailoverMs)
+        this.#later(leaderFailoverMs, () => node.disk.stall(durationMs / 4))
         break
       case 'split':
         this.#partition(

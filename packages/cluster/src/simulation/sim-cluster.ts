@@ -81,7 +81,7 @@ export class SimCluster {
   }
 
   /** The address of the SASL listener. */
-  loginAddress(brokerId: number): Address {
+  saslAddress(brokerId: number): Address {
     return { kind: 'tcp', host: nodeName(brokerId), port: saslPort }
   }
 
@@ -128,7 +128,7 @@ export class SimCluster {
     const open = { name: 'PLAINTEXT', protocol: 'PLAINTEXT', listen, advertised } as const
     if (this.#options.users === undefined) return [open]
     const protocol = 'SASL_PLAINTEXT'
-    const sasl = { name: protocol, listen: this.loginAddress(brokerId), advertised }
+    const sasl = { name: protocol, listen: this.saslAddress(brokerId), advertised }
     return [open, { ...sasl, protocol, ...this.#options.tokenChecks }]
   }
 

@@ -13,7 +13,7 @@ import {
   type FaultSettings,
   faultKinds,
   randomFaultSchedule,
-  withFlips,
+  withBitFlips,
 } from './faults.ts'
 import { Nemesis } from './nemesis.ts'
 import { type ClientOptions, ProgramMachine, type StartProgram } from './program-machine.ts'
@@ -66,10 +66,10 @@ function settingsOf(random: Random, asked: readonly FaultKind[] | undefined): Fa
     weights: weights as FaultSettings['weights'],
     cutProbabilities: { ack: 0, deletion: 0, election: 0, join: 0 },
   }
-  // Bit flips and faults that lose data never occur in the same run, see `withFlips`.
+  // Bit flips and faults that lose data never occur in the same run, see `withBitFlips`.
   const isOnlyFlip = faults.every(kind => kind === 'flipBit')
   const bitsFlip = faults.includes('flipBit') && (isOnlyFlip || random.chance(0.2))
-  if (bitsFlip) return withFlips(settings)
+  if (bitsFlip) return withBitFlips(settings)
   return { ...settings, weights: { ...settings.weights, flipBit: 0 } }
 }
 

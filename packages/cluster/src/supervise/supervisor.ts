@@ -21,7 +21,7 @@ interface Supervised {
   /** Why the broker is down; undefined while it runs. */
   error: Error | undefined
   /** The number of crashes. */
-  breaks: number
+  crashes: number
   /**
    * True if the broker will not be restarted, either because the restart policy gave up or because
    * the broker is being stopped.
@@ -58,7 +58,7 @@ export class Supervisor {
     const entry = this.#brokers.get(brokerId)
     if (entry === undefined || entry.isAbandoned) return
     const { clock, log, onAllLost } = this.#options
-    if (entry.error === undefined) entry.breaks += 1
+    if (entry.error === undefined) entry.crashes += 1
     entry.error = error
     const waitMs = entry.policy.recordCrash(error, clock.monotonicMs())
     const fields = { broker: brokerId, error }
@@ -107,7 +107,7 @@ export class Supervisor {
 
   /** The number of crashes since the broker was last started deliberately. */
   crashCount(brokerId: number): number {
-    return this.#brokers.get(brokerId)?.breaks ?? 0
+    return this.#brokers.get(brokerId)?.crashes ?? 0
   }
 
   /** Resolves when a crashed broker runs again; rejects if it will not be restarted. */
@@ -135,7 +135,7 @@ export class Supervisor {
     const entry: Supervised = {
       policy: new RestartPolicy(this.#options.random.fork(`broker ${brokerId}`)),
       error: undefined,
-      breaks: 0,
+      crashes: 0,
       isAbandoned: false,
       timer: undefined,
       starting: undefined,

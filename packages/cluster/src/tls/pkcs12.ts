@@ -73,15 +73,19 @@ const maxIterations = 1_000_000
 /** Without a password the MAC is not verified, as in Java. */
 export function readPkcs12(bytes: Buffer, password: string | undefined): StoreContents {
   const [, authSafe, macData] = childrenOf(parse(bytes.toString('latin1')))
-  const content = octetsOf(at(authSafe, 1, 0))
+  const content = octetsOf(descendantAt(authSafe, 1, 0))
   if (macData !== undefined && password !== undefined) verifyMac(macData, content, password)
   const bags = childrenOf(parse(content)).flatMap(info => bagsOf(info, password ?? ''))
-  const key = bags.find(bag => [oids.keyBag, oids.shroudedKeyBag].includes(oidOf(at(bag, 0))))
+  const key = bags.find(bag =>
+    [oids.keyBag, oids.shroudedKeyBag].includes(oidOf(descendantAt(bag, 0))),
+  )
   const certificates = bags
-    .filter(bag => oidOf(at(bag, 0)) === oids.certBag)
+    .filter(bag => oidOf(descendantAt(bag, 0)) === oids.certBag)
     .map(bag => {
-      const certificate = new X509Certificate(bufferOf(octetsOf(at(bag, 1, 0, 1, 0))))
-      const attributes = childrenOf(childrenOf(bag)[2]).map(attribute => oidOf(at(attribute, 0)))
+      const certificate = new X509Certificate(bufferOf(octetsOf(descendantAt(bag, 1, 0, 1, 0))))
+      const attributes = childrenOf(childrenOf(bag)[2]).map(attribute =>
+        oidOf(descendantAt(attribute, 0)),
+      )
       const isEntry = [oids.trustedKeyUsage, oids.localKeyId].some(oid => attributes.includes(oid))
       // In a store without private keys, OpenSSL sets neither `trustedKeyUsage` nor `localKeyId`,
       // so trust every certificate in such a store.
@@ -91,7 +95,7 @@ export function readPkcs12(bytes: Buffer, password: string | undefined): StoreCo
 }
 
 function verifyMac(macData: Asn1, content: string, password: string): void {
-  const digest = macDigests.get(oidOf(at(macData, 0, 0, 0)))
+  const digest = macDigests.get(oidOf(descendantAt(macData, 0, 0, 0)))
   // Skip an unsupported MAC such as PBMAC1; a wrong password is then detected only by decryption.
   if (digest === undefined) return
   const [, salt, count] = childrenOf(macData)
@@ -106,20 +110,21 @@ function verifyMac(macData: Asn1, content: string, password: string): void {
   )
   for (let i = 1; i < iterations; i++) key = hash(digest, key, 'buffer')
   const mac = createHmac(digest, key).update(bufferOf(content)).digest()
-  if (!mac.equals(bufferOf(octetsOf(at(macData, 0, 1))))) throw new StorePasswordError()
+  if (!mac.equals(bufferOf(octetsOf(descendantAt(macData, 0, 1))))) throw new StorePasswordError()
 }
 
 /** Returns the SafeBags of one ContentInfo, decrypting them if the ContentInfo is encrypted. */
 function bagsOf(info: Asn1, password: string): readonly Asn1[] {
-  if (oidOf(at(info, 0)) === oids.data) return childrenOf(parse(octetsOf(at(info, 1, 0))))
-  const encrypted = at(info, 1, 0, 1)
-  const scheme = oidOf(at(encrypted, 1, 0))
-  const parameters = at(encrypted, 1, 1)
+  if (oidOf(descendantAt(info, 0)) === oids.data)
+    return childrenOf(parse(octetsOf(descendantAt(info, 1, 0))))
+  const encrypted = descendantAt(info, 1, 0, 1)
+  const scheme = oidOf(descendantAt(encrypted, 1, 0))
+  const parameters = descendantAt(encrypted, 1, 1)
   const decrypt =
     scheme === oids.pbes2
       ? pbes2Cipher(parameters, password)
       : oldCipher(scheme, parameters, password)
-  const ciphertext = octetsOf(at(encrypted, 2))
+  const ciphertext = octetsOf(descendantAt(encrypted, 2))
   try {
     const bags = parse(decrypt(ciphertext))
     if (bags.type !== forge.asn1.Type.SEQUENCE)
@@ -135,13 +140,13 @@ type Decrypt = (ciphertext: string) => string
 
 /** Derives the key with Node's PBKDF2, which is much faster than that of node-forge. */
 function pbes2Cipher(parameters: Asn1, password: string): Decrypt {
-  const [salt, count, ...optional] = childrenOf(at(parameters, 0, 1))
+  const [salt, count, ...optional] = childrenOf(descendantAt(parameters, 0, 1))
   const prf = optional.find(({ type }) => type === forge.asn1.Type.SEQUENCE)
-  const digest = algorithmOf(prf === undefined ? hmacWithSha1 : oidOf(at(prf, 0)))
-  const name = algorithmOf(oidOf(at(parameters, 1, 0)))
+  const digest = algorithmOf(prf === undefined ? hmacWithSha1 : oidOf(descendantAt(prf, 0)))
+  const name = algorithmOf(oidOf(descendantAt(parameters, 1, 0)))
   const length = getCipherInfo(name)?.keyLength ?? 0
   const key = pbkdf2Sync(password, bufferOf(octetsOf(salt)), iterationsOf(count), length, digest)
-  const cipher = createDecipheriv(name, key, bufferOf(octetsOf(at(parameters, 1, 1))))
+  const cipher = createDecipheriv(name, key, bufferOf(octetsOf(descendantAt(parameters, 1, 1))))
   return text => Buffer.concat([cipher.update(bufferOf(text)), cipher.final()]).toString('latin1')
 }
 
@@ -167,7 +172,7 @@ function iterationsOf(count: Asn1 | undefined): number {
 }
 
 function keyOf(bag: Asn1, passphrase = ''): KeyObject {
-  const key = bufferOf(forge.asn1.toDer(at(bag, 1, 0)).getBytes())
+  const key = bufferOf(forge.asn1.toDer(descendantAt(bag, 1, 0)).getBytes())
   return createPrivateKey({ key, format: 'der', type: 'pkcs8', passphrase })
 }
 
@@ -185,7 +190,7 @@ function childrenOf(node: Asn1 | undefined): readonly Asn1[] {
 }
 
 /** Returns the descendant of `node` that is reached by following the child indexes in `path`. */
-function at(node: Asn1 | undefined, ...path: readonly number[]): Asn1 {
+function descendantAt(node: Asn1 | undefined, ...path: readonly number[]): Asn1 {
   const found = path.reduce((parent, index) => childrenOf(parent)[index], node)
   if (found === undefined) throw new Error('a required field is missing')
   return found
@@ -193,7 +198,7 @@ function at(node: Asn1 | undefined, ...path: readonly number[]): Asn1 {
 
 /** BER may split an octet string into pieces. */
 function octetsOf(node: Asn1 | undefined): string {
-  const { value } = at(node)
+  const { value } = descendantAt(node)
   return typeof value === 'string' ? value : value.map(octetsOf).join('')
 }
 

@@ -14,7 +14,7 @@ export const maxWindowMs = 60_000
  * The observation window is divided into this many intervals. A sample is taken at the start and
  * the end of each interval.
  */
-export const intervals = 10
+export const sampleIntervals = 10
 
 /**
  * The maximum number of partitions that are sampled. It equals the maximum number of partitions in

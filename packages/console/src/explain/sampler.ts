@@ -23,7 +23,7 @@ import type {
   TopicPartition,
 } from './core/observations.ts'
 import { counted } from './core/text.ts'
-import { intervals, maxCountedPartitions } from './limits.ts'
+import { maxCountedPartitions, sampleIntervals } from './limits.ts'
 import type { Observer } from './observer.ts'
 import type { Subject } from './subject.ts'
 
@@ -59,7 +59,7 @@ export async function sample(observer: Observer, plan: SamplePlan): Promise<Samp
   const { clock } = observer.core.env
   const ends = { signal: observer.signal, closed: observer.core.scope.signal }
   const startMs = clock.monotonicMs()
-  const intervalMs = plan.windowMs / intervals
+  const intervalMs = plan.windowMs / sampleIntervals
   const rounds: Round[] = []
   let failure: KafkaError | undefined
   for (let atMs = 0; ; atMs = clock.monotonicMs() - startMs) {

@@ -14,7 +14,7 @@ export interface Subject {
   readonly queue?: QueueInspector | undefined
 }
 
-const wrongName = [
+const wrongNameErrorCodes = [
   'UNKNOWN_TOPIC_OR_PARTITION',
   'GROUP_ID_NOT_FOUND',
   'INVALID_TOPIC_EXCEPTION',
@@ -35,7 +35,7 @@ export async function findSubject(
   const find = { topic: findTopic, queue: findQueue, group: findGroupTopics }[kind]
   const found = await orError(find(observer, name))
   if (!KafkaError.is(found)) return found
-  if (wrongName.includes(found.code)) throw found
+  if (wrongNameErrorCodes.includes(found.code)) throw found
   observer.couldNotCheck(`${kind} ${name}`, found, essential)
   return { topics: [] }
 }

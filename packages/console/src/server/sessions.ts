@@ -57,7 +57,7 @@ export class Sessions {
   hasToken(c: MountedContext): boolean {
     const { token } = this.#settings
     if (token === undefined) return true
-    const hasCookie = isSame(cookieOf(c, 'token'), proofOf(token))
+    const hasCookie = isSame(cookieOf(c, 'token'), tokenCookieValue(token))
     return hasCookie || isSame(c.req.header('authorization') ?? '', `Bearer ${token}`)
   }
 
@@ -66,7 +66,7 @@ export class Sessions {
     const { token } = this.#settings
     if (token === undefined) return true
     if (!isSame(given, token)) return false
-    setOwnCookie(c, 'token', proofOf(token))
+    setOwnCookie(c, 'token', tokenCookieValue(token))
     return true
   }
 
@@ -76,7 +76,7 @@ export class Sessions {
    */
   userOf(c: MountedContext): User | undefined {
     if (this.#shared !== undefined) return this.#shared
-    const key = keyOf(cookieOf(c, 'login'))
+    const key = hashOf(cookieOf(c, 'login'))
     const login = this.#logins.get(key)
     if (login === undefined) return undefined
     this.#logins.delete(key)
@@ -118,9 +118,9 @@ export class Sessions {
     }
     const id = randomBytes(32).toString('base64url')
     // End this browser's previous session first, so that it does not count against the limits.
-    const ended = [this.#end(keyOf(cookieOf(c, 'login'))), this.#makeRoomFor(username)]
-    const expiry = this.#clock.setTimer(loginMs, () => void this.#end(keyOf(id)))
-    this.#logins.set(keyOf(id), { user, expiry })
+    const ended = [this.#end(hashOf(cookieOf(c, 'login'))), this.#evictLoginIfAtLimit(username)]
+    const expiry = this.#clock.setTimer(loginMs, () => void this.#end(hashOf(id)))
+    this.#logins.set(hashOf(id), { user, expiry })
     setOwnCookie(c, 'login', id)
     await Promise.all(ended)
     return user
@@ -128,7 +128,7 @@ export class Sessions {
 
   /** Ends the request's login session. Returns false if it has none. */
   async logOut(c: MountedContext): Promise<boolean> {
-    const key = keyOf(cookieOf(c, 'login'))
+    const key = hashOf(cookieOf(c, 'login'))
     if (!this.#logins.has(key)) return false
     setOwnCookie(c, 'login', '')
     await this.#end(key)
@@ -141,7 +141,7 @@ export class Sessions {
   }
 
   /** Ends the least recently used login session if adding another would exceed a limit. */
-  async #makeRoomFor(username: string): Promise<void> {
+  async #evictLoginIfAtLimit(username: string): Promise<void> {
     const all = [...this.#logins]
     const own = all.filter(([, { user }]) => user.name === username)
     const [oldest] = own.length >= maxLoginsPerUser ? own : all.length >= maxLogins ? all : []
@@ -169,17 +169,17 @@ export class Sessions {
 }
 
 /** Browsers send a host's cookies to all of its ports, so cookie names include the port. */
-function nameOf(c: MountedContext, kind: 'token' | 'login'): string {
+function cookieName(c: MountedContext, kind: 'token' | 'login'): string {
   return `klamm_${kind}_${/:(\d+)$/.exec(hostOf(c))?.[1] ?? 'default'}`
 }
 
 function cookieOf(c: MountedContext, kind: 'token' | 'login'): string {
-  return getCookie(c as Context, nameOf(c, kind)) ?? ''
+  return getCookie(c as Context, cookieName(c, kind)) ?? ''
 }
 
 /** An empty value deletes the cookie. */
 function setOwnCookie(c: MountedContext, kind: 'token' | 'login', value: string): void {
-  setCookie(c as Context, nameOf(c, kind), value, {
+  setCookie(c as Context, cookieName(c, kind), value, {
     path: c.env.basePath || '/',
     httpOnly: true,
     sameSite: 'Strict',
@@ -188,15 +188,15 @@ function setOwnCookie(c: MountedContext, kind: 'token' | 'login', value: string)
   })
 }
 
-function proofOf(token: string): string {
-  return keyOf(`klamm console cookie ${token}`)
+function tokenCookieValue(token: string): string {
+  return hashOf(`klamm console cookie ${token}`)
 }
 
-function keyOf(secret: string): string {
+function hashOf(secret: string): string {
   return createHash('sha256').update(secret).digest('base64url')
 }
 
 /** Compares hashes in constant time, so that timing reveals nothing about the secret. */
 function isSame(given: string, secret: string): boolean {
-  return timingSafeEqual(Buffer.from(keyOf(given)), Buffer.from(keyOf(secret)))
+  return timingSafeEqual(Buffer.from(hashOf(given)), Buffer.from(hashOf(secret)))
 }

@@ -154,7 +154,7 @@ export class ClusterRunner {
    * back a failed operation, and applies changes to secrets and auto-scaling.
    */
   async #maintain(status: ProvisionStatus | undefined): Promise<void> {
-    if (status !== undefined) await this.#adopt(status)
+    if (status !== undefined) await this.#syncRecordWithStatus(status)
     if (this.#applied === undefined) await this.#lowerBrokerCountIfOutOfIds()
     // If an operation has started in the meantime, do not apply it here. The next pass applies it
     // in `#runOperation()`, which counts failed attempts.
@@ -246,7 +246,7 @@ export class ClusterRunner {
    * Updates the cluster's stored record if its brokers or volume size have changed other than
    * through a completed operation, for example through an automatic storage expansion.
    */
-  async #adopt(status: ProvisionStatus): Promise<void> {
+  async #syncRecordWithStatus(status: ProvisionStatus): Promise<void> {
     const expanded = Math.ceil((status.expandedBytes ?? 0) / 2 ** 30)
     // A failed operation may already have enlarged the volumes. Volumes never shrink, so the record
     // must adopt the larger size.

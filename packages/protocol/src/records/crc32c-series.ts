@@ -97,7 +97,8 @@ class DividedSeries implements CrcSeries {
       const at = this.#at
       const length = Math.min(input.length - taken, inputEnd - at)
       this.#bytes.set(length === input.length ? input : input.subarray(taken, taken + length), at)
-      const end = taken + length === input.length ? this.#close(at + length, crc) : at + length
+      const end =
+        taken + length === input.length ? this.#appendChecksum(at + length, crc) : at + length
       // The initial CRC value of all ones is equivalent to inverting the first four bytes.
       if (taken === 0) view.setInt32(at, ~view.getInt32(at))
       this.#divide(at, end, at - degreeBytes)
@@ -121,7 +122,7 @@ class DividedSeries implements CrcSeries {
    * Writes the checksum and pads with zeros up to the next multiple of `stepBytes`. Returns the
    * position after the padding.
    */
-  #close(at: number, crc: number): number {
+  #appendChecksum(at: number, crc: number): number {
     this.#view.setInt32(at, ~crc, true)
     let end = at + crcBytes
     while (end % stepBytes !== 0) this.#bytes[end++] = 0

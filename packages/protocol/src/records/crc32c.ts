@@ -23,7 +23,7 @@ const worthFoldingBytes = 6 * 1024
  * The `CrcFolder` is created lazily, because most programs never checksum an input that is large
  * enough to be folded.
  */
-let opened: { readonly folder: CrcFolder | undefined } | undefined
+let lazyFolder: { readonly folder: CrcFolder | undefined } | undefined
 
 const table = makeTable()
 
@@ -34,8 +34,8 @@ const table = makeTable()
 export function crc32c(bytes: Uint8Array, previous = 0): number {
   if (bytes.length < minNativeBytes) return crc32cByTable(bytes, previous)
   if (bytes.length < worthFoldingBytes) return crc32cNative(bytes, previous)
-  opened ??= { folder: CrcFolder.open() }
-  const { folder } = opened
+  lazyFolder ??= { folder: CrcFolder.open() }
+  const { folder } = lazyFolder
   if (folder === undefined) return crc32cNative(bytes, previous)
   if (bytes.length <= maxFoldBytes) return crc32cNative(folder.fold(bytes, previous), 0xffff_ffff)
   let crc = previous

@@ -11,7 +11,7 @@ export class DecompressedOutput {
    * The reason why Kafka's Java consumer could not read the data, although this package can.
    * Undefined if there is no such problem.
    */
-  javaProblem: string | undefined
+  javaIncompatibility: string | undefined
   readonly #maxBytes: number
   readonly #parts: Uint8Array[] = []
   #byteLength = 0

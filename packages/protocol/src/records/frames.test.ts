@@ -17,7 +17,7 @@ const skippable = hex('502a4d1803000000010203')
 function read(codec: CompressionName, ...parts: Uint8Array[]) {
   const output = new DecompressedOutput(1 << 20)
   const text = Buffer.from(decompress(codec, Buffer.concat(parts), output)).toString()
-  return { text, javaCanRead: output.javaProblem === undefined }
+  return { text, javaCanRead: output.javaIncompatibility === undefined }
 }
 
 test.each(codecs)('all %s frames are read, including empty ones', codec => {

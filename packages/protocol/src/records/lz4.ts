@@ -103,7 +103,7 @@ export function lz4Decompress(bytes: Uint8Array, output: DecompressedOutput): vo
     if (!isMalformed(error)) throw error
   }
   if (output.remainingBytes < remainingAfterFirst) {
-    output.javaProblem = 'lz4: all records must be in the first frame'
+    output.javaIncompatibility = 'lz4: all records must be in the first frame'
   }
 }
 
@@ -127,7 +127,7 @@ function decodeFrame(view: Buffer, start: number, output: DecompressedOutput): n
   }
   output.add(part)
   if (start === 0 && !frame.hasIndependentBlocks) {
-    output.javaProblem = 'lz4: the blocks of a frame must be independent'
+    output.javaIncompatibility = 'lz4: the blocks of a frame must be independent'
   }
   return frame.end
 }

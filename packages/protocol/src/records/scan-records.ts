@@ -69,8 +69,8 @@ export function scanRecords(
       at += moreBytes(zigzag)
     }
     if (zigzag !== index << 1 || (needsKeys && bytes[at] === nullLength)) return undefined
-    at = afterBytes(bytes, afterBytes(bytes, at))
-    at = bytes[at] === 0 ? at + 1 : afterHeaders(bytes, at, end)
+    at = skipBytesField(bytes, skipBytesField(bytes, at))
+    at = bytes[at] === 0 ? at + 1 : skipHeaders(bytes, at, end)
     if (at !== end) return undefined
   }
   const [earliest, latest] = [baseTimestamp + minDelta, baseTimestamp + maxDelta]
@@ -107,7 +107,7 @@ function moreBytes(zigzag: number): number {
  * Skips a length-prefixed field and returns the position after it. If the length is invalid, the
  * result is past the end of `bytes`.
  */
-function afterBytes(bytes: Uint8Array, start: number): number {
+function skipBytesField(bytes: Uint8Array, start: number): number {
   let at = start + 1
   let zigzag = bytes[start] as number
   if (zigzag === nullLength) return at
@@ -122,13 +122,13 @@ function afterBytes(bytes: Uint8Array, start: number): number {
  * Returns the position after the headers. The result differs from `end` if the headers are invalid
  * or there are more than 63 of them.
  */
-function afterHeaders(bytes: Uint8Array, start: number, end: number): number {
+function skipHeaders(bytes: Uint8Array, start: number, end: number): number {
   const zigzag = bytes[start] ?? unreadable
   if ((zigzag & 0x81) !== 0) return -1
   let at = start + 1
   for (let count = zigzag >> 1; count > 0; count--) {
     if (at >= end || bytes[at] === nullLength) return -1
-    at = afterBytes(bytes, afterBytes(bytes, at))
+    at = skipBytesField(bytes, skipBytesField(bytes, at))
   }
   return at
 }

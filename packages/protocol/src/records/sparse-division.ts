@@ -34,7 +34,7 @@ declare const WebAssembly: {
  */
 export function openDivider(termBytes: readonly number[]): Divider | undefined {
   try {
-    return new WebAssembly.Instance(new WebAssembly.Module(program(termBytes))).exports
+    return new WebAssembly.Instance(new WebAssembly.Module(moduleBinary(termBytes))).exports
   } catch {
     return undefined
   }
@@ -56,7 +56,7 @@ const op = {
 }
 
 /** Returns the WebAssembly bytecode of `Divider.divide`. */
-function division(termBytes: readonly number[]): number[] {
+function divideBytecode(termBytes: readonly number[]): number[] {
   const [at, end, from] = [0, 1, 2]
   const code = [op.loop]
   for (let offset = 0; offset < stepBytes; offset += vectorBytes) {
@@ -77,7 +77,7 @@ function division(termBytes: readonly number[]): number[] {
  * Returns the binary of a WebAssembly module that exports a `Divider` (WebAssembly 2.0, section
  * 5.5).
  */
-function program(termBytes: readonly number[]): Uint8Array {
+function moduleBinary(termBytes: readonly number[]): Uint8Array {
   const sized = (bytes: number[]) => [...leb128(bytes.length), ...bytes]
   const ascii = (text: string) => Array.from(text, letter => letter.charCodeAt(0))
   const section = (id: number, ...items: number[][]) => [
@@ -89,7 +89,7 @@ function program(termBytes: readonly number[]): Uint8Array {
   const oneFunction = section(3, [0])
   const onePage = section(5, [1, 1, 1])
   const names = section(7, [...sized(ascii('memory')), 2, 0], [...sized(ascii('divide')), 0, 0])
-  const code = section(10, sized([0, ...division(termBytes)]))
+  const code = section(10, sized([0, ...divideBytecode(termBytes)]))
   return Uint8Array.from([header, threeIntegersToNothing, oneFunction, onePage, names, code].flat())
 }
 

@@ -77,7 +77,7 @@ export function zstdCompress(bytes: Uint8Array, level = defaultZstdLevel): Uint8
 
 /**
  * Decodes all frames and skips the skippable ones. Trailing bytes that cannot be decoded are
- * ignored, but are reported in `output.javaProblem`.
+ * ignored, but are reported in `output.javaIncompatibility`.
  */
 export function zstdDecompress(bytes: Uint8Array, output: DecompressedOutput): void {
   const view = asBuffer(bytes)
@@ -91,7 +91,7 @@ export function zstdDecompress(bytes: Uint8Array, output: DecompressedOutput): v
     } while (at < bytes.length)
   } catch (error) {
     if (at === 0 || !isMalformed(error)) throw error
-    output.javaProblem = `zstd: ${bytes.length - at} invalid bytes after the last frame`
+    output.javaIncompatibility = `zstd: ${bytes.length - at} invalid bytes after the last frame`
   }
 }
 

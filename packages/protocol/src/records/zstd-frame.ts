@@ -35,7 +35,7 @@ export interface ZstdFrame {
 export function zstdFrameAt(view: Buffer, start: number): ZstdFrame {
   const magic = uintAt(view, start, 4)
   if ((magic & ~0xf) === skippableMagic) {
-    return { end: within(view, start + 8 + uintAt(view, start + 4, 4)), windowBytes: 0 }
+    return { end: checkedEnd(view, start + 8 + uintAt(view, start + 4, 4)), windowBytes: 0 }
   }
   if (magic !== frameMagic) throw new RecordsError('INVALID_RECORD', 'zstd: no frame header')
   const flags = uintAt(view, start + 4, 1)
@@ -51,7 +51,7 @@ export function zstdFrameAt(view: Buffer, start: number): ZstdFrame {
     at += 3 + (((header >> 1) & 3) === repeatedByteBlock ? 1 : header >> 3)
   }
   if ((flags & flag.checksum) !== 0) at += 4
-  return { end: within(view, at), windowBytes }
+  return { end: checkedEnd(view, at), windowBytes }
 }
 
 function windowBytesOf(descriptor: number): number {
@@ -60,11 +60,11 @@ function windowBytesOf(descriptor: number): number {
 }
 
 function uintAt(view: Buffer, at: number, byteLength: number): number {
-  within(view, at + byteLength)
+  checkedEnd(view, at + byteLength)
   return view.readUIntLE(at, byteLength)
 }
 
-function within(view: Buffer, end: number): number {
+function checkedEnd(view: Buffer, end: number): number {
   if (end > view.length) throw new RecordsError('INVALID_RECORD', 'zstd: a frame is truncated')
   return end
 }

@@ -96,7 +96,7 @@ export class ScramServer {
  */
 export class ScramClient {
   readonly #mechanism: ScramMechanism
-  readonly #bare: string
+  readonly #clientFirstBare: string
   readonly #ownNonce: string
   #nonce = ''
   #transcript = ''
@@ -105,11 +105,11 @@ export class ScramClient {
   constructor(mechanism: ScramMechanism, user: string, nonce: string) {
     this.#mechanism = mechanism
     this.#ownNonce = nonce
-    this.#bare = `n=${escaped(user)},r=${nonce}`
+    this.#clientFirstBare = `n=${escaped(user)},r=${nonce}`
   }
 
   first(): Uint8Array {
-    return Buffer.from(header + this.#bare)
+    return Buffer.from(header + this.#clientFirstBare)
   }
 
   /** Parses the server-first message and returns the salt and iteration count. */
@@ -127,7 +127,7 @@ export class ScramClient {
       )
     }
     this.#nonce = nonce
-    this.#transcript = `${this.#bare},${text}`
+    this.#transcript = `${this.#clientFirstBare},${text}`
     return { salt: Buffer.from(salt, 'base64'), iterations }
   }
 

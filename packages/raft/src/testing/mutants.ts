@@ -84,7 +84,7 @@ export const mutants = {
   'raft-stale-catchup-truncates-committed': {
     about: 'a delayed, shorter append truncates newer entries (NATS parallel catch-ups)',
     rules: {
-      cutFrom: (firstNew, provenIndex, lastIndex) =>
+      truncationIndex: (firstNew, provenIndex, lastIndex) =>
         provenIndex < lastIndex
           ? Math.min(firstNew, provenIndex + 1)
           : soundCut(firstNew, provenIndex, lastIndex),
@@ -107,7 +107,7 @@ export const mutants = {
   },
   'raft-config-at-commit': {
     about: 'counts the voters of the committed configuration instead of the latest one',
-    rules: { counted: (membership, commitIndex) => membership.at(commitIndex).voters },
+    rules: { quorumVoters: (membership, commitIndex) => membership.at(commitIndex).voters },
   },
   'raft-config-before-own-term': {
     about: 'a leader changes the voters before it has committed in its term (Ongaro 2015)',
@@ -120,7 +120,7 @@ export const mutants = {
   },
   'raft-leader-never-retires': {
     about: 'a leader that was removed from the voters does not step down',
-    rules: { mustRetire: () => false },
+    rules: { mustStepDownAfterRemoval: () => false },
   },
   'raft-corrupt-snapshot-empty-voter': {
     about: 'a voter with corrupt state restarts empty under its old identity (NATS)',
@@ -152,7 +152,7 @@ export const mutants = {
   },
   'raft-never-resigns': {
     about: 'a leader that loses contact with the majority does not step down (no check-quorum)',
-    rules: { mustResign: () => false },
+    rules: { hasLostQuorum: () => false },
   },
   'raft-applies-undurable': {
     about: 'entries count as durable as soon as they are passed to storage',
@@ -173,5 +173,5 @@ export function failureOf(mutant: Mutant, seed: number): Error | undefined {
 }
 
 function soundCut(firstNew: number, provenIndex: number, lastIndex: number): number | undefined {
-  return standardRules.cutFrom(firstNew, provenIndex, lastIndex)
+  return standardRules.truncationIndex(firstNew, provenIndex, lastIndex)
 }

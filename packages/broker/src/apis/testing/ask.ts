@@ -14,7 +14,7 @@ import {
   type RequestOf,
   type ResponseOf,
 } from '@klamm/protocol'
-import type { ClientAccount } from '../../quota/client-account.ts'
+import type { ClientQuotaUsage } from '../../quota/client-quota-usage.ts'
 import { handleAllowed } from '../../request/guard.ts'
 import {
   type Handler,
@@ -35,7 +35,7 @@ export interface AskOptions {
   readonly requestBytes?: number
   readonly connectionId?: number
   readonly access?: Access
-  readonly account?: ClientAccount
+  readonly account?: ClientQuotaUsage
   readonly signal?: AbortSignal
 }
 

@@ -82,7 +82,7 @@ export function* compactionPlan(
   // A batch of unknown age counts as old, unless that could violate min.compaction.lag.ms.
   const unknownTimeMs = wallMs - log.openedMs < limits.minCompactionLagMs ? log.openedMs : -1
   let cleanBytes: number | undefined
-  for (const batch of inSteps(log, dirtyOffset)) {
+  for (const batch of batchesInSteps(log, dirtyOffset)) {
     if (batch === undefined) {
       yield
       continue
@@ -119,7 +119,10 @@ export function* compactionPlan(
  * Yields the batches from offset `from` up to the last stable offset. After every `batchesPerStep`
  * batches it yields undefined, which tells the caller to let the event loop run.
  */
-function* inSteps(log: CompactableLog, from: number): Generator<CompactableBatch | undefined> {
+function* batchesInSteps(
+  log: CompactableLog,
+  from: number,
+): Generator<CompactableBatch | undefined> {
   for (let offset = from; ; yield undefined) {
     let count = 0
     for (const batch of log.batches(offset, log.lastStableOffset)) {

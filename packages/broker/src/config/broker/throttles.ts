@@ -3,26 +3,26 @@
 
 import type { ConfigTable } from '../definition.ts'
 
-const longestMax = '9223372036854775807'
+const maxInt64 = '9223372036854775807'
 
 export const throttleConfigs = {
   'follower.replication.throttled.rate': {
     type: 'long',
-    default: longestMax,
+    default: maxInt64,
     min: 0,
     update: 'clusterWide',
     doc: 'Bytes per second that throttled followers on the broker may fetch.',
   },
   'leader.replication.throttled.rate': {
     type: 'long',
-    default: longestMax,
+    default: maxInt64,
     min: 0,
     update: 'clusterWide',
     doc: 'Bytes per second that throttled leaders on the broker may send.',
   },
   'replica.alter.log.dirs.io.max.bytes.per.second': {
     type: 'long',
-    default: longestMax,
+    default: maxInt64,
     min: 0,
     ignored: true,
     update: 'storedOnly',

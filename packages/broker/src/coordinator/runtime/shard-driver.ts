@@ -129,7 +129,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
   metadataChanged(changes: MetadataChanges): void {
     if (this.#state !== 'active') return
     this.#shard.metadataChanged(changes, this.#at)
-    this.#settle()
+    this.#flushAndReschedule()
   }
 
   /**
@@ -184,7 +184,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
       request.resolve(undefined)
       throw error
     }
-    this.#settle()
+    this.#flushAndReschedule()
     return request.promise
   }
 
@@ -205,7 +205,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
     for (const { key, operation } of this.#scheduled) this.schedule(key, operation)
     this.#scheduled = []
     this.#options.onLoaded?.()
-    this.#settle()
+    this.#flushAndReschedule()
     logger.info('coordinator shard loaded', {
       endOffset: offset,
       durationMs: Math.round(clock.monotonicMs() - startedMs),
@@ -280,7 +280,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
    * and sets the timer for the shard's next deadline. Call this method after any change to the
    * shard.
    */
-  #settle(): void {
+  #flushAndReschedule(): void {
     for (const { replyTo, reply, error } of this.#shard.takeAnswers()) {
       if (!(replyTo instanceof ParkedRequest) || !this.#parked.delete(replyTo)) continue
       if (error === undefined) replyTo.resolve(reply)
@@ -303,7 +303,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
       if (operation === undefined || this.#state !== 'active') return
       this.#resultCount += 1
       this.#run(operation, { key: `result ${this.#resultCount}`, deadlineMs: 0, operation })
-      this.#settle()
+      this.#flushAndReschedule()
     })
   }
 
@@ -319,7 +319,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
         // If this broker lost leadership during the wait, the high watermark must not be used.
         if (this.#state !== 'active') return
         this.#shard.committed(Math.max(offset, log.highWatermark), this.#at)
-        this.#settle()
+        this.#flushAndReschedule()
       }
       this.#isAwaitingCommits = false
     })
@@ -349,7 +349,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
       if (due === undefined) break
       this.#run(due.operation, due)
     }
-    this.#settle()
+    this.#flushAndReschedule()
   }
 
   #failed(error: unknown): void {

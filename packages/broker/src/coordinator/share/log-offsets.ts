@@ -113,7 +113,7 @@ export class LogOffsets {
     if (leader === noLeader) return
     const all = grouped(queries, ({ topicId }) => topicId)
     try {
-      const names = await this.#namesOn(leader, [...all.keys()], signal)
+      const names = await this.#fetchTopicNames(leader, [...all.keys()], signal)
       const byTopic = [...all].filter(([topicId]) => names.has(topicId))
       const topics = byTopic.map(([topicId, some]) => ({
         name: names.get(topicId) ?? '',
@@ -141,7 +141,7 @@ export class LogOffsets {
    * only by name, so without this check a leader whose metadata lags would return the offsets of a
    * deleted topic that had the same name.
    */
-  async #namesOn(
+  async #fetchTopicNames(
     brokerId: number,
     topicIds: readonly string[],
     signal: AbortSignal,

@@ -149,7 +149,7 @@ export class ShareGroups {
     // Initialize the topics first. Otherwise the partitions that are not in `offsets` would start
     // at offset 0, as if they had been added after the group subscribed.
     await this.#initialize(groupId, topics, signal, states)
-    return this.#change(groupId, 'reset', () => states, signal)
+    return this.#resetOrDeleteState(groupId, 'reset', () => states, signal)
   }
 
   /** Deletes the state of the topics for which `isDeleted` returns true. */
@@ -160,7 +160,7 @@ export class ShareGroups {
   ): Promise<Failure | undefined> {
     const failure = await this.#whenEmpty({ groupId, action: 'check' }, signal)
     if (failure !== undefined) return failure
-    return this.#change(
+    return this.#resetOrDeleteState(
       groupId,
       'delete',
       stored => stored.filter(({ topicId }) => isDeleted(topicId)),
@@ -182,7 +182,7 @@ export class ShareGroups {
    * group is empty, its first heartbeat sends `initialize`, which advances the state epoch. The
    * change is therefore either fenced, or applied before that member starts consuming.
    */
-  async #change(
+  async #resetOrDeleteState(
     groupId: string,
     action: 'reset' | 'delete',
     partitionsOf: (stored: readonly PartitionState[]) => readonly PartitionState[],

@@ -286,7 +286,7 @@ seededTest('asking and answering sides agree, whatever is lost', 30, random => {
     // The broker forgets sessions now and then, and answers are lost.
     if (random.chance(0.1)) opened(machine, ['x'], 'bob')
     if (random.chance(0.1)) client.failed()
-    else client.answered(answer.error, answer.sessionId)
+    else client.responseReceived(answer.error, answer.sessionId)
   }
 })
 
@@ -308,7 +308,7 @@ test('what has not changed is not sent again', () => {
   const client = new FetchSessionClient(10)
   const [a, b, c] = [fetchOf('a', 1), fetchOf('b', 1), fetchOf('c', 1)]
   expect(requestOf(client, [a, b])).toMatchObject({ sessionId: 0, sessionEpoch: 0 })
-  client.answered('NONE', 99)
+  client.responseReceived('NONE', 99)
   const moved = fetchOf('b', 2)
   expect(requestOf(client, [a, moved, c])).toEqual({
     sessionId: 99,
@@ -317,7 +317,7 @@ test('what has not changed is not sent again', () => {
     forgotten: [],
     hasMore: false,
   })
-  client.answered('NONE', 99)
+  client.responseReceived('NONE', 99)
   client.drop('b')
   expect(requestOf(client, [a, c])).toMatchObject({
     partitions: [],
@@ -329,18 +329,18 @@ test('a client without a session sends everything each time', () => {
   const client = new FetchSessionClient(10)
   const a = fetchOf('a', 1)
   requestOf(client, [a])
-  client.answered('NONE', 0)
+  client.responseReceived('NONE', 0)
   expect(requestOf(client, [a])).toMatchObject({ sessionEpoch: 0, partitions: [a], forgotten: [] })
 })
 
 test('after an error the session is closed by the request that opens the next one', () => {
   const client = new FetchSessionClient(10)
   requestOf(client, [fetchOf('a', 1)])
-  client.answered('NONE', 99)
+  client.responseReceived('NONE', 99)
   requestOf(client, [fetchOf('a', 2)])
-  client.answered('INVALID_FETCH_SESSION_EPOCH', 0)
+  client.responseReceived('INVALID_FETCH_SESSION_EPOCH', 0)
   expect(requestOf(client, [fetchOf('a', 2)])).toMatchObject({ sessionId: 99, sessionEpoch: 0 })
-  client.answered('FETCH_SESSION_ID_NOT_FOUND', 0)
+  client.responseReceived('FETCH_SESSION_ID_NOT_FOUND', 0)
   expect(requestOf(client, [fetchOf('a', 2)])).toMatchObject({ sessionId: 0, sessionEpoch: 0 })
 })
 

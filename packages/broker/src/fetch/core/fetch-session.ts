@@ -305,7 +305,7 @@ export class FetchSession implements SessionActivity {
   ): boolean {
     const hasNews = cached.updateResponseData(answer)
     if (answer.sizeInBytes > 0) cached.rank = this.#nextRank++
-    else if (isPlain(answer) && !this.#isClosed) {
+    else if (mayBecomeIdle(answer) && !this.#isClosed) {
       cached.watcher = watchIfIdle(cached)
       if (cached.watcher !== undefined) this.#active.delete(cached)
     }
@@ -331,7 +331,7 @@ export class FetchSession implements SessionActivity {
  * partition with one of those fields set cannot become idle, because the field must be repeated in
  * every response.
  */
-function isPlain({
+function mayBecomeIdle({
   error,
   hasDivergingEpoch,
   preferredReadReplica,

@@ -12,7 +12,7 @@ export interface AbortedTransaction {
   readonly firstOffset: number
 }
 
-interface Row {
+interface IndexEntry {
   readonly producerId: number
   readonly baseOffset: number
   readonly recordCount: number
@@ -24,7 +24,7 @@ interface Row {
  * Returns every aborted transaction that has records in these consecutive batches, ordered by first
  * offset.
  */
-export function abortedTransactionsOf(batches: Iterable<Row>): AbortedTransaction[] {
+export function abortedTransactionsOf(batches: Iterable<IndexEntry>): AbortedTransaction[] {
   const found: AbortedTransaction[] = []
   const listed = new Set<number>()
   for (const { producerId, baseOffset, recordCount, marker, isAborted } of batches) {

@@ -58,7 +58,7 @@ export interface ProducerSnapshot {
  * The maximum producer epoch. It cannot be bumped, so a marker is allowed to carry this epoch even
  * if the producer already has it.
  */
-const lastEpoch = 32_767
+const maxProducerEpoch = 32_767
 
 const accept: SequenceVerdict = { kind: 'accept' }
 
@@ -146,7 +146,7 @@ export class ProducerStates {
     if (producer === undefined) return 'NONE'
     const { producerEpoch, coordinatorEpoch, transactionVersion = 1 } = marker
     if (producerEpoch < producer.producerEpoch) return 'INVALID_PRODUCER_EPOCH'
-    const isBumped = transactionVersion >= 2 && producerEpoch < lastEpoch
+    const isBumped = transactionVersion >= 2 && producerEpoch < maxProducerEpoch
     if (isBumped && this.isInTransaction(marker)) return 'INVALID_PRODUCER_EPOCH'
     if (coordinatorEpoch < producer.coordinatorEpoch) return 'TRANSACTION_COORDINATOR_FENCED'
     return 'NONE'

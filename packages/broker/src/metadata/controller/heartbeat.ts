@@ -52,7 +52,7 @@ function nextState(
     if (request.wantFence || broker.inControlledShutdown) return 'fenced'
     return isCaughtUp(state, broker, request) ? 'unfenced' : 'fenced'
   }
-  if (broker.inControlledShutdown) return nextOfShutdown(state, broker)
+  if (broker.inControlledShutdown) return nextStateDuringShutdown(state, broker)
   if (request.wantFence) return request.wantShutDown ? 'shutDown' : 'fenced'
   if (!request.wantShutDown) return 'unfenced'
   return leads(state, broker.id) ? 'controlledShutdown' : 'shutDown'
@@ -62,7 +62,7 @@ function nextState(
  * Shutdown waits until every active broker knows the new leaders. Until then the stopping broker
  * stays up to redirect clients; otherwise the clients would get connection errors.
  */
-function nextOfShutdown(state: ControllerState, broker: BrokerImage): NextState {
+function nextStateDuringShutdown(state: ControllerState, broker: BrokerImage): NextState {
   if (leads(state, broker.id)) return 'controlledShutdown'
   const decidedAt = state.heartbeats.shutdownOffset(broker.id) ?? state.image.position.offset
   const isKnown = decidedAt <= state.heartbeats.lowestActiveOffset(state.image.cluster)

@@ -66,7 +66,7 @@ function reassign(
   const problem = problemWithReplicas(state, replicas)
   if (problem !== undefined) return problem
   const target = targetFor(partition, replicas)
-  if (removesAllCommittedReplicas(partition, target.replicas)) return noSurvivor
+  if (removesAllCommittedReplicas(partition, target.replicas)) return noInSyncReplicaLeft
   const overfull = replicaBudget.take([replicas.filter(id => !partition.replicas.includes(id))])
   if (overfull !== undefined) return overfull
   const record = reassignmentRecord(state, topic, partitionIndex, target, configs)
@@ -106,7 +106,7 @@ function cancel(
   }
   const { addingReplicas } = partition
   const replicas = partition.replicas.filter(id => !addingReplicas.includes(id))
-  if (removesAllCommittedReplicas(partition, replicas)) return noSurvivor
+  if (removesAllCommittedReplicas(partition, replicas)) return noInSyncReplicaLeft
   const isr = partition.isr.filter(id => replicas.includes(id))
   const target = { replicas, isr, addingReplicas: [], removingReplicas: [] }
   const record = reassignmentRecord(state, topic, partitionIndex, target, configs)
@@ -128,7 +128,7 @@ function removesAllCommittedReplicas(
   return holders.length > 0 && !holders.some(id => replicas.includes(id))
 }
 
-const noSurvivor = refused(
+const noInSyncReplicaLeft = refused(
   'INVALID_REPLICA_ASSIGNMENT',
   'The change would remove all in-sync replicas of the partition.',
 )

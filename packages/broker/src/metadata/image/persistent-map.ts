@@ -6,7 +6,7 @@ import { present } from '@klamm/base'
 /** The number of buckets doubles when the average bucket exceeds this many entries. */
 const entriesPerBucket = 16
 
-const fewestBuckets = 16
+const minBucketCount = 16
 
 type Bucket<V> = ReadonlyMap<string, V>
 
@@ -34,7 +34,7 @@ export class PersistentMap<V> {
   }
 
   static empty<V>(): PersistentMap<V> {
-    return new PersistentMap<V>(emptyBuckets(fewestBuckets), 0)
+    return new PersistentMap<V>(emptyBuckets(minBucketCount), 0)
   }
 
   get(key: string): V | undefined {

@@ -158,7 +158,7 @@ export class FetchPlanner {
   completed(error: ErrorName, sessionId: number, nowMs: number): void {
     assert(this.#isInFlight, 'a fetch response arrived, but no fetch request is in flight')
     this.#isInFlight = false
-    this.#session.answered(error, sessionId)
+    this.#session.responseReceived(error, sessionId)
     if (error !== 'NONE') this.#notBeforeMs = nowMs + this.#options.backoffMs
   }
 

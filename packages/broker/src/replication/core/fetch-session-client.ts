@@ -34,9 +34,9 @@ export interface SessionFetchRequest {
 }
 
 /**
- * One instance per connection to a leader. Each `request` is followed by `answered` or `failed`.
- * Invariant: the partitions to fetch are those in `#sent`, minus `#dropped`, with the changes in
- * `#changed` applied.
+ * One instance per connection to a leader. Each `request` is followed by `responseReceived` or
+ * `failed`. Invariant: the partitions to fetch are those in `#sent`, minus `#dropped`, with the
+ * changes in `#changed` applied.
  */
 export class FetchSessionClient {
   readonly #maxAdded: number
@@ -120,7 +120,7 @@ export class FetchSessionClient {
    * Handles the top-level fields of a response. Partitions that an incremental response omits are
    * unchanged.
    */
-  answered(error: ErrorName, sessionId: number): void {
+  responseReceived(error: ErrorName, sessionId: number): void {
     this.#isDeclined = error === 'NONE' && sessionId === noSession
     if (error === 'NONE' && sessionId !== noSession) {
       this.#sessionId = sessionId

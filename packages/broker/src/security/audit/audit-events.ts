@@ -180,15 +180,18 @@ export function auditEvents(
   { items, ...about }: Pick<AuditEvent, 'time' | 'broker' | 'api' | 'items'>,
 ): AuditEvent[] {
   const { principal, host } = context.access.requester
-  const client = context.clientId === null ? null : shortened(context.clientId)
-  const event = { ...about, user: shortened(principal), host, client }
+  const client = context.clientId === null ? null : truncateMiddle(context.clientId)
+  const event = { ...about, user: truncateMiddle(principal), host, client }
   const refused = items.filter(({ error }) => error !== 'NONE')
   const leftOut = new Set(refused.slice(maxFailedItems))
   const told = items.filter(item => !leftOut.has(item))
   const events: AuditEvent[] = []
   for (let i = 0; i < told.length; i += maxItems) {
     const some = told.slice(i, i + maxItems)
-    events.push({ ...event, items: some.map(item => ({ ...item, what: shortened(item.what) })) })
+    events.push({
+      ...event,
+      items: some.map(item => ({ ...item, what: truncateMiddle(item.what) })),
+    })
   }
   const last = events.pop()
   if (last === undefined || leftOut.size === 0) return last === undefined ? [] : [...events, last]
@@ -196,7 +199,7 @@ export function auditEvents(
 }
 
 /** Truncates in the middle, because the end may be the significant part. */
-function shortened(text: string): string {
+function truncateMiddle(text: string): string {
   const half = maxCharacters / 2
   return text.length <= maxCharacters ? text : `${text.slice(0, half)}…${text.slice(-half)}`
 }

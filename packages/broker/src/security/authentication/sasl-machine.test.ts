@@ -31,7 +31,7 @@ function after(sequence: readonly Event[], nowMs = 0): { machine: SaslMachine; i
     if (!machine.allows(keys[request], nowMs)) return { machine, isClosed: true }
     if (request === 'handshake') machine.selectMechanism(what)
     if (request !== 'authenticate' || what === 'more') continue
-    if (what === 'refused') machine.refused()
+    if (what === 'refused') machine.authenticationFailed()
     else machine.authenticated({ principal: what, validMs: 1_000 }, nowMs)
   }
   return { machine, isClosed: false }

@@ -92,7 +92,7 @@ export class SaslMachine {
     return true
   }
 
-  refused(): void {
+  authenticationFailed(): void {
     this.#enter('over')
   }
 

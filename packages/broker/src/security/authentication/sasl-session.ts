@@ -84,7 +84,7 @@ export class SaslSession {
     const mechanisms = [...this.#options.mechanisms.keys()]
     const begin = this.#options.mechanisms.get(mechanism)
     if (begin === undefined) {
-      this.#machine.refused()
+      this.#machine.authenticationFailed()
       this.#logFailure('unsupported SASL mechanism')
       return { errorCode: errorCodes.UNSUPPORTED_SASL_MECHANISM, mechanisms }
     }
@@ -111,7 +111,7 @@ export class SaslSession {
       }
       this.#logFailure('the principal changed during reauthentication')
     } else {
-      this.#machine.refused()
+      this.#machine.authenticationFailed()
       const doubt = this.#hadCurrentUsers ? '' : ', or the broker has not loaded them yet'
       this.#logFailure(`invalid credentials${doubt}`)
     }

@@ -52,8 +52,8 @@ import {
   coordinator,
   either,
   group,
-  need,
   producerId,
+  requireAcl,
   subscription,
   topic,
   transactionalId,
@@ -69,7 +69,7 @@ const unauthenticated: AccessRow = {}
 /** Inter-broker APIs, which clients cannot call regardless of their ACLs. */
 const brokers: AccessRow = { whole: cluster('clusterAction') }
 
-const shareMember = need(
+const shareMember = requireAcl(
   'read',
   'group',
   ({ groupId }: { groupId: string | null }) => groupId ?? '',
@@ -77,7 +77,11 @@ const shareMember = need(
 
 export const accessTable = {
   Produce: row(Produce, {
-    whole: need('write', 'transactionalId', ({ transactionalId }) => transactionalId ?? undefined),
+    whole: requireAcl(
+      'write',
+      'transactionalId',
+      ({ transactionalId }) => transactionalId ?? undefined,
+    ),
     items: [{ requestField: 'topicData', responseField: 'responses', need: topic('write') }],
   }),
   Fetch: { additionalChecks: 'Read Topic' },
@@ -92,7 +96,7 @@ export const accessTable = {
     items: [{ requestField: 'topics', responseField: 'topics', need: topic('read') }],
   }),
   OffsetFetch: row(OffsetFetch, {
-    whole: need('describe', 'group', ({ groupId }, { apiVersion }) => {
+    whole: requireAcl('describe', 'group', ({ groupId }, { apiVersion }) => {
       return apiVersion < 8 ? groupId : undefined
     }),
     items: [{ requestField: 'groups', responseField: 'groups', need: group('describe') }],
@@ -278,9 +282,13 @@ export const accessTable = {
   DescribeSchedule: row(DescribeSchedule, {
     whole: {
       text: 'Describe Topic; Read Topic, for entries',
-      refusal(item, context, request) {
+      authorizationError(item, context, request) {
         const hasEntries = item.partitions.some(each => each.maxEntries > 0 || each.ids.length > 0)
-        return topic(hasEntries ? 'read' : 'describe').refusal(item.topic, context, request)
+        return topic(hasEntries ? 'read' : 'describe').authorizationError(
+          item.topic,
+          context,
+          request,
+        )
       },
     },
   }),

@@ -18,7 +18,11 @@ function refusalOf(
     operation: 'alterConfigs',
   })
   const access = accessOf([group, only, ...acls])
-  return accessTable[api].items?.[0]?.need.refusal(item, { access, apiVersion: 0 }, undefined)
+  return accessTable[api].items?.[0]?.need.authorizationError(
+    item,
+    { access, apiVersion: 0 },
+    undefined,
+  )
 }
 
 test.each(['errors.deadletterqueue.topic.name', 'klamm.backoff.topic'])(

@@ -27,7 +27,7 @@ export interface RequiredAcl<T, Request = unknown> {
   /**
    * Returns the authorization error for one item of a request, or undefined if it is allowed.
    */
-  refusal(item: T, context: AclContext, request: Request): ErrorName | undefined
+  authorizationError(item: T, context: AclContext, request: Request): ErrorName | undefined
 }
 
 const authorizationErrors: Readonly<Record<AclResourceType, ErrorName>> = {
@@ -43,14 +43,14 @@ const authorizationErrors: Readonly<Record<AclResourceType, ErrorName>> = {
  * Requires `operation` on the resource named by `nameOf`. The check is skipped if `nameOf` returns
  * undefined.
  */
-export function need<T, Request = unknown>(
+export function requireAcl<T, Request = unknown>(
   operation: AclOperation,
   type: AclResourceType,
   nameOf: (item: T, context: AclContext, request: Request) => string | undefined,
 ): RequiredAcl<T, Request> {
   return {
     text: textOf(operation, type),
-    refusal(item, context, request) {
+    authorizationError(item, context, request) {
       const name = nameOf(item, context, request)
       if (name === undefined || context.access.may(operation, type, name)) return undefined
       return authorizationErrors[type]
@@ -59,7 +59,7 @@ export function need<T, Request = unknown>(
 }
 
 export function cluster(operation: AclOperation): RequiredAcl<unknown> {
-  return need(operation, 'cluster', () => clusterResource)
+  return requireAcl(operation, 'cluster', () => clusterResource)
 }
 
 /** The permission to manage ACLs. */
@@ -75,7 +75,7 @@ interface RequestedTopic {
 
 /** Checks a topic given by name or id. An unknown id passes, and the handler reports it. */
 export function topic(operation: AclOperation): RequiredAcl<string | RequestedTopic> {
-  return need(operation, 'topic', nameOf)
+  return requireAcl(operation, 'topic', nameOf)
 }
 
 function nameOf(item: string | RequestedTopic, { access }: AclContext): string | undefined {
@@ -93,16 +93,16 @@ export function withAuditTopicCheck(
 ): RequiredAcl<string | RequestedTopic> {
   return {
     text: changing.text,
-    refusal(item, context, request) {
-      const refusal = changing.refusal(item, context, request)
+    authorizationError(item, context, request) {
+      const refusal = changing.authorizationError(item, context, request)
       if (refusal !== undefined || nameOf(item, context) !== auditTopic) return refusal
-      return manageAcls.refusal(item, context, request)
+      return manageAcls.authorizationError(item, context, request)
     },
   }
 }
 
 export function group(operation: AclOperation): RequiredAcl<string | { readonly groupId: string }> {
-  return need(operation, 'group', item => (typeof item === 'string' ? item : item.groupId))
+  return requireAcl(operation, 'group', item => (typeof item === 'string' ? item : item.groupId))
 }
 
 const readGroup = group('read')
@@ -117,10 +117,10 @@ export const subscription: RequiredAcl<{
   readonly subscribedTopicNames: readonly string[] | null
 }> = {
   text: `${readGroup.text}; ${describeTopic.text}`,
-  refusal(item, context, request) {
-    let refusal = readGroup.refusal(item, context, request)
+  authorizationError(item, context, request) {
+    let refusal = readGroup.authorizationError(item, context, request)
     for (const name of item.subscribedTopicNames ?? []) {
-      refusal ??= describeTopic.refusal(name, context, request)
+      refusal ??= describeTopic.authorizationError(name, context, request)
     }
     return refusal
   },
@@ -131,10 +131,10 @@ export const transactionalOffsets: RequiredAcl<{
   readonly groupId: string
 }> = {
   text: `Write TransactionalId; ${readGroup.text}`,
-  refusal(item, context, request) {
+  authorizationError(item, context, request) {
     const mayWrite = context.access.may('write', 'transactionalId', item.transactionalId)
     return mayWrite
-      ? readGroup.refusal(item, context, request)
+      ? readGroup.authorizationError(item, context, request)
       : authorizationErrors.transactionalId
   },
 }
@@ -151,10 +151,11 @@ export function configs(
   const others = cluster(operation)
   return {
     text: `${ofTopic.text}, ${ofGroup.text} or ${others.text}`,
-    refusal({ resourceType, resourceName }, context, request) {
+    authorizationError({ resourceType, resourceName }, context, request) {
       const type = configResourceTypes.get(resourceType)
-      const { refusal } = type === 'topic' ? ofTopic : type === 'group' ? ofGroup : others
-      return refusal(resourceName, context, request)
+      const { authorizationError } =
+        type === 'topic' ? ofTopic : type === 'group' ? ofGroup : others
+      return authorizationError(resourceName, context, request)
     },
   }
 }
@@ -182,14 +183,14 @@ export function alteredConfigs(which: 'some' | 'all'): RequiredAcl<AlteredResour
   const ofTopic = withAuditTopicCheck(topic('alterConfigs'))
   return {
     text: altering.text,
-    refusal(item, context, request) {
+    authorizationError(item, context, request) {
       const { resourceType, resourceName, configs } = item
       const type = configResourceTypes.get(resourceType)
-      if (type === 'topic') return ofTopic.refusal(resourceName, context, request)
-      const refusal = altering.refusal(item, context, request)
+      if (type === 'topic') return ofTopic.authorizationError(resourceName, context, request)
+      const refusal = altering.authorizationError(item, context, request)
       if (refusal !== undefined || type !== 'broker') return refusal
       const decides = which === 'all' || configs.some(({ name }) => accessConfigs.has(name))
-      return decides ? manageAcls.refusal(item, context, request) : undefined
+      return decides ? manageAcls.authorizationError(item, context, request) : undefined
     },
   }
 }
@@ -213,18 +214,22 @@ export function withWrittenTopics<T>(
 ): RequiredAcl<T & ConfiguredResource> {
   return {
     text: `${configuring.text}; ${writeTopic.text} for any topic named in a config`,
-    refusal(item, context, request) {
-      let refusal = configuring.refusal(item, context, request)
+    authorizationError(item, context, request) {
+      let refusal = configuring.authorizationError(item, context, request)
       for (const { name, value } of item.configs) {
         const target = value?.trim()
         if (!target) continue
         if (name === 'klamm.schedule.target') {
-          refusal ??= readTopic.refusal(item.resourceName ?? item.name ?? '', context, request)
+          refusal ??= readTopic.authorizationError(
+            item.resourceName ?? item.name ?? '',
+            context,
+            request,
+          )
           for (const each of [target, `${target}.high`, `${target}.low`]) {
-            refusal ??= writeTopic.refusal(each, context, request)
+            refusal ??= writeTopic.authorizationError(each, context, request)
           }
         } else if (groupDefinitions.get(name)?.isWrittenTopic) {
-          refusal ??= writeTopic.refusal(target, context, request)
+          refusal ??= writeTopic.authorizationError(target, context, request)
         }
       }
       return refusal
@@ -239,17 +244,17 @@ const shareKey = 2
 export function coordinator<T>(
   keyOf: (item: T, context: AclContext) => string | undefined,
 ): RequiredAcl<T, { readonly keyType: number }> {
-  const ofGroup = need<T>('describe', 'group', keyOf)
-  const ofTransaction = need<T>('describe', 'transactionalId', keyOf)
-  const ofShare = need<T>('clusterAction', 'cluster', (item, context) =>
+  const ofGroup = requireAcl<T>('describe', 'group', keyOf)
+  const ofTransaction = requireAcl<T>('describe', 'transactionalId', keyOf)
+  const ofShare = requireAcl<T>('clusterAction', 'cluster', (item, context) =>
     keyOf(item, context) === undefined ? undefined : clusterResource,
   )
   return {
     text: `${ofGroup.text}, ${ofTransaction.text} or ${ofShare.text}`,
-    refusal(item, context, request) {
-      if (request.keyType === shareKey) return ofShare.refusal(item, context, request)
-      const { refusal } = request.keyType === transactionalKey ? ofTransaction : ofGroup
-      return refusal(item, context, request)
+    authorizationError(item, context, request) {
+      if (request.keyType === shareKey) return ofShare.authorizationError(item, context, request)
+      const { authorizationError } = request.keyType === transactionalKey ? ofTransaction : ofGroup
+      return authorizationError(item, context, request)
     },
   }
 }
@@ -257,7 +262,7 @@ export function coordinator<T>(
 /** Write access to any topic implies idempotent write (KIP-679). */
 export const producerId: RequiredAcl<{ readonly transactionalId: string | null }> = {
   text: 'Write TransactionalId; if there is none, IdempotentWrite Cluster or Write on any Topic',
-  refusal({ transactionalId }, { access }) {
+  authorizationError({ transactionalId }, { access }) {
     if (transactionalId !== null) {
       const isAllowed = access.may('write', 'transactionalId', transactionalId)
       return isAllowed ? undefined : authorizationErrors.transactionalId
@@ -271,7 +276,7 @@ export const producerId: RequiredAcl<{ readonly transactionalId: string | null }
 export function transactionalId(
   operation: AclOperation,
 ): RequiredAcl<string | { readonly transactionalId: string }> {
-  return need(operation, 'transactionalId', item =>
+  return requireAcl(operation, 'transactionalId', item =>
     typeof item === 'string' ? item : item.transactionalId,
   )
 }
@@ -279,10 +284,10 @@ export function transactionalId(
 /** From v4 on, AddPartitionsToTxn is sent by brokers (KIP-890). */
 export const addsPartitions: RequiredAcl<{ readonly v3AndBelowTransactionalId: string }> = {
   text: 'Write TransactionalId (up to v3); ClusterAction Cluster (from v4)',
-  refusal({ v3AndBelowTransactionalId }, context, request) {
-    const { refusal } =
+  authorizationError({ v3AndBelowTransactionalId }, context, request) {
+    const { authorizationError } =
       context.apiVersion >= 4 ? cluster('clusterAction') : transactionalId('write')
-    return refusal(v3AndBelowTransactionalId, context, request)
+    return authorizationError(v3AndBelowTransactionalId, context, request)
   },
 }
 
@@ -290,9 +295,9 @@ export const addsPartitions: RequiredAcl<{ readonly v3AndBelowTransactionalId: s
 export function either<T>(first: RequiredAcl<T>, second: RequiredAcl<T>): RequiredAcl<T> {
   return {
     text: `${first.text} or ${second.text}`,
-    refusal(item, context, request) {
-      if (first.refusal(item, context, request) === undefined) return undefined
-      return second.refusal(item, context, request)
+    authorizationError(item, context, request) {
+      if (first.authorizationError(item, context, request) === undefined) return undefined
+      return second.authorizationError(item, context, request)
     },
   }
 }

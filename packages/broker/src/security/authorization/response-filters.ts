@@ -76,7 +76,7 @@ function filterTopics<T extends CommittedTopic>(
   isAll: boolean,
   context: AclContext,
 ): readonly T[] {
-  const refused = (item: T) => describing.refusal(item, context, undefined) !== undefined
+  const refused = (item: T) => describing.authorizationError(item, context, undefined) !== undefined
   if (isAll) return topics.filter(item => !refused(item))
   return topics.map(item =>
     refused(item) ? { ...item, partitions: deniedPartitions(item) } : item,

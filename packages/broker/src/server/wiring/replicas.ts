@@ -14,7 +14,7 @@ import type { WiringContext } from './context.ts'
 export function createDiskMonitor(context: WiringContext, stores: BrokerStores): DiskMonitor {
   const { env, layers, onFailure } = context
   const configured = (name: string): number => numberOf(brokerValue(name, layers()) ?? '')
-  stores.pace.rate = () => configured('log.dir.max.write.bytes.per.second')
+  stores.diskThrottle.rate = () => configured('log.dir.max.write.bytes.per.second')
   return new DiskMonitor({
     clock: env.clock,
     log: env.log,

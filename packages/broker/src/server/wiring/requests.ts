@@ -170,6 +170,6 @@ function createServices(
     responseMemory: listeners.responseMemory,
     staticConfigs: config,
     advertisedApis: advertised(handlers),
-    handleEnvelope: (frame, request) => later.dispatch.answerForwarded(frame, request),
+    handleEnvelope: (frame, request) => later.dispatch.handleForwarded(frame, request),
   }
 }

@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Logger } from '@klamm/base/env'
 import { syncFile } from '../disk/disk-files.ts'
-import { lostKeys } from '../segments/recovery.ts'
+import { keysSkippedAfterLoss } from '../segments/recovery.ts'
 import { segmentIdOf, sequenceOfKey } from '../segments/segments.ts'
 import { type IntactValue, intactCommits, intactSealedValues } from './intact-values.ts'
 import { writeDatabase } from './lmdb-environment.ts'
@@ -144,8 +144,9 @@ interface KeyRange {
 
 function follows(keys: KeyRange | undefined, before: KeyRange | undefined): boolean {
   if (keys === undefined || before === undefined) return false
-  // The store deliberately skips `lostKeys` keys when it finds the previous segment corrupt.
-  return keys.first === before.end || keys.first >= before.first + lostKeys
+  // The store deliberately skips `keysSkippedAfterLoss` keys when it finds the previous segment
+  // corrupt.
+  return keys.first === before.end || keys.first >= before.first + keysSkippedAfterLoss
 }
 
 /** Returns the range of keys copied; undefined if there is no commit. */

@@ -200,7 +200,7 @@ export class BatchChunk {
     assert(row.length === rowBytes, 'a stored index row has the wrong length')
     const at = this.#newRow()
     new Uint8Array(this.#doubles.buffer).set(row, at * rowBytes)
-    this.place(at, segmentId, sequence, this.offsetInValue(at))
+    this.setLocation(at, segmentId, sequence, this.offsetInValue(at))
   }
 
   /** Copies rows from another chunk, without their in-memory batches. */
@@ -233,7 +233,7 @@ export class BatchChunk {
   }
 
   /** Sets the disk location of a batch. */
-  place(row: number, segmentId: number, sequence: number, offsetInValue: number): void {
+  setLocation(row: number, segmentId: number, sequence: number, offsetInValue: number): void {
     this.#doubles[row * rowDoubles + rowDouble.sequence] = sequence
     this.#words[row * rowWords + rowWord.segmentId] = segmentId
     this.#words[row * rowWords + rowWord.offsetInValue] = offsetInValue
@@ -247,7 +247,7 @@ export class BatchChunk {
   }
 
   /** Removes row `end` and all later rows. */
-  cutFrom(end: number): void {
+  removeFrom(end: number): void {
     assert(end >= this.#first && end <= this.#end, 'row number is outside the index chunk')
     if (end === this.#end) return
     this.#load()
@@ -257,7 +257,7 @@ export class BatchChunk {
   }
 
   /** Removes all rows before `first`. */
-  cutBefore(first: number): void {
+  removeBefore(first: number): void {
     assert(first >= this.#first && first <= this.#end, 'row number is outside the index chunk')
     if (first === this.#first) return
     this.#load()

@@ -78,7 +78,7 @@ test('what is queued is found where it was after rows before it were replaced', 
   makeDurable(index)
   const queued = add(index, 100)
   index.replace(20, 90, filled(5, 20))
-  queued.chunk.place(queued.row, 7, 8, 9)
+  queued.chunk.setLocation(queued.row, 7, 8, 9)
   const { last = -1 } = index
   expect([index.segmentId(last), index.sequence(last), index.offsetInValue(last)]).toEqual([
     7, 8, 9,

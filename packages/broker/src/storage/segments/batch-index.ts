@@ -238,7 +238,7 @@ export class BatchIndex {
     if (chunk === undefined) return
     this.#release(n, this.end)
     const isKept = (n & rowMask) > chunk.first
-    if (isKept) chunk.cutFrom(n & rowMask)
+    if (isKept) chunk.removeFrom(n & rowMask)
     this.#chunks.length = isKept ? at + 1 : at
   }
 
@@ -247,7 +247,7 @@ export class BatchIndex {
     if (n === this.first) return
     const at = n >>> rowBits
     this.#release(this.first, n)
-    this.#chunks[at]?.cutBefore(n & rowMask)
+    this.#chunks[at]?.removeBefore(n & rowMask)
     if (at > 0) this.#chunks.splice(0, at)
   }
 
@@ -270,11 +270,11 @@ export class BatchIndex {
         // removing any.
         this.#pages?.changed(first, this)
       } else {
-        first.cutFrom(from & rowMask)
+        first.removeFrom(from & rowMask)
         begin += 1
       }
     }
-    chunks[toAt]?.cutBefore(to & rowMask)
+    chunks[toAt]?.removeBefore(to & rowMask)
     chunks.splice(begin, toAt - begin, ...inserted)
     for (const chunk of inserted) this.#pages?.rewritten(chunk, this)
     other.#chunks = []

@@ -63,8 +63,10 @@ const fingerprintModulus = 2 ** 52
  * recovery.ts.
  */
 export function fingerprintOf(baseOffset: number, crc: number): number {
-  const low = mixed((crc ^ Math.imul(baseOffset, 0x9e3779b1)) + 1)
-  const high = mixed(low + Math.floor(baseOffset / 0x1_0000_0000) + Math.imul(crc, 0x85ebca77))
+  const low = finalizeHash((crc ^ Math.imul(baseOffset, 0x9e3779b1)) + 1)
+  const high = finalizeHash(
+    low + Math.floor(baseOffset / 0x1_0000_0000) + Math.imul(crc, 0x85ebca77),
+  )
   return (high >>> 12) * 0x1_0000_0000 + (low >>> 0)
 }
 
@@ -77,7 +79,7 @@ export function subtractFingerprints(a: number, b: number): number {
 }
 
 /** The MurmurHash3 finalizer: every input bit affects every output bit. */
-function mixed(value: number): number {
+function finalizeHash(value: number): number {
   let hash = value | 0
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b)
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35)
@@ -93,7 +95,7 @@ export interface ExpectedBatch {
 }
 
 /** The byte position in a batch at which the data covered by the CRC starts. */
-const checkedFrom = batchField.attributes
+const crcStart = batchField.attributes
 
 /** Throws StorageError `corrupt` unless the bytes are the batch that was appended (STO-2). */
 export function verifyBatch(bytes: Uint8Array, expected: ExpectedBatch, where: string): void {
@@ -120,7 +122,7 @@ export function checkedPart(
     int32At(bytes, at + batchField.partitionLeaderEpoch) === leaderEpoch &&
     bytes[at + batchField.magic] === currentMagic
   if (!isSame) throw corruptBatch(expected, where)
-  return bytes.subarray(at + checkedFrom, at + size)
+  return bytes.subarray(at + crcStart, at + size)
 }
 
 /** Whether the header of the batch at byte position `at` has the given base offset and CRC. */

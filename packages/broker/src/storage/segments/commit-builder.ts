@@ -46,7 +46,7 @@ export class CommitBuilder {
    * Builds the commit that writes `queued` to `segment`. A segment's first commit starts with a
    * checkpoint of all logs.
    */
-  make(queued: readonly Queued[], segment: Segment, isCheckpoint: boolean): Commit {
+  build(queued: readonly Queued[], segment: Segment, isCheckpoint: boolean): Commit {
     const recordSequence = this.#sequence
     const batches: Appended[] = []
     let queuedBytes = 0
@@ -83,7 +83,7 @@ export class CommitBuilder {
 
   #place(item: Appended, segmentId: number, recordSequence: number): void {
     const sequence = recordSequence + 1 + item.valueIndex
-    item.chunk.place(item.row, segmentId, sequence, item.offsetInValue)
+    item.chunk.setLocation(item.row, segmentId, sequence, item.offsetInValue)
     this.#segments.retain(segmentId, item.bytes.length)
   }
 

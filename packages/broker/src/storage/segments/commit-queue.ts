@@ -87,7 +87,7 @@ export class CommitQueue {
   #whenIdle: PromiseWithResolvers<void> | undefined
   #active: Segment | undefined
   #checkpointed = -1
-  #ahead: number | undefined
+  #preopenedId: number | undefined
   /** The pending callback of `whenEmpty`. */
   #onEmpty: (() => void) | undefined
   /** Resolves when the last commit is durable or has failed. */
@@ -105,7 +105,7 @@ export class CommitQueue {
     this.#options = options
     this.#active = options.active
     this.#checkpointed = options.active?.id ?? -1
-    this.#ahead = options.ahead
+    this.#preopenedId = options.ahead
     this.#nextSegmentId = options.nextSegmentId
     if (!options.flushesLater) return
     this.#flusher = new SegmentFlusher({
@@ -308,8 +308,8 @@ export class CommitQueue {
           .catch((error: unknown) => this.fail(error))
       }
     }
-    const id = this.#ahead ?? this.#openNext()
-    this.#ahead = undefined
+    const id = this.#preopenedId ?? this.#openNext()
+    this.#preopenedId = undefined
     this.#active = segments.add(id, builder.sequence)
     log.debug('rolled a new segment', { segment: segmentName(id) })
   }
@@ -325,7 +325,7 @@ export class CommitQueue {
     const segment = this.#active
     assert(segment !== undefined, 'cannot commit: there is no active segment')
     const isCheckpoint = segment.bytes === 0
-    const commit = this.#options.builder.make(this.#take(), segment, isCheckpoint)
+    const commit = this.#options.builder.build(this.#dequeueForCommit(), segment, isCheckpoint)
     this.#inFlight += 1
     this.#options.onBuilt(commit)
     const committed = this.#options.segments.environment(segment.id).commit(commit.puts)
@@ -340,7 +340,7 @@ export class CommitQueue {
   }
 
   /** Dequeues the items of the next commit, up to the commit size. */
-  #take(): Queued[] {
+  #dequeueForCommit(): Queued[] {
     const taken: Queued[] = []
     let bytes = 0
     /** All items up to this item number must be included in this commit, even if it is full. */
@@ -402,9 +402,10 @@ export class CommitQueue {
   }
 
   #preopenNextSegment({ bytes }: Segment): void {
-    if (this.#ahead !== undefined || bytes < this.#options.segmentBytes * preopenThreshold) return
+    if (this.#preopenedId !== undefined || bytes < this.#options.segmentBytes * preopenThreshold)
+      return
     if (this.#options.freeBytes() < 2 * spareBytes) return
-    this.#ahead = this.#openNext()
+    this.#preopenedId = this.#openNext()
   }
 
   /** Stops the queue permanently, and reports the error unless the queue has already failed. */

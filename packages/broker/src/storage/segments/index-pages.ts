@@ -22,7 +22,7 @@ const pageOverheadBytes = 512
  * logs that grow at the same rate would all do their large merges in the same checkpoint. Merges
  * beyond the limit are left to a later checkpoint.
  */
-const mergedRows = { least: 262_144, perUnsavedRow: 6 }
+const mergeRowLimit = { least: 262_144, perUnsavedRow: 6 }
 
 /** The callbacks through which `IndexPages` communicates with the running segment store. */
 export interface PagesListener {
@@ -154,7 +154,7 @@ export class IndexPages implements PageSource {
   prepare(): number {
     const unsaved = [...this.#changed].filter(([chunk]) => chunk.page === undefined)
     const unsavedRows = unsaved.reduce((sum, [chunk]) => sum + chunk.size, 0)
-    let budget = Math.max(mergedRows.least, mergedRows.perUnsavedRow * unsavedRows)
+    let budget = Math.max(mergeRowLimit.least, mergeRowLimit.perUnsavedRow * unsavedRows)
     for (const [chunk, index] of unsaved) {
       if (budget > 0 && this.#changed.has(chunk)) budget -= index.mergeIntoPrevious(chunk, this)
     }

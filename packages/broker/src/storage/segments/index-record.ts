@@ -45,7 +45,7 @@ const magic = 0x324d4c4b
 const headerBytes = 48
 const headerDoubles = headerBytes / 8
 const headerWords = headerBytes / 4
-const checkedFrom = 8
+const crcStart = 8
 const checkpointFlag = 1
 
 export const rowKind = constants({
@@ -201,7 +201,7 @@ export class IndexRecordWriter {
     this.#words[9] = this.#rowCount
     this.#words[10] = header.valueBytes
     this.#words[11] = header.checkpointRows
-    this.#words[1] = crc32c(this.#bytes.subarray(checkedFrom))
+    this.#words[1] = crc32c(this.#bytes.subarray(crcStart))
     return this.#bytes
   }
 
@@ -239,7 +239,7 @@ export class IndexRecord {
     this.#doubles = new Float64Array(buffer, byteOffset, length / 8)
     this.#words = new Uint32Array(buffer, byteOffset, length / 4)
     const words = this.#words
-    if (words[0] !== magic || words[1] !== crc32c(this.#bytes.subarray(checkedFrom))) {
+    if (words[0] !== magic || words[1] !== crc32c(this.#bytes.subarray(crcStart))) {
       throw corruptRecordError(where)
     }
     this.rowCount = words[9] ?? 0

@@ -161,7 +161,7 @@ function restore(header: SavedHeader, ids: readonly number[], parts: Parts): Res
   let pageCount = 0
   file.readLogs((number, { id, snapshot, retainedHeaders, ...recorded }) => {
     const log = table.create(number, id, recorded.startOffset)
-    Object.assign(log, recorded, { retainedHeaders: indexOf(retainedHeaders) })
+    Object.assign(log, recorded, { retainedHeaders: indexFromRows(retainedHeaders) })
     const state = new LogState(number, id, 0, pages)
     state.snapshot = snapshot
     state.index.restore(chunks.get(number) ?? [])
@@ -176,7 +176,7 @@ function restore(header: SavedHeader, ids: readonly number[], parts: Parts): Res
   return { position, table, states }
 }
 
-function indexOf(rows: Uint8Array): BatchIndex {
+function indexFromRows(rows: Uint8Array): BatchIndex {
   const index = new BatchIndex()
   for (let at = 0; at < rows.length; at += rowBytes) {
     index.appendStored(rows.subarray(at, at + rowBytes), 0, 0)

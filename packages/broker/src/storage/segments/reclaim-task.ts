@@ -36,7 +36,7 @@ const stepPauseMs = 10
  * space. Each broker picks a new random fraction every time, because with a fixed fraction, three
  * or more brokers on one disk would all start and stop together without emptying a segment.
  */
-const usableShare = { least: 0.25, most: 0.45 }
+const usableFraction = { least: 0.25, most: 0.45 }
 
 export class ReclaimTask implements AsyncDisposable {
   readonly #options: ReclaimOptions
@@ -61,7 +61,7 @@ export class ReclaimTask implements AsyncDisposable {
 
   async #run(signal: AbortSignal): Promise<void> {
     const { random, store, availableBytes } = this.#options
-    const { least, most } = usableShare
+    const { least, most } = usableFraction
     for (;;) {
       await this.#pause(availableBytes() === undefined ? roundPauseMs : urgentPauseMs, signal)
       const share = least + random.float() * (most - least)

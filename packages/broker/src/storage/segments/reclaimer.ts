@@ -126,7 +126,7 @@ export class Reclaimer {
     } catch (error) {
       // Just skip the segment: the corruption is reported when a regular read encounters it.
       if (!(error instanceof StorageError) || error.code !== 'corrupt') throw error
-      this.#giveUp(victim, error)
+      this.#skipSegment(victim, error)
     }
     return true
   }
@@ -146,12 +146,12 @@ export class Reclaimer {
    * changed meanwhile and live batches may remain. Abandons the segment if the scan moved nothing.
    */
   #restartScan(victim: Victim): void {
-    if (!victim.hasMoved) this.#giveUp(victim, undefined)
+    if (!victim.hasMoved) this.#skipSegment(victim, undefined)
     victim.sequence = victim.segment.firstSequence
     victim.hasMoved = false
   }
 
-  #giveUp({ segment }: Victim, error: StorageError | undefined): void {
+  #skipSegment({ segment }: Victim, error: StorageError | undefined): void {
     this.#options.log.warn('cannot reclaim a segment: its live batches cannot be moved', {
       name: segmentName(segment.id),
       error,

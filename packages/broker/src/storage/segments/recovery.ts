@@ -54,7 +54,7 @@ export interface Recovered {
  * commits, the store skips this many keys and commit numbers, because it cannot know which ones the
  * lost commits used.
  */
-export const lostKeys = 2 ** 32
+export const keysSkippedAfterLoss = 2 ** 32
 
 /**
  * Returns an error if the store has lost data: the error for its missing newest commits, or that of
@@ -110,7 +110,7 @@ class Recovery {
   readonly #table: LogTable
   readonly #states: Map<number, LogState>
   #active: Segment | undefined
-  #ahead: number | undefined
+  #preopenedId: number | undefined
   #lastRecord: IndexRecord | undefined
   #replayedBytes = 0
   #spilledBytes = 0
@@ -144,7 +144,7 @@ class Recovery {
   async #readSegment(id: number, isLast: boolean): Promise<void> {
     const first = firstSequence(this.#segments.environment(id), undefined)
     if (first === undefined && isLast) {
-      this.#ahead = id
+      this.#preopenedId = id
       return
     }
     const segment = this.#segments.add(id, first ?? 0)
@@ -191,8 +191,8 @@ class Recovery {
       this.#active = undefined
     }
     if (this.#lostTail !== undefined) {
-      this.#nextSequence += lostKeys
-      this.#nextCommitNumber += lostKeys
+      this.#nextSequence += keysSkippedAfterLoss
+      this.#nextCommitNumber += keysSkippedAfterLoss
     }
     return {
       table: this.#table,
@@ -200,7 +200,7 @@ class Recovery {
       damagedSegments: this.#damaged,
       lostTail: this.#lostTail,
       active: this.#active,
-      ahead: this.#ahead,
+      ahead: this.#preopenedId,
       nextSegmentId: this.#nextSegmentId,
       position: this.#lastRecord?.position,
       replayedBytes: this.#replayedBytes,
@@ -296,7 +296,7 @@ class Recovery {
       const number = record.logNumber(row)
       if (record.kind(row) === rowKind.log) {
         listed.add(number)
-        if (this.#known(record, row) === undefined) this.#create(record, row)
+        if (this.#findKnownLog(record, row) === undefined) this.#create(record, row)
         continue
       }
       const recorded = this.#table.get(number)
@@ -312,7 +312,7 @@ class Recovery {
    * Returns the known log with the row's log number. Returns undefined if there is none, or if that
    * number now belongs to another log because commits were lost.
    */
-  #known(record: IndexRecord, row: number): RecordedLog | undefined {
+  #findKnownLog(record: IndexRecord, row: number): RecordedLog | undefined {
     const number = record.logNumber(row)
     const known = this.#table.get(number)
     if (known === undefined || known.id === record.id(row)) return known

@@ -9,7 +9,7 @@ import type { Clock, Environment, Timer } from '@klamm/base/env'
 const flushDelayMs = 1_000
 
 /** A position in the store's sequence of commits. */
-export interface Progress {
+export interface CommitPosition {
   /** The newest segment whose checkpoint has been written. */
   readonly segmentId: number
   /** The number of the last commit queue item that has been written up to this position. */
@@ -19,7 +19,7 @@ export interface Progress {
 export interface SegmentFlusherOptions {
   /** Schedules the delayed flushes. If undefined, only urgent and explicit flushes take place. */
   readonly clock: Pick<Clock, 'setTimer'> | undefined
-  readonly onFlushed: (progress: Progress) => void
+  readonly onFlushed: (progress: CommitPosition) => void
   readonly onFailure: (error: unknown) => void
 }
 
@@ -30,7 +30,7 @@ export class SegmentFlusher {
    * first.
    */
   readonly #dirty = new Set<Environment>()
-  #progress: Progress = { segmentId: -1, item: 0 }
+  #progress: CommitPosition = { segmentId: -1, item: 0 }
   #timer: Timer | undefined
   #isDue = false
   #flushing: Promise<void> | undefined
@@ -42,7 +42,7 @@ export class SegmentFlusher {
   }
 
   /** Called when a commit is in the page cache. `isUrgent` flushes it without the usual delay. */
-  committed(environment: Environment, progress: Progress, isUrgent: boolean): void {
+  committed(environment: Environment, progress: CommitPosition, isUrgent: boolean): void {
     this.#dirty.add(environment)
     this.#progress = progress
     if (isUrgent) this.#start()

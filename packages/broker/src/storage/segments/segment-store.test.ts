@@ -407,7 +407,9 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect(() => append(log, { baseOffset: 2 })).toThrow('must not start before the log end')
     const { bytes } = makeBatch({ baseOffset: 3 })
     const other = makeBatch({ baseOffset: 4 })
-    expect(() => log.append(other.bytes, { ...other.header, baseOffset: 3 })).toThrow('its offset')
+    expect(() => log.append(other.bytes, { ...other.header, baseOffset: 3 })).toThrow(
+      'base offset or CRC',
+    )
     const cut = bytes.subarray(0, 99)
     expect(() => log.append(cut, makeBatch({ baseOffset: 3 }).header)).toThrow('one whole batch')
   })

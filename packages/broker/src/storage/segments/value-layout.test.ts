@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { layOut, type Placed } from './value-layout.ts'
+import { layOut, type PackableBatch } from './value-layout.ts'
 
 /** Each by its log and its size; filled with its own number. */
-function batchesOf(shapes: readonly (readonly [log: number, bytes: number])[]): Placed[] {
+function batchesOf(shapes: readonly (readonly [log: number, bytes: number])[]): PackableBatch[] {
   const states = new Map(shapes.map(([number]) => [number, { number }]))
   return shapes.map(([number, length], i) => ({
     state: states.get(number) ?? { number },

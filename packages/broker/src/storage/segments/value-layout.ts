@@ -22,27 +22,27 @@ const unsharedValueBytes = 14 * 1024
 const blockBytes = { own: 128 * 1024, shared: 64 * 1024 }
 
 /** The fields of a batch that are read and set when batches are packed into values. */
-export interface Placed extends Pick<Appended, 'bytes' | 'valueIndex' | 'offsetInValue'> {
+export interface PackableBatch extends Pick<Appended, 'bytes' | 'valueIndex' | 'offsetInValue'> {
   readonly state: { readonly number: number }
 }
 
 /** Returns the values that hold these batches, and sets each batch's position in them. */
-export function layOut(batches: readonly Placed[]): Uint8Array[] {
+export function layOut(batches: readonly PackableBatch[]): Uint8Array[] {
   const values: Uint8Array[] = []
-  const small: Placed[] = []
+  const small: PackableBatch[] = []
   for (const batch of batches) {
     if (batch.bytes.length >= standaloneBatchBytes) addUnpacked(batch, values)
     else small.push(batch)
   }
   small.sort((a, b) => a.state.number - b.state.number)
-  const shared: Placed[] = []
+  const shared: PackableBatch[] = []
   let [first, bytes] = [0, 0]
   for (let end = 1; end <= small.length; end++) {
-    const last = small[end - 1] as Placed
+    const last = small[end - 1] as PackableBatch
     bytes += last.bytes.length
     if (small[end]?.state === last.state) continue
     if (bytes < unsharedValueBytes)
-      for (let i = first; i < end; i++) shared.push(small[i] as Placed)
+      for (let i = first; i < end; i++) shared.push(small[i] as PackableBatch)
     else if (end - first === 1) addUnpacked(last, values)
     else pack(small.slice(first, end), blockBytes.own, values)
     first = end
@@ -52,25 +52,25 @@ export function layOut(batches: readonly Placed[]): Uint8Array[] {
   return values
 }
 
-function addUnpacked(batch: Placed, values: Uint8Array[]): void {
+function addUnpacked(batch: PackableBatch, values: Uint8Array[]): void {
   batch.valueIndex = values.length
   batch.offsetInValue = 0
   values.push(batch.bytes)
 }
 
 /** Copies the batches, in their order, into blocks of up to `maxBytes`. */
-function pack(batches: readonly Placed[], maxBytes: number, values: Uint8Array[]): void {
+function pack(batches: readonly PackableBatch[], maxBytes: number, values: Uint8Array[]): void {
   for (let first = 0, end = 0; first < batches.length; first = end) {
     let bytes = 0
     for (; end < batches.length; end++) {
-      const { length } = (batches[end] as Placed).bytes
+      const { length } = (batches[end] as PackableBatch).bytes
       if (bytes + length > maxBytes) break
       bytes += length
     }
     const block = uninitialized(bytes)
     let at = 0
     for (let i = first; i < end; i++) {
-      const batch = batches[i] as Placed
+      const batch = batches[i] as PackableBatch
       const { length } = batch.bytes
       block.set(batch.bytes, at)
       batch.bytes = block.subarray(at, at + length)

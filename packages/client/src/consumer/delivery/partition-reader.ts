@@ -37,7 +37,7 @@ export class PartitionReader<K, V> {
   /** The next offset to deliver. Records before it are skipped. */
   #nextOffset = -1
   /** A failure that is thrown after the messages before it have been delivered. */
-  #failing: RecordFailed | undefined
+  #pendingFailure: RecordFailed | undefined
 
   constructor(owner: MessageOwner, fetch: FetchPartition, deserializers: Deserializers<K, V>) {
     this.#owner = owner
@@ -50,7 +50,7 @@ export class PartitionReader<K, V> {
   /** Whether there may be something to read now. */
   get hasMore(): boolean {
     if (this.#fetch.hasBatches) return true
-    const isReading = this.#cursor !== undefined || this.#failing !== undefined
+    const isReading = this.#cursor !== undefined || this.#pendingFailure !== undefined
     return isReading && this.#fetch.version === this.#version
   }
 
@@ -59,7 +59,7 @@ export class PartitionReader<K, V> {
    * is the offset after the gap.
    */
   get readOffset(): number {
-    return this.#failing?.failure.offset ?? this.#nextOffset
+    return this.#pendingFailure?.failure.offset ?? this.#nextOffset
   }
 
   get leaderEpoch(): number {
@@ -110,7 +110,7 @@ export class PartitionReader<K, V> {
       }
     } catch (error) {
       if (!(error instanceof RecordFailed) || messages.length === 0) throw error
-      this.#failing = error
+      this.#pendingFailure = error
     }
     if (messages.length > 0) return messages
     this.#batchDone()
@@ -134,13 +134,13 @@ export class PartitionReader<K, V> {
     if (this.#fetch.version !== this.#version) {
       this.#version = this.#fetch.version
       this.#cursor = undefined
-      this.#failing = undefined
+      this.#pendingFailure = undefined
       this.#nextOffset = this.#fetch.position
       this.#leaderEpoch = this.#fetch.positionEpoch
     }
-    const failing = this.#failing
+    const failing = this.#pendingFailure
     if (failing === undefined) return
-    this.#failing = undefined
+    this.#pendingFailure = undefined
     throw failing
   }
 

@@ -17,7 +17,7 @@ export class PartitionStreams<K, V> implements StreamSource<PartitionStream<K, V
   readonly #open = new Map<OwnedPartition<K, V>, PartitionStream<K, V>>()
   #waiting: OwnedPartition<K, V>[] = []
   #wake: (() => void) | undefined
-  #isOver = false
+  #hasEnded = false
 
   constructor(
     engine: Engine<K, V>,
@@ -58,7 +58,7 @@ export class PartitionStreams<K, V> implements StreamSource<PartitionStream<K, V
 
   /** Ends all message streams when the iteration over partitions ends. */
   abandon(): void {
-    this.#isOver = true
+    this.#hasEnded = true
     this.#engine.assignment.onOwned = undefined
     // If the consumer is stopping, leave the streams open, because shutdown waits for the
     // application to finish the messages that it is processing.
@@ -90,7 +90,7 @@ export class PartitionStreams<K, V> implements StreamSource<PartitionStream<K, V
   #ended(partition: OwnedPartition<K, V>): void {
     this.#open.delete(partition)
     partition.onReady = undefined
-    if (this.#isOver) this.#engine.delivery.ready(partition)
+    if (this.#hasEnded) this.#engine.delivery.ready(partition)
     else if (partition.state === 'active') this.#offer(partition)
   }
 }

@@ -126,8 +126,8 @@ export class RunLoop<K, V> {
       }
       worker.task.enter()
       try {
-        if (this.#run.eachMessage !== undefined) await this.#messages(partition, worker.task)
-        else await this.#batches(partition)
+        if (this.#run.eachMessage !== undefined) await this.#deliverMessages(partition, worker.task)
+        else await this.#deliverBatches(partition)
       } finally {
         delivery.release(partition)
       }
@@ -138,7 +138,7 @@ export class RunLoop<K, V> {
    * Passes the partition's messages to `eachMessage`. This is the hot path, so it awaits the
    * handler's result only if that is a promise, and avoids allocations per message.
    */
-  async #messages(partition: OwnedPartition<K, V>, task: TrackedTask): Promise<void> {
+  async #deliverMessages(partition: OwnedPartition<K, V>, task: TrackedTask): Promise<void> {
     const { reader, fetch } = partition
     const yielder = this.#yielder
     const context: HandlerContext = { signal: partition.abort.signal }
@@ -156,7 +156,7 @@ export class RunLoop<K, V> {
         const result = this.#handle(message, context)
         if (isThenable(result)) await result
       } catch (error) {
-        this.#crashed(partition, error)
+        this.#onHandlerError(partition, error)
         return
       }
       if (fetch.version === version) fetch.done(message.offset + 1, message.leaderEpoch)
@@ -178,7 +178,7 @@ export class RunLoop<K, V> {
     return consumerProcess.tracePromise(() => event.around(handle), event)
   }
 
-  async #batches(partition: OwnedPartition<K, V>): Promise<void> {
+  async #deliverBatches(partition: OwnedPartition<K, V>): Promise<void> {
     const { reader, fetch } = partition
     const { options } = this.#deps
     while (this.#canDeliver(partition)) {
@@ -196,7 +196,7 @@ export class RunLoop<K, V> {
         const result = this.#handleBatch(batch, partition)
         if (isThenable(result)) await result
       } catch (error) {
-        this.#crashed(partition, error)
+        this.#onHandlerError(partition, error)
         return
       }
       if (fetch.version === version) this.#batchHandled(partition, batch)
@@ -267,7 +267,7 @@ export class RunLoop<K, V> {
   }
 
   /** Schedules redelivery after a backoff. Throws if the restart limit is exceeded. */
-  #crashed(partition: OwnedPartition<K, V>, error: unknown): void {
+  #onHandlerError(partition: OwnedPartition<K, V>, error: unknown): void {
     partition.rewind()
     // A handler that throws after its signal aborted does not count as failed.
     if (partition.abort.signal.aborted || this.#signal.aborted) return

@@ -93,7 +93,7 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
         const value = this.#source.take()
         // Pass an object literal directly: V8 knows its shape, and so resolves the promise faster.
         if (value !== undefined && this.#hasEntered) return Promise.resolve({ done: false, value })
-        if (value !== undefined) return Promise.resolve(this.#entering(value))
+        if (value !== undefined) return Promise.resolve(this.#trackedResult(value))
       } catch (error) {
         return this.#wait(error)
       }
@@ -128,7 +128,7 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
    * application's loop. Doing this in the first `next` call instead would be wrong: code that
    * started the loop without awaiting it would then appear to be part of the loop body.
    */
-  #entering(value: T): IteratorYieldResult<T> {
+  #trackedResult(value: T): IteratorYieldResult<T> {
     const read = (): T => {
       if (!this.#hasEntered && !this.#isEnded) this.#task.enter(read)
       this.#hasEntered = true
@@ -162,7 +162,7 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
           error = undefined
           const value = this.#source.take()
           if (value !== undefined && this.#hasEntered) return { done: false, value }
-          if (value !== undefined) return this.#entering(value)
+          if (value !== undefined) return this.#trackedResult(value)
         } catch (caught) {
           error = caught
           continue

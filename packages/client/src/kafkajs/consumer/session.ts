@@ -14,7 +14,7 @@ import {
 import type { ConsumerPayloads } from '../event-payloads.ts'
 import type { Events } from '../events.ts'
 import type { Logger } from '../logger.ts'
-import { foreverMs, type RetryOptions, waitBefore } from '../retries.ts'
+import { backoffAfter, foreverMs, type RetryOptions } from '../retries.ts'
 import { kafkaJsErrorOf } from '../translation.ts'
 import { forwardEvents } from './consumer-events.ts'
 import { isUnrecoverable, runOptions } from './handlers.ts'
@@ -143,7 +143,7 @@ export class Session {
     events.emit('consumer.crash', { error, groupId, restart })
     if (!restart) return undefined
     const { retryTime } = error as { readonly retryTime?: number }
-    return retryTime ?? waitBefore(retry, 0)
+    return retryTime ?? backoffAfter(retry, 0)
   }
 
   /**
@@ -156,7 +156,7 @@ export class Session {
     const given = typeof cause === 'object' && cause !== null ? (cause as Error) : String(cause)
     if (isUnrecoverable(cause)) return new KafkaJSNonRetriableError(given, { cause })
     const { retries: retryCount = 5 } = this.#options.retry
-    const retryTime = waitBefore(this.#options.retry, retryCount)
+    const retryTime = backoffAfter(this.#options.retry, retryCount)
     return new KafkaJSNumberOfRetriesExceeded(given, { retryCount, retryTime })
   }
 

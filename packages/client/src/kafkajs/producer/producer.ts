@@ -96,7 +96,7 @@ export class Producer implements Sender {
   readonly #network: NetworkEvents
   /** The custom partitioner; undefined if a built-in one is used. */
   readonly #partition: ReturnType<ICustomPartitioner> | undefined
-  readonly #link = new ClientHolder(() => this.#open(undefined))
+  readonly #nonTransactional = new ClientHolder(() => this.#open(undefined))
   /**
    * Transactions use a second underlying Klamm producer, because a transactional KafkaJS producer
    * can also send outside transactions.
@@ -123,12 +123,12 @@ export class Producer implements Sender {
   }
 
   async connect(): Promise<void> {
-    await this.#link.connect()
+    await this.#nonTransactional.connect()
     this.#events.emit('producer.connect', null)
   }
 
   async disconnect(): Promise<void> {
-    const connected = [this.#link.disconnect(), this.#transactional.disconnect()]
+    const connected = [this.#nonTransactional.disconnect(), this.#transactional.disconnect()]
     await translated(() => Promise.all(connected.map(each => each?.producer.close())))
     this.#events.emit('producer.disconnect', null)
   }
@@ -150,7 +150,7 @@ export class Producer implements Sender {
   async transaction(): Promise<Transaction> {
     if (!this.#config.transactionalId)
       throw invalid('transactionalId must be set to use transactions')
-    if (this.#link.client !== undefined) await this.#transactional.connect()
+    if (this.#nonTransactional.client !== undefined) await this.#transactional.connect()
     const connected = this.#transactional.client
     if (connected === undefined) throw new KafkaJSError('the producer is not connected')
     const ours = await withKafkaJsErrors(() => connected.producer.beginTransaction())
@@ -183,7 +183,7 @@ export class Producer implements Sender {
     const compressionName = compressions[compression]
     if (compressionName === undefined)
       throw invalid(`compression must be one of CompressionTypes, got ${compression}`)
-    const connected = this.#link.client
+    const connected = this.#nonTransactional.client
     if (connected === undefined) throw new KafkaJSError('the producer is not connected')
     const stored = await withKafkaJsErrors(async () => {
       const partition = this.#partition

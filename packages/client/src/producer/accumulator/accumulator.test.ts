@@ -4,8 +4,8 @@ import { seededRandom } from '@klamm/base'
 import { type ErrorName, errorCodes } from '@klamm/protocol/errors'
 import { expect, test } from 'vitest'
 import { Accumulator } from './accumulator.ts'
-import { type BatchAnswer, reactionTo } from './reactions.ts'
-import type { LeaderView, Shipment } from './shipping.ts'
+import { type BatchResponse, reactionTo } from './error-actions.ts'
+import type { LeaderView, RequestBatches } from './request-grouper.ts'
 import { FakeSink } from './testing/accumulator-script.ts'
 
 const leaders: LeaderView = { leaderOf: () => ({ leaderId: 1, leaderEpoch: 0 }) }
@@ -23,7 +23,7 @@ function accumulator(): Accumulator<FakeSink, string> {
     retry: { initialMs: 10, maxMs: 100, jitter: 0 },
     sinks: { open: () => new FakeSink(), pick: () => new FakeSink() },
   })
-  made.identified({ producerId: 7, producerEpoch: 0 })
+  made.setProducerId({ producerId: 7, producerEpoch: 0 })
   return made
 }
 
@@ -35,20 +35,22 @@ function send(to: Accumulator<FakeSink, string>, owner: string): void {
   to.written(queue, batch, owner, 0)
 }
 
-function only(shipments: readonly Shipment<FakeSink, string>[]): Shipment<FakeSink, string> {
+function only(
+  shipments: readonly RequestBatches<FakeSink, string>[],
+): RequestBatches<FakeSink, string> {
   expect(shipments).toHaveLength(1)
   return shipments[0]!
 }
 
 function answer(
   to: Accumulator<FakeSink, string>,
-  shipment: Shipment<FakeSink, string>,
-  more: Partial<BatchAnswer>,
+  shipment: RequestBatches<FakeSink, string>,
+  more: Partial<BatchResponse>,
   nowMs = 0,
 ): boolean {
   const { queue, batch } = shipment.batches[0]!
-  to.shipmentDone(shipment)
-  const full: BatchAnswer = {
+  to.requestDone(shipment)
+  const full: BatchResponse = {
     error: 'NONE',
     baseOffset: -1,
     logAppendTimeMs: -1,
@@ -56,7 +58,7 @@ function answer(
     message: undefined,
     ...more,
   }
-  return to.answered(queue, batch, full, nowMs)
+  return to.onBatchResponse(queue, batch, full, nowMs)
 }
 
 test('after every answer a broker may give, the record is settled once and the next one goes on', () => {
@@ -65,7 +67,7 @@ test('after every answer a broker may give, the record is settled once and the n
     send(made, 'a')
     send(made, 'b')
     answer(made, only(made.drain(0, leaders, false)), { error })
-    made.identified({ producerId: 8, producerEpoch: 0 })
+    made.setProducerId({ producerId: 8, producerEpoch: 0 })
     const told = [...made.takeSettlements()]
     for (let nowMs = 100; !made.isEmpty && nowMs < 2000; nowMs += 100) {
       const shipments = made.drain(nowMs, leaders, false)
@@ -100,7 +102,7 @@ test('what is refused for the leader’s sake makes the metadata stale, what is 
 
 test('when the epochs of a producer id are used up, another id is asked for', () => {
   const made = accumulator()
-  made.identified({ producerId: 7, producerEpoch: 32_760 })
+  made.setProducerId({ producerId: 7, producerEpoch: 32_760 })
   for (let gap = 32_760; gap < 32_767; gap++) {
     send(made, 'a')
     const shipment = only(made.drain(0, leaders, false))
@@ -112,7 +114,7 @@ test('when the epochs of a producer id are used up, another id is asked for', ()
   send(made, 'c')
   expect(made.drain(0, leaders, false)).toEqual([])
   expect(made.wantsIdentity).toBe(true)
-  made.identified({ producerId: 8, producerEpoch: 0 })
+  made.setProducerId({ producerId: 8, producerEpoch: 0 })
   const shipment = only(made.drain(0, leaders, false))
   expect(shipment.batches[0]!.batch).toMatchObject({
     identity: { producerId: 8, producerEpoch: 0 },

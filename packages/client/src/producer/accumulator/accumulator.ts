@@ -4,23 +4,28 @@
 
 import { type BackoffOptions, backoffMs, type Random } from '@klamm/base'
 import { Batch, type BatchSettings, type ProducerIdentity, type RecordSink } from './batch.ts'
-import { Memory } from './memory.ts'
-import { PartitionQueue, type SendRules } from './partition-queue.ts'
-import { halvesOf, othersOf, partOf, type Sinks } from './parts.ts'
+import { halvesOf, othersOf, type Sinks, subBatchOf } from './batch-splitting.ts'
 import {
-  type BatchAnswer,
+  type BatchResponse,
   type Failure,
   isBeforeAppend,
   needsMetadataRefresh,
   reactionTo,
   transactionBackoff,
-} from './reactions.ts'
+} from './error-actions.ts'
+import { Memory } from './memory.ts'
+import { PartitionQueue, type SendRules } from './partition-queue.ts'
 import { renumberingFailure } from './renumbering.ts'
+import {
+  type LeaderView,
+  type RequestBatches,
+  RequestGrouper,
+  type RequestLimits,
+} from './request-grouper.ts'
 import type { Settlement } from './settlement.ts'
-import { type LeaderView, type Shipment, Shipping, type ShippingLimits } from './shipping.ts'
 import { timeoutCause } from './timeout-cause.ts'
 
-export interface AccumulatorOptions<S extends RecordSink, T> extends ShippingLimits {
+export interface AccumulatorOptions<S extends RecordSink, T> extends RequestLimits {
   readonly sinks: Sinks<S, T>
   readonly random: Random
   readonly lingerMs: number
@@ -43,7 +48,7 @@ export class Accumulator<S extends RecordSink, T> {
   readonly #queues = new Map<string, PartitionQueue<S, T>[]>()
   /** The non-empty partition queues, ordered so that the most recently drained queue comes last. */
   readonly #active = new Set<PartitionQueue<S, T>>()
-  readonly #shipping: Shipping<S, T>
+  readonly #requestGrouper: RequestGrouper<S, T>
   readonly #memory: Memory
   readonly #leaderless = new Set<string>()
   #settlements: Settlement<S, T>[] = []
@@ -55,7 +60,7 @@ export class Accumulator<S extends RecordSink, T> {
 
   constructor(options: AccumulatorOptions<S, T>) {
     this.#options = options
-    this.#shipping = new Shipping(options)
+    this.#requestGrouper = new RequestGrouper(options)
     this.#memory = new Memory(options.maxBufferedBytes)
   }
 
@@ -141,19 +146,19 @@ export class Accumulator<S extends RecordSink, T> {
    * Expires overdue batches, then returns the batches to send now, grouped by Produce request. If
    * there are none, `wakeAtMs` is when to call again.
    */
-  drain(nowMs: number, leaders: LeaderView, isUrgent: boolean): Shipment<S, T>[] {
+  drain(nowMs: number, leaders: LeaderView, isUrgent: boolean): RequestBatches<S, T>[] {
     this.#giveUpOverdue(nowMs, leaders)
     const { lingerMs, lingersWhenIdle, maxInFlight } = this.#options
     const identity = this.#identity
     const rules: SendRules = { lingerMs, lingersWhenIdle, isUrgent, maxInFlight, identity }
-    const shipments: Shipment<S, T>[] = []
+    const shipments: RequestBatches<S, T>[] = []
     const served: PartitionQueue<S, T>[] = []
     this.#wakeAtMs = Number.POSITIVE_INFINITY
     // Reset the flag and recompute it below, because the batches that needed a producer id may have
     // expired.
     this.#wantsIdentity = false
     for (const queue of this.#active) {
-      if (this.#ship(queue, rules, nowMs, leaders, shipments)) served.push(queue)
+      if (this.#addToRequest(queue, rules, nowMs, leaders, shipments)) served.push(queue)
       this.#wakeAtMs = Math.min(this.#wakeAtMs, queue.wakeAtMs(nowMs, lingerMs))
     }
     for (const queue of served) {
@@ -164,15 +169,15 @@ export class Accumulator<S extends RecordSink, T> {
   }
 
   /** Frees a Produce request's in-flight slot once the request has succeeded or failed. */
-  shipmentDone(shipment: Shipment<S, T>, mutedUntilMs = 0): void {
-    this.#shipping.done(shipment, mutedUntilMs)
+  requestDone(shipment: RequestBatches<S, T>, mutedUntilMs = 0): void {
+    this.#requestGrouper.done(shipment, mutedUntilMs)
   }
 
   /** Handles the broker's response for a batch. Returns whether to refresh the topic's metadata. */
-  answered(
+  onBatchResponse(
     queue: PartitionQueue<S, T>,
     batch: Batch<S, T>,
-    answer: BatchAnswer,
+    answer: BatchResponse,
     nowMs: number,
   ): boolean {
     const { error, message, baseOffset, logAppendTimeMs, dropped } = answer
@@ -207,7 +212,7 @@ export class Accumulator<S extends RecordSink, T> {
    * Handles a batch whose request failed without a response. `failure.wasSent` is true if some of
    * the request may have reached the broker.
    */
-  lost(
+  onNoResponse(
     queue: PartitionQueue<S, T>,
     batch: Batch<S, T>,
     failure: Failure & { readonly retriable: boolean; readonly wasSent: boolean },
@@ -220,19 +225,19 @@ export class Accumulator<S extends RecordSink, T> {
   }
 
   /** Sets a newly obtained producer id. */
-  identified(identity: ProducerIdentity): void {
+  setProducerId(identity: ProducerIdentity): void {
     this.#identity = identity
     this.#wantsIdentity = false
     this.#identityFailure = undefined
   }
 
   /** Records a retriable failure to obtain a producer id. */
-  notYetIdentified(failure: Failure): void {
+  onRetriableProducerIdFailure(failure: Failure): void {
     this.#identityFailure = failure
   }
 
   /** Fails the batches that need a producer id, after a permanent failure to obtain one. */
-  notIdentified(failure: Failure): void {
+  onFatalProducerIdFailure(failure: Failure): void {
     this.#wantsIdentity = false
     for (const queue of [...this.#active]) {
       if (!queue.waitsForIdentity) continue
@@ -284,12 +289,12 @@ export class Accumulator<S extends RecordSink, T> {
     return topics
   }
 
-  #ship(
+  #addToRequest(
     queue: PartitionQueue<S, T>,
     rules: SendRules,
     nowMs: number,
     leaders: LeaderView,
-    shipments: Shipment<S, T>[],
+    shipments: RequestBatches<S, T>[],
   ): boolean {
     const leader = leaders.leaderOf(queue.topic, queue.partition)
     const batch = queue.next(nowMs, rules, leader?.leaderEpoch ?? -1)
@@ -303,12 +308,12 @@ export class Accumulator<S extends RecordSink, T> {
       return false
     }
     if (this.#options.admits?.(queue) === false) return false
-    const mutedUntilMs = this.#shipping.mutedUntilMs(leader.leaderId)
+    const mutedUntilMs = this.#requestGrouper.mutedUntilMs(leader.leaderId)
     if (mutedUntilMs > nowMs) {
       this.#wakeAtMs = Math.min(this.#wakeAtMs, mutedUntilMs)
       return false
     }
-    const shipment = this.#shipping.place(batch, leader.leaderId, shipments)
+    const shipment = this.#requestGrouper.place(batch, leader.leaderId, shipments)
     if (shipment === undefined) return false
     queue.start(batch, leader.leaderEpoch)
     shipment.batches.push({ queue, batch })
@@ -354,7 +359,7 @@ export class Accumulator<S extends RecordSink, T> {
   }
 
   /** Fails the records that the broker rejected and resends the others. */
-  #reject(queue: PartitionQueue<S, T>, batch: Batch<S, T>, answer: BatchAnswer): void {
+  #reject(queue: PartitionQueue<S, T>, batch: Batch<S, T>, answer: BatchResponse): void {
     const rejected = new Map<number, string | undefined>()
     for (const { index, message } of answer.recordErrors) rejected.set(index, message)
     const others = othersOf(batch.recordCount, rejected)
@@ -379,7 +384,7 @@ export class Accumulator<S extends RecordSink, T> {
     indexes: readonly (readonly number[])[],
     isComplete: boolean,
   ): void {
-    const parts = indexes.map(some => partOf(batch, some, this.#options.sinks))
+    const parts = indexes.map(some => subBatchOf(batch, some, this.#options.sinks))
     for (const part of parts) this.#memory.count(part)
     queue.replace(batch, parts, isComplete)
     this.#releaseBatch(queue, batch)

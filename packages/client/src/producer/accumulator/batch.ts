@@ -2,7 +2,7 @@
 // This file tracks the batch's delivery state; batch-bytes.ts builds its bytes.
 
 import type { CompressionName } from '@klamm/protocol/batch-header'
-import type { Failure } from './reactions.ts'
+import type { Failure } from './error-actions.ts'
 
 export type Acks = 'all' | 1 | 0
 

@@ -5,7 +5,7 @@
 // Each function takes the batches of one partition that were sent at least once, oldest first.
 
 import type { Batch, RecordSink } from './batch.ts'
-import { type Failure, isAfterAppend } from './reactions.ts'
+import { type Failure, isAfterAppend } from './error-actions.ts'
 
 type AnyBatch = Batch<RecordSink, unknown>
 

@@ -1,8 +1,8 @@
 // The final delivery result of a batch's records, to be reported to the waiting `send()` calls.
 
 import type { Batch, RecordSink } from './batch.ts'
+import type { Failure, FailureCode } from './error-actions.ts'
 import type { PartitionQueue } from './partition-queue.ts'
-import type { Failure, FailureCode } from './reactions.ts'
 
 export type Outcome =
   /**

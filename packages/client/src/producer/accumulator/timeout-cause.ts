@@ -2,9 +2,9 @@
 // the cause.
 
 import type { Batch, RecordSink } from './batch.ts'
+import type { Failure } from './error-actions.ts'
 import type { PartitionQueue } from './partition-queue.ts'
-import type { Failure } from './reactions.ts'
-import type { LeaderView } from './shipping.ts'
+import type { LeaderView } from './request-grouper.ts'
 
 const unanswered: Failure = { code: 'ERR_REQUEST_TIMEOUT', message: 'no response yet' }
 

@@ -32,7 +32,7 @@ import {
   withoutSecrets,
 } from '../spec.ts'
 import { type ClusterState, stateOf } from '../state.ts'
-import { rejectWarnings } from '../stored-configs.ts'
+import { unsupportedConfigWarnings } from '../stored-configs.ts'
 import { BrokerProcesses } from '../upgrade/broker-processes.ts'
 import {
   type Handover,
@@ -122,7 +122,7 @@ export class Provisioner implements AsyncDisposable {
     // Finish an interrupted deletion.
     if (journal.operations.at(-1)?.kind === 'delete') await removeData(directory)
     const provisioner = new Provisioner(context, journal)
-    if (handover !== undefined) await provisioner.#inherit(handover)
+    if (handover !== undefined) await provisioner.#takeOverBrokers(handover)
     return provisioner
   }
 
@@ -157,7 +157,7 @@ export class Provisioner implements AsyncDisposable {
    */
   apply(spec: ProvisionSpec): Promise<Operation | undefined> {
     const checked = checkProvision(spec, this.#journal.facts.spec)
-    for (const warning of rejectWarnings(spec)) this.#log.warn(warning)
+    for (const warning of unsupportedConfigWarnings(spec)) this.#log.warn(warning)
     return this.#enqueue(() => this.#apply(checked, withoutSecrets(spec)))
   }
 
@@ -396,7 +396,7 @@ export class Provisioner implements AsyncDisposable {
     await this.#run(processes, this.#startSpec(spec), () => revision)
   }
 
-  async #inherit({ old, heritage: { socketDirectory, brokers } }: Handover): Promise<void> {
+  async #takeOverBrokers({ old, heritage: { socketDirectory, brokers } }: Handover): Promise<void> {
     const { spec } = this.#journal.facts
     if (spec === undefined || brokers.length === 0) {
       old.end()

@@ -2,7 +2,7 @@
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { type GrowthRule, grownVolume } from './storage-growth.ts'
+import { expandedVolumeSize, type GrowthRule } from './storage-growth.ts'
 
 const rule: GrowthRule = { targetUtilization: 60, step: 10, maximum: 1_000, cooldown: 100 }
 
@@ -16,13 +16,13 @@ test.each([
   ['where it ends', 1_000, 1_000, undefined, undefined],
   ['also when somebody has made it larger by hand', 1_200, 1_200, undefined, undefined],
 ])('%s', (_, volumeBytes, usedBytes, sinceGrownMs, expected) => {
-  expect(grownVolume(rule, { volumeBytes, usedBytes, sinceGrownMs })).toBe(expected)
+  expect(expandedVolumeSize(rule, { volumeBytes, usedBytes, sinceGrownMs })).toBe(expected)
 })
 
 test('whatever the numbers, a volume never shrinks', () => {
   const bytes = fc.integer({ min: 1, max: 2_000 })
   const neverShrinks = fc.property(bytes, bytes, (volumeBytes, usedBytes) => {
-    const grown = grownVolume(rule, { volumeBytes, usedBytes, sinceGrownMs: undefined })
+    const grown = expandedVolumeSize(rule, { volumeBytes, usedBytes, sinceGrownMs: undefined })
     return grown === undefined || grown > volumeBytes
   })
   fc.assert(neverShrinks)

@@ -20,7 +20,7 @@ export interface VolumeState {
 }
 
 /** The new, larger volume size, or undefined for no change. */
-export function grownVolume(rule: GrowthRule, volume: VolumeState): number | undefined {
+export function expandedVolumeSize(rule: GrowthRule, volume: VolumeState): number | undefined {
   const { volumeBytes, usedBytes, sinceGrownMs = Number.POSITIVE_INFINITY } = volume
   if (usedBytes * 100 < volumeBytes * rule.targetUtilization) return undefined
   if (sinceGrownMs < rule.cooldown) return undefined

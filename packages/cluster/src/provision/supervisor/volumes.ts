@@ -5,7 +5,7 @@ import type { Admin } from '@klamm/client'
 import type { Journal } from '../journal.ts'
 import { allBrokers, liveConfigs, volumeConfig } from '../plan/observed-state.ts'
 import { checkStored } from '../spec.ts'
-import { grownVolume } from './storage-growth.ts'
+import { expandedVolumeSize } from './storage-growth.ts'
 
 export class Volumes {
   readonly #admin: Admin
@@ -30,7 +30,7 @@ export class Volumes {
     const { [volumeConfig]: volume } = await liveConfigs(this.#admin)
     // If the brokers have no volume size configured, there is nothing to expand.
     if (volume === undefined) return
-    const bytes = grownVolume(rule, {
+    const bytes = expandedVolumeSize(rule, {
       volumeBytes: Number(volume),
       usedBytes: await this.#usedBytes(),
       sinceGrownMs: grownMs === undefined ? undefined : this.#clock.wallMs() - grownMs,

@@ -35,7 +35,7 @@ export class BrokerProcesses implements ProcessStarter {
   async launch(options: NodeOptions, events: NodeEvents): Promise<NodeHandle> {
     const node = await this.#launcher.launch(options, {
       onFailure: (brokerId, error) => {
-        this.#ended(brokerId)
+        this.#markEnded(brokerId)
         if (this.#successor === undefined) events.onFailure(brokerId, error)
         else this.#successor.send({ kind: 'broke', brokerId, error: error.message })
       },
@@ -101,7 +101,7 @@ export class BrokerProcesses implements ProcessStarter {
       const kept = this.#processes.get(brokerId)
       if (kept === undefined)
         throw new Error(`broker ${brokerId} is unknown to the previous supervisor`)
-      if (wish === 'stop' || wish === 'kill') this.#ended(brokerId)
+      if (wish === 'stop' || wish === 'kill') this.#markEnded(brokerId)
       const value =
         wish === 'launch' ? await this.#launchAgain(kept) : await kept.node[wish](argument as never)
       successor.send({ kind: 'answer', id, value })
@@ -114,7 +114,7 @@ export class BrokerProcesses implements ProcessStarter {
     }
   }
 
-  #ended(brokerId: number): void {
+  #markEnded(brokerId: number): void {
     const kept = this.#processes.get(brokerId)
     if (kept !== undefined) kept.hasEnded = true
   }

@@ -45,7 +45,7 @@ const codes: readonly FindingCode[] = [
 
 export function diagnose(observed: Observations): Explanation {
   const { kind, name, windowMs } = observed
-  const unchecked = [...observed.unchecked, ...uncommitted(observed)]
+  const unchecked = [...observed.unchecked, ...unknownLagChecks(observed)]
   const membership = rebalanceLoop(observed) ?? noMembers(observed) ?? longRebalance(observed)
   const found = [
     offlinePartitions(observed),
@@ -134,7 +134,7 @@ function unfinishedRebalance(observed: Observations): Finding | undefined {
  * Reports that the lag could not be checked in the non-empty partitions for which the consumer
  * group has no committed offset.
  */
-function uncommitted({ group, partitions }: Observations): UncheckedFact[] {
+function unknownLagChecks({ group, partitions }: Observations): UncheckedFact[] {
   if (group === undefined || group.type === 'share') return []
   const found = partitions.filter(({ samples }) => {
     const { progress, logStart, high } = last(samples)

@@ -19,7 +19,10 @@ export function sum<T>(items: readonly T[], of: (item: T) => number): number {
 }
 
 /** Counts the pairs of adjacent items for which `differ` returns true. */
-export function changes<T>(items: readonly T[], differ: (before: T, after: T) => boolean): number {
+export function countChanges<T>(
+  items: readonly T[],
+  differ: (before: T, after: T) => boolean,
+): number {
   return items.filter((item, i) => i > 0 && differ(items[i - 1] as T, item)).length
 }
 
@@ -113,6 +116,6 @@ export function hotPartition<P extends Sampled>(ofTopic: readonly P[]): P | unde
   if (produced(top) * others.length < hotFactor * sum(others, produced)) return undefined
   // Require the partition to grow in several samples. A single large batch also goes to just one
   // partition, but should not mark that partition as hot.
-  const growths = changes(top.samples, (before, after) => after.high > before.high)
+  const growths = countChanges(top.samples, (before, after) => after.high > before.high)
   return growths >= Math.max(3, (top.samples.length - 1) / 2) ? top : undefined
 }

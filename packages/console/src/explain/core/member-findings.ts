@@ -1,7 +1,7 @@
 // Findings about group membership: the group has no members, or does not finish rebalancing.
 
 import type { Finding } from '../../api/explain.ts'
-import { changes, consumed, isStuck, lagOf, last, produced, sum } from './measures.ts'
+import { consumed, countChanges, isStuck, lagOf, last, produced, sum } from './measures.ts'
 import type { GroupSample, Member, Observations, ObservedPartition } from './observations.ts'
 import { stuckText } from './progress-findings.ts'
 import {
@@ -76,9 +76,9 @@ export function rebalanceLoop(observed: Observations): Finding | undefined {
   // Skip share groups, because their members keep working while others join and leave.
   if (group === undefined || group.type === 'share') return undefined
   const { samples } = group
-  const departures = changes(samples, (before, after) => departed(before, after).length > 0)
-  const rebalances = changes(samples, startsRebalance)
-  const arrivals = changes(samples, (before, after) => departed(after, before).length > 0)
+  const departures = countChanges(samples, (before, after) => departed(before, after).length > 0)
+  const rebalances = countChanges(samples, startsRebalance)
+  const arrivals = countChanges(samples, (before, after) => departed(after, before).length > 0)
   // If members only join or only leave, the application is being scaled up or down, which is not a
   // rebalance loop.
   const isChurning = Math.min(departures, arrivals) >= 2 || departures + arrivals === 0

@@ -111,10 +111,10 @@ export function openTransaction(observed: Observations): Finding | undefined {
       'An open transaction blocks the last stable offset, which hides ' +
       `${counted(hidden, nounsOf(observed).record)} from ${readers}.`,
     evidence: [
-      ...sentences(oldestFirst, each => heldText(each, ageOf(each))),
+      ...sentences(oldestFirst, each => blockedPartitionText(each, ageOf(each))),
       ...(isAssumed ? [assumption] : []),
     ],
-    nextStep: endTransaction(oldest),
+    nextStep: endTransactionAdvice(oldest),
   }
 }
 
@@ -133,7 +133,7 @@ export function waitsForTransaction(partition: ObservedPartition): boolean {
   return nextRecord === null || (nextRecord === undefined && position === lastStable - 1)
 }
 
-function heldText(partition: ObservedPartition, ageMs: number): string {
+function blockedPartitionText(partition: ObservedPartition, ageMs: number): string {
   const { lastStable, high } = last(partition.samples)
   const offsets = `In ${partitionText(partition)} the last stable offset stayed at ${lastStable}, and the high watermark is ${high}.`
   const { transaction } = partition
@@ -149,7 +149,7 @@ function heldText(partition: ObservedPartition, ageMs: number): string {
   return `${offsets} The transaction of ${coordinated.transactionalId} has been open for ${durationText(ageMs)}; its timeout is ${durationText(coordinated.timeoutMs)}.`
 }
 
-function endTransaction({ topic, transaction }: ObservedPartition): string {
+function endTransactionAdvice({ topic, transaction }: ObservedPartition): string {
   const id = transaction?.coordinated?.transactionalId
   if (id === undefined) {
     return `Find the transaction with \`klamm txn ls --state Ongoing\` or \`klamm txn ls --hanging -t ${topic}\`, and end it with \`klamm txn abort\`.`

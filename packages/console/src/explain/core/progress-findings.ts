@@ -3,8 +3,8 @@
 
 import type { Finding } from '../../api/explain.ts'
 import {
-  changes,
   consumed,
+  countChanges,
   first,
   groupedBy,
   isBehind,
@@ -53,7 +53,7 @@ export function failingRecord(observed: Observations): Finding | undefined {
     ],
     nextStep:
       `Look for the error in the log of ${memberText(first(stuck.members))}. If there is none, ` +
-      `check whether a handler hangs or the partition is paused. ${showRecord(stuck)}`,
+      `check whether a handler hangs or the partition is paused. ${showRecordAdvice(stuck)}`,
   }
 }
 
@@ -77,7 +77,7 @@ export function stalledMember(observed: Observations): Finding | undefined {
       ...sentences(found, each => stuckText(each, observed)),
       ...quotaNotes(observed, found),
     ],
-    nextStep: `${interval}Look in the log of ${memberText(first(stuck.members))} for a record that keeps failing, a handler that hangs, a crash, or commits that fail. ${showRecord(stuck)}`,
+    nextStep: `${interval}Look in the log of ${memberText(first(stuck.members))} for a record that keeps failing, a handler that hangs, a crash, or commits that fail. ${showRecordAdvice(stuck)}`,
   }
 }
 
@@ -113,7 +113,7 @@ export function lagTrend(observed: Observations): Finding | undefined {
     severity: 'problem',
     summary: `${subject} is slower than its producers: it is ${lag} behind, and its lag is growing.`,
     evidence,
-    nextStep: addCapacity(observed),
+    nextStep: addCapacityAdvice(observed),
   }
 }
 
@@ -134,7 +134,7 @@ function lowestLagPerHalf(partition: ObservedPartition): [number, number] {
   return [Math.min(...lags.slice(0, half)), Math.min(...lags.slice(-half))]
 }
 
-function addCapacity({ kind, group, queue, partitions }: Observations): string {
+function addCapacityAdvice({ kind, group, queue, partitions }: Observations): string {
   if (kind === 'queue') {
     const keys = queue?.isOrdered
       ? ' The queue is ordered, so jobs with the same key still run one at a time.'
@@ -165,7 +165,7 @@ function byMember({ partitions }: Observations): ObservedPartition[][] {
 function keepsUp(own: readonly ObservedPartition[]): boolean {
   const moving = own.filter(each => consumed(each) > 0)
   const commits = (partition: ObservedPartition): number =>
-    changes(progressOf(partition), (before, after) => after.position > before.position)
+    countChanges(progressOf(partition), (before, after) => after.position > before.position)
   return moving.some(each => commits(each) >= 2) && !moving.some(isBehind)
 }
 
@@ -178,7 +178,7 @@ function offsetOf({ nextRecord, samples }: ObservedPartition): number | undefine
   return nextRecord?.offset ?? last(samples).progress?.position
 }
 
-function showRecord(stuck: ObservedPartition): string {
+function showRecordAdvice(stuck: ObservedPartition): string {
   const place = `${stuck.topic} --partition ${stuck.partition} --offset ${offsetOf(stuck)}`
   return `\`klamm consume ${place} --count 1\` prints the record.`
 }

@@ -41,7 +41,7 @@ export function underMinIsr(observed: Observations): Finding | undefined {
       found,
       each => `${isrText(each)}, and \`min.insync.replicas\` is ${each.minIsr}.`,
     ),
-    nextStep: restoreReplicas(found),
+    nextStep: restoreReplicasAdvice(found),
   }
 }
 
@@ -55,7 +55,7 @@ export function underReplicated(observed: Observations): Finding | undefined {
     severity: 'warning',
     summary: `Not all replicas are in sync for ${partitionsOf(found, observed)}.`,
     evidence: sentences(found, each => `${isrText(each)}.`),
-    nextStep: `${restoreReplicas(found)} A replica that a reassignment is adding is also out of sync until it has caught up.`,
+    nextStep: `${restoreReplicasAdvice(found)} A replica that a reassignment is adding is also out of sync until it has caught up.`,
   }
 }
 
@@ -104,7 +104,7 @@ function outOfSync({ isr, replicas }: ReplicaState): number[] {
   return replicas.filter(id => !isr.includes(id))
 }
 
-function restoreReplicas(states: readonly ReplicaState[]): string {
+function restoreReplicasAdvice(states: readonly ReplicaState[]): string {
   return (
     `Check ${brokersText(states.flatMap(outOfSync))} with \`klamm cluster health\`: ` +
     'start any stopped broker, and let it catch up.'

@@ -45,7 +45,7 @@ const maxHeaders = 500_000
 export class PartitionScan {
   readonly partition: number
   /** The number of offsets that could not be read. */
-  leftOut = 0
+  skippedOffsets = 0
   readonly #options: ScanOptions
   #start: number
   #end: number
@@ -59,7 +59,7 @@ export class PartitionScan {
    * The offset at which the scan continues once `#matches` is empty. Undefined if the current batch
    * may contain more matches than `#matches` holds.
    */
-  #afterMatches: number | undefined
+  #offsetAfterMatches: number | undefined
   /** The first offset of the range that is being fetched when reading backwards. */
   #windowStart = 0
 
@@ -135,7 +135,7 @@ export class PartitionScan {
   /** Skips the rest of the partition, with a warning. */
   skipRest(reason: string): void {
     this.#options.warn(`partition ${this.partition} was skipped: ${reason}`)
-    this.leftOut = this.#end - this.#start
+    this.skippedOffsets = this.#end - this.#start
     this.#start = this.#end
   }
 
@@ -148,7 +148,7 @@ export class PartitionScan {
     const boundary = isBackwards
       ? Math.min(before, batch.header?.baseOffset ?? before)
       : batch.nextOffset
-    this.#afterMatches = found.length >= limit ? undefined : boundary
+    this.#offsetAfterMatches = found.length >= limit ? undefined : boundary
     this.#matches = isBackwards ? found.slice(-limit) : found.reverse()
     if (found.length === 0) this.#moveTo(boundary)
   }
@@ -157,7 +157,7 @@ export class PartitionScan {
     const record = this.#matches.pop()
     if (record === undefined) return undefined
     const after = this.#options.isBackwards ? record.offset : record.offset + 1
-    this.#moveTo(this.#matches.length === 0 ? (this.#afterMatches ?? after) : after)
+    this.#moveTo(this.#matches.length === 0 ? (this.#offsetAfterMatches ?? after) : after)
     return record
   }
 

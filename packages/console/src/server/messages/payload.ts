@@ -73,7 +73,7 @@ function decode(bytes: Buffer, format: Format | 'auto') {
   const canParse = bytes.length <= maxParsedBytes
   if (text !== undefined) {
     const isCandidate = format === 'json' || (isAuto && /^\s*[[{]/.test(text))
-    const data = isCandidate && canParse ? attempt(() => JSON.parse(text)) : undefined
+    const data = isCandidate && canParse ? tryParse(() => JSON.parse(text)) : undefined
     if (data !== undefined) return { format: 'json', text, data } as const
     if (!isAuto || !binary.test(text)) return { format: 'text', text } as const
   }
@@ -82,7 +82,7 @@ function decode(bytes: Buffer, format: Format | 'auto') {
   const first = bytes[0] ?? 0
   const isContainer = (first >= 0x80 && first <= 0x9f) || (first >= 0xdc && first <= 0xdf)
   if (canParse && (format === 'msgpack' || (isAuto && isContainer))) {
-    const json = attempt(() => msgpackAsJson(bytes))
+    const json = tryParse(() => msgpackAsJson(bytes))
     if (json !== undefined)
       return { format: 'msgpack', text: json, data: JSON.parse(json) } as const
   }
@@ -90,7 +90,7 @@ function decode(bytes: Buffer, format: Format | 'auto') {
 }
 
 /** Undefined if the parser rejects its input. */
-function attempt<T>(parse: () => T): T | undefined {
+function tryParse<T>(parse: () => T): T | undefined {
   try {
     return parse()
   } catch {

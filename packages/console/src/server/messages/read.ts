@@ -26,7 +26,7 @@ export interface PageQuery extends RangeQuery, View {
  */
 interface Cursor {
   /** Identifies the search: topic name, topic id and the `from` parameter. */
-  readonly subject: string
+  readonly searchId: string
   readonly remainders: readonly Remainder[]
   readonly warnings: readonly string[]
   readonly untilMs: number
@@ -49,7 +49,7 @@ export async function readPage(
 ): Promise<Messages> {
   const { from, limit } = query
   const topic = await topicOf(context, name)
-  const subject = `${name} ${topic.topicId} ${from}`
+  const searchId = `${name} ${topic.topicId} ${from}`
   const cursors = context.state(newCursors)
   let start: Pick<Cursor, 'remainders' | 'warnings'>
   if (query.cursor === undefined) {
@@ -59,7 +59,7 @@ export async function readPage(
     start = { remainders: remaindersOf(ranges, limit), warnings }
   } else {
     const cursor = cursors.get(query.cursor)
-    if (cursor?.subject !== subject || cursor.untilMs < context.clock.monotonicMs()) {
+    if (cursor?.searchId !== searchId || cursor.untilMs < context.clock.monotonicMs()) {
       throw new ApiError('NOT_FOUND', 'the cursor has expired: start the search again')
     }
     start = cursor
@@ -74,7 +74,7 @@ export async function readPage(
   const cursor = remainders.length === 0 ? null : randomBytes(12).toString('base64url')
   if (cursor !== null) {
     const untilMs = context.clock.monotonicMs() + cursorMs
-    const [oldest = ''] = cursors.set(cursor, { subject, remainders, warnings, untilMs }).keys()
+    const [oldest = ''] = cursors.set(cursor, { searchId, remainders, warnings, untilMs }).keys()
     if (cursors.size > maxCursors) cursors.delete(oldest)
   }
   const items = records.map(({ partition, record }) => messageOf(partition, record, query))

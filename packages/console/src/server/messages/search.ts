@@ -25,7 +25,7 @@ export interface Found {
   readonly stoppedBy: Messages['stoppedBy']
   readonly remainders: readonly Remainder[]
   /** The number of offsets that could not be read. */
-  readonly leftOut: number
+  readonly skippedOffsets: number
   readonly scanned: Scanned
   readonly warnings: readonly string[]
 }
@@ -76,7 +76,7 @@ export async function search(options: Search): Promise<Found> {
       await refill(empty, options)
       if (scanned.bytes === before && empty.some(scan => !scan.isDone)) await clock.sleep(100)
     } else {
-      const scan = firstOf(scans, isBackwards)
+      const scan = nextScanByTimestamp(scans, isBackwards)
       const record = scan?.take()
       if (scan === undefined || record === undefined) break
       records.push({ partition: scan.partition, record })
@@ -85,12 +85,15 @@ export async function search(options: Search): Promise<Found> {
   const remainders = scans.filter(scan => !scan.isDone).map(scan => scan.remainder)
   const stoppedBy =
     remainders.length === 0 ? 'end' : records.length === limit ? 'limit' : (spent ?? 'time')
-  const leftOut = scans.reduce((sum, scan) => sum + scan.leftOut, 0)
-  return { records, stoppedBy, remainders, leftOut, scanned, warnings }
+  const skippedOffsets = scans.reduce((sum, scan) => sum + scan.skippedOffsets, 0)
+  return { records, stoppedBy, remainders, skippedOffsets, scanned, warnings }
 }
 
 /** The scan whose next match is the oldest, or the newest when reading backwards. */
-function firstOf(scans: readonly PartitionScan[], isBackwards: boolean): PartitionScan | undefined {
+function nextScanByTimestamp(
+  scans: readonly PartitionScan[],
+  isBackwards: boolean,
+): PartitionScan | undefined {
   let first: PartitionScan | undefined
   let least = Number.POSITIVE_INFINITY
   for (const scan of scans) {

@@ -62,7 +62,7 @@ export async function* tailEvents(tail: Tail): AsyncGenerator<TailEvent, void> {
     items = found.records.map(each => messageOf(each.partition, each.record, view)).reverse()
     scanned.records += found.scanned.records
     scanned.bytes += found.scanned.bytes
-    skipped += found.leftOut
+    skipped += found.skippedOffsets
     for (const { start, end } of found.remainders) skipped += end - start
     // Wait longer after a slow poll, for example of a topic with many partitions, so that no more
     // than half of the time is spent polling.

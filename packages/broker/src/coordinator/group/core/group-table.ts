@@ -26,7 +26,7 @@ import type { ShareGroupRecord } from './share/types.ts'
 import { consumerProtocolType } from './subscription.ts'
 
 /** A group that is rebuilt entirely from its log records, with no other state in memory. */
-interface Replayed<Entry> {
+interface ReplayableGroup<Entry> {
   readonly groupId: string
   readonly bytes: number
   readonly isDeleted: boolean
@@ -228,7 +228,7 @@ export class GroupTable {
     this.#retainedBytes += sign * retainedGroupBytes(group.groupId, group.protocolType)
   }
 
-  #replayOn<Entry, Group extends Replayed<Entry>>(
+  #replayOn<Entry, Group extends ReplayableGroup<Entry>>(
     groups: Map<string, Group>,
     group: Group,
     record: Entry,

@@ -107,9 +107,13 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
       case 'initialize':
         return this.#initialize(request, availableBytes)
       case 'load':
-        return this.#forEach(request, availableBytes, asked => this.#load(request.groupId, asked))
+        return this.#decideEachPartition(request, availableBytes, asked =>
+          this.#load(request.groupId, asked),
+        )
       case 'write':
-        return this.#forEach(request, availableBytes, asked => this.#write(request.groupId, asked))
+        return this.#decideEachPartition(request, availableBytes, asked =>
+          this.#write(request.groupId, asked),
+        )
       case 'reset':
         return this.#isUsedSince(request) ? 'FENCED_STATE_EPOCH' : this.#reset(request)
       case 'delete':
@@ -151,7 +155,7 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
    * Decides the result for each partition separately. `next` returns the partition's new state, or
    * only an error name if nothing is to be stored.
    */
-  #forEach(
+  #decideEachPartition(
     { groupId, action, partitions }: StateRequest,
     availableBytes: number,
     next: (asked: PartitionState) => StoredState | ErrorName,

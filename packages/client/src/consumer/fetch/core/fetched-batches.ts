@@ -46,7 +46,7 @@ export function fetchedRecords(
   fetchOffset: number,
   aborted: readonly AbortedTransaction[] | null,
 ): FetchedRecords {
-  const bytes = ownBytes(chunks)
+  const bytes = contiguousBytes(chunks)
   const filter = new TransactionFilter(aborted)
   const batches: FetchedBatch[] = []
   let leaderEpoch = -1
@@ -87,7 +87,7 @@ const maxRetainedRatio = 4
  * Returns the bytes in one contiguous array, whose underlying buffer is at most `maxRetainedRatio`
  * times as large as the bytes.
  */
-function ownBytes(chunks: readonly Uint8Array[]): Uint8Array {
+function contiguousBytes(chunks: readonly Uint8Array[]): Uint8Array {
   const only = chunks[0]
   if (only === undefined || chunks.length > 1) return concatBytes(chunks)
   const isMostOfIt = only.byteLength * maxRetainedRatio >= only.buffer.byteLength

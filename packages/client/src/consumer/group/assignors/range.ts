@@ -24,7 +24,7 @@ function assign(input: AssignorInput): GroupAssignment {
   const isSameRack = rackMatcher(input)
   const lists = new Map(members.map(({ memberId }): [string, TopicPartition[]] => [memberId, []]))
   for (const { topics, subscribers, count } of groupCopartitioned(input, members)) {
-    const owners = split(topics, subscribers, count, isSameRack)
+    const owners = ownersByPartition(topics, subscribers, count, isSameRack)
     for (const topic of topics) {
       for (const [partition, owner] of owners.entries()) {
         lists.get(owner.memberId)?.push({ topic, partition })
@@ -60,7 +60,7 @@ function groupCopartitioned(
  * Returns the member that owns each partition number. The topics are co-partitioned, so a given
  * partition number has the same owner in all of them.
  */
-function split(
+function ownersByPartition(
   topics: readonly string[],
   subscribers: readonly GroupMember[],
   count: number,

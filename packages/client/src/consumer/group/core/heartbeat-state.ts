@@ -68,7 +68,7 @@ export class HeartbeatState {
 
   /**
    * Returns true if the session may have expired, and records that message delivery is now
-   * suspended. After that, returns false until `takeSuspension` is called.
+   * suspended. After that, returns false until `clearSuspension` is called.
    */
   takeExpiry(nowMs: number): boolean {
     if (this.#isSuspended || nowMs < this.#expiresAtMs) return false
@@ -77,7 +77,7 @@ export class HeartbeatState {
   }
 
   /** Records that message delivery is no longer suspended, and returns whether it was suspended. */
-  takeSuspension(): boolean {
+  clearSuspension(): boolean {
     const wasSuspended = this.#isSuspended
     this.#isSuspended = false
     return wasSuspended

@@ -6,10 +6,10 @@ import type { ScriptCommand } from '@klamm/base/testing'
 import type { ErrorName } from '@klamm/protocol/errors'
 import { Accumulator } from '../accumulator.ts'
 import type { Acks, Batch } from '../batch.ts'
+import type { FailureCode } from '../error-actions.ts'
 import type { PartitionQueue } from '../partition-queue.ts'
-import type { FailureCode } from '../reactions.ts'
+import type { LeaderView, RequestBatches } from '../request-grouper.ts'
 import type { Settlement } from '../settlement.ts'
-import type { LeaderView, Shipment } from '../shipping.ts'
 
 /** Records as sizes. */
 export class FakeSink {
@@ -39,7 +39,7 @@ type FakeQueue = PartitionQueue<FakeSink, string>
 
 interface OnItsWay {
   readonly name: string
-  readonly shipment: Shipment<FakeSink, string>
+  readonly shipment: RequestBatches<FakeSink, string>
   readonly queue: FakeQueue
   readonly batch: FakeBatch
 }
@@ -80,10 +80,10 @@ function run(command: ScriptCommand, state: State): string[] {
     case 'producer':
       return producer(command, state)
     case 'identity':
-      state.accumulator.identified({ producerId: command.number('id'), producerEpoch: 0 })
+      state.accumulator.setProducerId({ producerId: command.number('id'), producerEpoch: 0 })
       return []
     case 'no-identity':
-      state.accumulator.notIdentified({ code: error(command), message: undefined })
+      state.accumulator.onFatalProducerIdFailure({ code: error(command), message: undefined })
       return []
     case 'leader':
       state.leaders.set(`t-${command.number('p', 0)}`, {
@@ -129,7 +129,7 @@ function producer(command: ScriptCommand, state: State): string[] {
     maxInFlight: command.number('in-flight', 5),
   })
   if (command.has('id')) {
-    state.accumulator.identified({ producerId: command.number('id'), producerEpoch: 0 })
+    state.accumulator.setProducerId({ producerId: command.number('id'), producerEpoch: 0 })
   }
   return []
 }
@@ -213,7 +213,7 @@ function drain(command: ScriptCommand, state: State): string[] {
 
 function answer(command: ScriptCommand, state: State): string[] {
   const { queue, batch } = landed(command, state)
-  const isRefresh = state.accumulator.answered(
+  const isRefresh = state.accumulator.onBatchResponse(
     queue,
     batch,
     {
@@ -233,7 +233,12 @@ function lost(command: ScriptCommand, state: State): string[] {
   const code = command.string('error', 'ERR_CONNECTION') as FailureCode
   const retriable = !command.boolean('final')
   const wasSent = !command.boolean('unsent')
-  state.accumulator.lost(queue, batch, { code, message: undefined, retriable, wasSent }, state.atMs)
+  state.accumulator.onNoResponse(
+    queue,
+    batch,
+    { code, message: undefined, retriable, wasSent },
+    state.atMs,
+  )
   return []
 }
 
@@ -244,7 +249,7 @@ function landed(command: ScriptCommand, state: State): OnItsWay {
   if (sent === undefined) throw new Error(`${name} is not on its way`)
   if (!state.inFlight.some(({ shipment }) => shipment === sent.shipment)) {
     const mutedMs = command.number('throttle', 0)
-    state.accumulator.shipmentDone(sent.shipment, mutedMs === 0 ? 0 : state.atMs + mutedMs)
+    state.accumulator.requestDone(sent.shipment, mutedMs === 0 ? 0 : state.atMs + mutedMs)
   }
   return sent
 }

@@ -39,7 +39,7 @@ export function validateJoin(request: JoinRequest, config: GroupConfig): ErrorNa
 
 export function join(group: ClassicGroup, operation: JoinOperation, effects: Effects): void {
   const { request, replyTo } = operation
-  const growthBytes = growthOf(group, operation)
+  const growthBytes = joinGrowthBytes(group, operation)
   if (growthBytes > operation.availableBytes) {
     // The coordinator has too little memory left for this join, so respond with a retriable error.
     // A member that needs no additional memory can always rejoin.
@@ -61,7 +61,7 @@ export function join(group: ClassicGroup, operation: JoinOperation, effects: Eff
 }
 
 /** The additional bytes that the group would use after this join; never negative. */
-function growthOf(group: ClassicGroup, { request, newMemberId }: JoinOperation): number {
+function joinGrowthBytes(group: ClassicGroup, { request, newMemberId }: JoinOperation): number {
   const known = group.member(
     request.memberId || (group.staticMemberId(request.groupInstanceId ?? '') ?? ''),
   )

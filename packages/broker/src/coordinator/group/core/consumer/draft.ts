@@ -8,7 +8,7 @@ import type { ConsumerGroup } from './group.ts'
 import type { ConsumerGroupRecord } from './records.ts'
 
 /** A consumer group record without its group id. */
-type Written<R = ConsumerGroupRecord> = R extends unknown ? Omit<R, 'groupId'> : never
+type RecordWithoutGroupId<R = ConsumerGroupRecord> = R extends unknown ? Omit<R, 'groupId'> : never
 
 export class Draft implements Disposable {
   /** The group's state, including the records that the current operation has written so far. */
@@ -21,7 +21,7 @@ export class Draft implements Disposable {
     this.effects = effects
   }
 
-  write(written: Written): void {
+  write(written: RecordWithoutGroupId): void {
     const record = { ...written, groupId: this.group.groupId }
     this.#undo.push(this.group.replay(record))
     this.effects.append(record)

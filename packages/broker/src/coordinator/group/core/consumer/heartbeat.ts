@@ -68,7 +68,7 @@ function joinOrRenew(
   const isResolving =
     pattern !== undefined && refreshPattern(draft, { groupId, pattern, mayDescribe })
   updateTarget(draft, memberId)
-  const isInformed = advance(draft, request, isResubscribed)
+  const isInformed = reconcileMember(draft, request, isResubscribed)
   extendSession(group, memberId, effects)
   const { epoch, state, assigned } = group.assignmentOf(memberId)
   const isWaiting =
@@ -88,7 +88,7 @@ function joinOrRenew(
  * Moves the member toward its target assignment. Returns whether the member already knows its epoch
  * and its assignment.
  */
-function advance(
+function reconcileMember(
   draft: Draft,
   request: ConsumerHeartbeatRequest,
   isResubscribed: boolean,

@@ -434,6 +434,6 @@ export class ClassicMembership {
   }
 
   #resumeIfSuspended(): void {
-    if (this.#heartbeats.takeSuspension()) this.#effects.push({ kind: 'resume' })
+    if (this.#heartbeats.clearSuspension()) this.#effects.push({ kind: 'resume' })
   }
 }

@@ -381,7 +381,7 @@ export class ConsumerMembership {
   }
 
   #resumeIfSuspended(): void {
-    if (this.#heartbeats.takeSuspension()) this.#effects.push({ kind: 'resume' })
+    if (this.#heartbeats.clearSuspension()) this.#effects.push({ kind: 'resume' })
   }
 
   /**

@@ -40,15 +40,15 @@ interface MemberPartitions {
 }
 
 /** A member and its position in the order in which members receive partitions. */
-interface Ranked {
+interface RankedMember {
   readonly member: Subscriber
   readonly cohort: Cohort
   readonly position: number
 }
 
 /** Maps each topic id to the subscribers that previously owned partitions of that topic. */
-function previousOwners(cohorts: readonly Cohort[]): Map<string, Ranked[]> {
-  const owners = new Map<string, Ranked[]>()
+function previousOwners(cohorts: readonly Cohort[]): Map<string, RankedMember[]> {
+  const owners = new Map<string, RankedMember[]>()
   for (const cohort of cohorts) {
     for (const [position, member] of cohort.members.entries()) {
       for (const topicId of member.previous.keys()) {
@@ -70,9 +70,12 @@ type CoAssignedTopics = readonly [SubscribedTopic, ...SubscribedTopic[]]
  * N is the partition count. This limit avoids visiting all subscribers for every set of co-assigned
  * topics, which would take time proportional to members times topics.
  */
-function candidates(family: CoAssignedTopics, owners: ReadonlyMap<string, readonly Ranked[]>) {
+function candidates(
+  family: CoAssignedTopics,
+  owners: ReadonlyMap<string, readonly RankedMember[]>,
+) {
   const [{ partitionCount, cohorts }] = family
-  const found = new Map<Subscriber, Ranked & { readonly held: Iterable<number> }>()
+  const found = new Map<Subscriber, RankedMember & { readonly held: Iterable<number> }>()
   for (const { id } of family) {
     for (const owner of owners.get(id) ?? []) {
       const held = owner.member.previous.get(id) ?? []
@@ -94,7 +97,7 @@ function candidates(family: CoAssignedTopics, owners: ReadonlyMap<string, readon
 /** Splits the partition numbers among the subscribers, for one set of co-assigned topics. */
 function split(
   family: CoAssignedTopics,
-  owners: ReadonlyMap<string, readonly Ranked[]>,
+  owners: ReadonlyMap<string, readonly RankedMember[]>,
 ): MemberPartitions[] {
   const [{ partitionCount }] = family
   const memberCount = subscriberCount(family[0])

@@ -25,7 +25,7 @@ const maxCandidates = 16
 const maxComparisons = 10_000_000
 
 /** The number of comparisons left for balancing. Identical subscriptions need no comparisons. */
-interface Budget {
+interface ComparisonBudget {
   left: number
 }
 
@@ -34,7 +34,7 @@ export function assignUniformly(
   comparisons = maxComparisons,
 ): Map<string, PartitionSet> {
   const { cohorts, topics } = groupBySubscription(subscribers)
-  const pools = cohorts.map(cohort => new Pool(cohort))
+  const pools = cohorts.map(cohort => new CohortMembers(cohort))
   const holders = pools.flatMap(pool => pool.holders)
   const taken = keepPrevious(holders, topics)
   // Assign topics with few subscribers first, before other topics fill up those subscribers.
@@ -54,13 +54,13 @@ export function assignUniformly(
 }
 
 /** A member and the partitions assigned to it so far. */
-class Holder {
+class MemberLoad {
   readonly subscriber: Subscriber
   readonly partitions = new Map<string, number[]>()
-  readonly pool: Pool
+  readonly pool: CohortMembers
   load = 0
 
-  constructor(subscriber: Subscriber, pool: Pool) {
+  constructor(subscriber: Subscriber, pool: CohortMembers) {
     this.subscriber = subscriber
     this.pool = pool
   }
@@ -89,19 +89,19 @@ class Holder {
 }
 
 /** The members of a cohort (members with the same subscription), ordered by load. */
-class Pool {
+class CohortMembers {
   readonly topicIds: ReadonlySet<string>
-  readonly holders: readonly Holder[]
+  readonly holders: readonly MemberLoad[]
   /** Members by load. May contain outdated entries, which `leastLoaded` discards. */
-  readonly #byLoad = new Heap<{ readonly holder: Holder; readonly load: number }>()
+  readonly #byLoad = new Heap<{ readonly holder: MemberLoad; readonly load: number }>()
 
   constructor({ topicIds, members }: Cohort) {
     this.topicIds = topicIds
-    this.holders = members.map(member => new Holder(member, this))
+    this.holders = members.map(member => new MemberLoad(member, this))
     for (const holder of this.holders) this.loadChanged(holder)
   }
 
-  get leastLoaded(): Holder {
+  get leastLoaded(): MemberLoad {
     for (;;) {
       const { holder, load } = present(
         this.#byLoad.peek(),
@@ -112,13 +112,13 @@ class Pool {
     }
   }
 
-  loadChanged(holder: Holder): void {
+  loadChanged(holder: MemberLoad): void {
     this.#byLoad.push(holder.load, { holder, load: holder.load })
   }
 }
 
 /** Returns the partitions that remain with their previous owner, before balancing. */
-function keepPrevious(holders: readonly Holder[], topics: readonly Topic[]): PartitionSet {
+function keepPrevious(holders: readonly MemberLoad[], topics: readonly Topic[]): PartitionSet {
   const byId = new Map(topics.map(topic => [topic.id, topic]))
   const taken = new Map<string, Set<number>>()
   for (const holder of holders) {
@@ -143,11 +143,11 @@ function keepPrevious(holders: readonly Holder[], topics: readonly Topic[]): Par
 function assignUnassigned(
   topic: SubscribedTopic,
   taken: PartitionSet,
-  pools: readonly Pool[],
+  pools: readonly CohortMembers[],
 ): void {
   if (taken.get(topic.id)?.size === topic.partitionCount) return
-  const eligible = new Heap<Holder>()
-  const offer = ({ leastLoaded }: Pool) => eligible.push(leastLoaded.load, leastLoaded)
+  const eligible = new Heap<MemberLoad>()
+  const offer = ({ leastLoaded }: CohortMembers) => eligible.push(leastLoaded.load, leastLoaded)
   for (const { index } of topic.cohorts)
     offer(present(pools[index], 'the assignor has no member list for one of the subscriptions'))
   for (let partition = 0; partition < topic.partitionCount; partition++) {
@@ -161,13 +161,17 @@ function assignUnassigned(
 /**
  * Moves partitions away from members, the most loaded member first. Returns the number of moves.
  */
-function balance(holders: readonly Holder[], pools: readonly Pool[], budget: Budget): number {
-  const donors = new Heap<Holder>()
+function balance(
+  holders: readonly MemberLoad[],
+  pools: readonly CohortMembers[],
+  budget: ComparisonBudget,
+): number {
+  const donors = new Heap<MemberLoad>()
   for (const holder of holders) donors.push(-holder.load, holder)
   let moves = 0
   for (let donor = donors.pop(); donor !== undefined && budget.left > 0; donor = donors.pop()) {
     budget.left -= pools.length - 1
-    let best: { readonly recipient: Holder; readonly topicId: string } | undefined
+    let best: { readonly recipient: MemberLoad; readonly topicId: string } | undefined
     for (const { leastLoaded: recipient } of pools) {
       if (recipient.load >= (best?.recipient.load ?? donor.load - 1)) continue
       if (budget.left <= 0) break
@@ -187,7 +191,11 @@ function balance(holders: readonly Holder[], pools: readonly Pool[], budget: Bud
  * between the two members: topics differ in traffic, so equal partition counts alone would not
  * balance the load.
  */
-function topicToMove(donor: Holder, recipient: Holder, budget: Budget): string | undefined {
+function topicToMove(
+  donor: MemberLoad,
+  recipient: MemberLoad,
+  budget: ComparisonBudget,
+): string | undefined {
   let best: string | undefined
   let bestSurplus = Number.NEGATIVE_INFINITY
   let candidates = 0

@@ -19,7 +19,7 @@ export interface Failure {
 }
 
 /** The broker's response for one batch. */
-export interface BatchAnswer {
+export interface BatchResponse {
   readonly error: ErrorName
   readonly baseOffset: number
   readonly logAppendTimeMs: number

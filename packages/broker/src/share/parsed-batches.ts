@@ -16,9 +16,9 @@ import {
   readBatchHeader,
 } from '@klamm/protocol'
 import type { Span } from './core/record-ranges.ts'
-import { maxOpenedBatchesBytes } from './limits.ts'
+import { parsedBatchCacheBytes } from './limits.ts'
 
-export class OpenedBatch {
+export class ParsedBatch {
   readonly #header: BatchHeader
   readonly #headerBytes: Uint8Array
   readonly #body: Uint8Array
@@ -106,9 +106,9 @@ export interface UnreadableBatch {
   readonly maxBytes: number
 }
 
-export function openBatch(batch: Uint8Array, maxBytes: number): OpenedBatch | UnreadableBatch {
+export function parseBatch(batch: Uint8Array, maxBytes: number): ParsedBatch | UnreadableBatch {
   try {
-    return new OpenedBatch(batch, maxBytes)
+    return new ParsedBatch(batch, maxBytes)
   } catch (error) {
     if (!(error instanceof RecordsError)) throw error
     return { problem: error.message, maxBytes }
@@ -119,12 +119,12 @@ export function openBatch(batch: Uint8Array, maxBytes: number): OpenedBatch | Un
 const entryBytes = 1024
 
 /** Caches the most recently used batches of all share partitions; never evicts the newest entry. */
-export class OpenedBatches {
+export class ParsedBatchCache {
   /** Least recently used first. */
-  readonly #entries = new Map<string, OpenedBatch | UnreadableBatch>()
+  readonly #entries = new Map<string, ParsedBatch | UnreadableBatch>()
   #bytes = 0
 
-  get(key: string): OpenedBatch | UnreadableBatch | undefined {
+  get(key: string): ParsedBatch | UnreadableBatch | undefined {
     const entry = this.#entries.get(key)
     if (entry === undefined) return undefined
     this.#entries.delete(key)
@@ -132,11 +132,11 @@ export class OpenedBatches {
     return entry
   }
 
-  set(key: string, entry: OpenedBatch | UnreadableBatch): void {
+  set(key: string, entry: ParsedBatch | UnreadableBatch): void {
     this.delete(key)
     this.#bytes += costOf(entry)
     for (const oldest of this.#entries.keys()) {
-      if (this.#bytes <= maxOpenedBatchesBytes) break
+      if (this.#bytes <= parsedBatchCacheBytes) break
       this.delete(oldest)
     }
     this.#entries.set(key, entry)
@@ -154,6 +154,6 @@ export class OpenedBatches {
   }
 }
 
-function costOf(entry: OpenedBatch | UnreadableBatch): number {
-  return entryBytes + (entry instanceof OpenedBatch ? entry.sizeInBytes : 0)
+function costOf(entry: ParsedBatch | UnreadableBatch): number {
+  return entryBytes + (entry instanceof ParsedBatch ? entry.sizeInBytes : 0)
 }

@@ -66,7 +66,7 @@ interface Senders {
   readonly producerIds: ProducerIds
 }
 
-export class BrokerParts implements AsyncDisposable {
+export class BrokerComponents implements AsyncDisposable {
   readonly stores: BrokerStores
   readonly disk: DiskMonitor
   readonly incarnationId: string

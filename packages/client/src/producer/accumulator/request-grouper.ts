@@ -5,7 +5,7 @@ import type { Acks, Batch, RecordSink } from './batch.ts'
 import type { PartitionQueue } from './partition-queue.ts'
 
 /** The batches of one Produce request: at most one per partition, all with the same acks. */
-export interface Shipment<S extends RecordSink, T> {
+export interface RequestBatches<S extends RecordSink, T> {
   readonly brokerId: number
   readonly acks: Acks
   readonly batches: { readonly queue: PartitionQueue<S, T>; readonly batch: Batch<S, T> }[]
@@ -20,7 +20,7 @@ export interface LeaderView {
   ): { readonly leaderId: number; readonly leaderEpoch: number } | undefined
 }
 
-export interface ShippingLimits {
+export interface RequestLimits {
   /** Batches of several partitions share a request up to this size. */
   readonly maxRequestBytes: number
   /** Maximum in-flight requests per broker. */
@@ -33,11 +33,11 @@ interface BrokerState {
 }
 
 /** Invariant: at most `maxInFlight` Produce requests are in flight to each broker. */
-export class Shipping<S extends RecordSink, T> {
-  readonly #limits: ShippingLimits
+export class RequestGrouper<S extends RecordSink, T> {
+  readonly #limits: RequestLimits
   readonly #brokers = new Map<number, BrokerState>()
 
-  constructor(limits: ShippingLimits) {
+  constructor(limits: RequestLimits) {
     this.#limits = limits
   }
 
@@ -54,8 +54,8 @@ export class Shipping<S extends RecordSink, T> {
   place(
     batch: Batch<S, T>,
     brokerId: number,
-    leaving: Shipment<S, T>[],
-  ): Shipment<S, T> | undefined {
+    leaving: RequestBatches<S, T>[],
+  ): RequestBatches<S, T> | undefined {
     const { acks } = batch.settings
     for (const shipment of leaving) {
       if (shipment.brokerId !== brokerId || shipment.acks !== acks) continue
@@ -65,13 +65,13 @@ export class Shipping<S extends RecordSink, T> {
     const broker = this.#broker(brokerId)
     if (broker.inFlight >= this.#limits.maxInFlight) return undefined
     broker.inFlight += 1
-    const shipment: Shipment<S, T> = { brokerId, acks, batches: [], bytes: 0 }
+    const shipment: RequestBatches<S, T> = { brokerId, acks, batches: [], bytes: 0 }
     leaving.push(shipment)
     return shipment
   }
 
   /** Frees a Produce request's in-flight slot once the request has succeeded or failed. */
-  done({ brokerId }: Shipment<S, T>, mutedUntilMs: number): void {
+  done({ brokerId }: RequestBatches<S, T>, mutedUntilMs: number): void {
     const broker = this.#broker(brokerId)
     broker.inFlight -= 1
     broker.mutedUntilMs = Math.max(broker.mutedUntilMs, mutedUntilMs)

@@ -10,7 +10,7 @@ export interface Sinks<S extends RecordSink, T> {
 }
 
 /** Returns a new batch with the records of `batch` at `indexes`, which must be ascending. */
-export function partOf<S extends RecordSink, T>(
+export function subBatchOf<S extends RecordSink, T>(
   batch: Batch<S, T>,
   indexes: readonly number[],
   sinks: Sinks<S, T>,

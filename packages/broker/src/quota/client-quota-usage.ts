@@ -2,12 +2,12 @@
 
 import type { TokenBucket } from './token-bucket.ts'
 
-export interface AccountOptions {
+export interface QuotaUsageOptions {
   /** The token buckets for produced bytes. All of them apply, and other clients may share them. */
   readonly produced: readonly TokenBucket[]
   readonly fetched: readonly TokenBucket[]
   /** The token bucket for the event loop time that the client's requests use, in ms. */
-  readonly workedMs: TokenBucket | undefined
+  readonly requestTimeMs: TokenBucket | undefined
   /** The token bucket for the number of partitions that the client creates and deletes. */
   readonly changed: TokenBucket | undefined
   /**
@@ -20,10 +20,10 @@ export interface AccountOptions {
 
 const none: readonly TokenBucket[] = []
 
-export class ClientAccount {
-  readonly #options: AccountOptions
+export class ClientQuotaUsage {
+  readonly #options: QuotaUsageOptions
 
-  constructor(options: AccountOptions) {
+  constructor(options: QuotaUsageOptions) {
     this.#options = options
   }
 
@@ -39,14 +39,14 @@ export class ClientAccount {
   }
 
   /** Records the event loop time that a request used. */
-  worked(durationMs: number, nowMs: number): void {
-    this.#options.workedMs?.take(durationMs, nowMs)
+  recordRequestTime(durationMs: number, nowMs: number): void {
+    this.#options.requestTimeMs?.take(durationMs, nowMs)
   }
 
   /** Charges a request's bytes to the quota for `api`. Returns the throttle time, in whole ms. */
-  answered(api: 'produce' | 'fetch' | 'other', bytes: number, nowMs: number): number {
-    const { produced, fetched, workedMs } = this.#options
-    let waitMs = workedMs?.waitMs(nowMs) ?? 0
+  recordRequestBytes(api: 'produce' | 'fetch' | 'other', bytes: number, nowMs: number): number {
+    const { produced, fetched, requestTimeMs } = this.#options
+    let waitMs = requestTimeMs?.waitMs(nowMs) ?? 0
     for (const bucket of api === 'produce' ? produced : api === 'fetch' ? fetched : none) {
       bucket.take(bytes, nowMs)
       waitMs = Math.max(waitMs, bucket.waitMs(nowMs))
@@ -60,7 +60,7 @@ export class ClientAccount {
   }
 
   /** Time until the client may create or delete partitions again, in whole ms. */
-  changesWaitMs(nowMs: number): number {
+  mutationThrottleMs(nowMs: number): number {
     return this.#throttleMs(this.#options.changed?.waitMs(nowMs) ?? 0)
   }
 
