@@ -4,8 +4,9 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { CreateClusterRequest } from '@aws-sdk/client-kafka'
 import { afterAll, afterEach, expect } from 'vitest'
+import { reservationPort } from '../../../packages/msk/src/model/ports.ts'
 import { guardAws } from '../aws/guard.ts'
-import { freePorts } from '../free-ports.ts'
+import { freePorts, listen } from '../free-ports.ts'
 import { FakeProvisioner } from './fake-provisioner.ts'
 import { deleted, leaves, smallest, strictClientsOf } from './sdk.ts'
 
@@ -46,6 +47,9 @@ export async function fakeServer() {
   afterAll(async () => {
     await running.server.close()
     await aws[Symbol.asyncDispose]()
+    // A port that stays reserved would fail the next test file in this process.
+    const reservation = await listen(reservationPort(options.brokerPort))
+    await new Promise(resolve => reservation.close(resolve))
   })
   return Object.assign(running, { aws, fake, options, created, restart })
 }

@@ -41,7 +41,7 @@ export class PortBlocks implements AsyncDisposable {
    * has reserved the block.
    */
   async reserve(firstPort: number): Promise<boolean> {
-    const server = listen(reservationPort(firstPort))
+    const server = this.#blocks.get(firstPort) ?? listen(reservationPort(firstPort))
     this.#blocks.set(firstPort, server)
     return (await server) !== undefined
   }
