@@ -5,7 +5,7 @@ import { readRecords, splitBatches } from '@klamm/protocol'
 import { malformedRecords } from '@klamm/protocol/testing'
 import { expect, test, vi } from 'vitest'
 import { ReplicaLog } from '../log/replica-log.ts'
-import { describeEpochs } from '../partition/core/describe.ts'
+import { describeEpochs } from '../partition/core/testing/describe.ts'
 import {
   batchOf,
   brokers,

@@ -3,7 +3,7 @@
 import { seededTest } from '@klamm/base/testing'
 import { markerBatch, readBatchHeader } from '@klamm/protocol'
 import { expect, test, vi } from 'vitest'
-import { describeEpochs } from '../partition/core/describe.ts'
+import { describeEpochs } from '../partition/core/testing/describe.ts'
 import { appendTo, openReplica, topicId } from '../partition/testing/replica.ts'
 import { settled } from '../testing/turns.ts'
 import { ReplicaLog } from './replica-log.ts'

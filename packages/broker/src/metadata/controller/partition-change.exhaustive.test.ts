@@ -2,9 +2,9 @@
 // may and may not do, whatever led up to it.
 
 import { expect, test } from 'vitest'
-import { describePartition } from '../image/describe.ts'
 import { type PartitionImage, partitionAfter } from '../image/partition.ts'
 import { noLeader } from '../records/records.ts'
+import { describePartition } from '../testing/describe-image.ts'
 import { changePartition, type Election, partitionAfterChange } from './partition-change.ts'
 
 const replicas = [1, 2, 3]

@@ -2,7 +2,7 @@
 
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { describePartition } from '../image/describe.ts'
+import { describePartition } from '../testing/describe-image.ts'
 import {
   minIsrOf,
   violationBetween,

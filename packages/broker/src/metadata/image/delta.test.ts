@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import type { MetadataRecord, PartitionRecord, QuotaEntityPart } from '../records/records.ts'
+import { describeImage } from '../testing/describe-image.ts'
 import { changesBetween } from './changes.ts'
 import { imageAfter, imageFromSnapshot, MetadataDelta } from './delta.ts'
-import { describeImage } from './describe.ts'
 import { MetadataImage } from './image.ts'
 import { imageHash } from './image-hash.ts'
 

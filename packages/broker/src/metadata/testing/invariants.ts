@@ -2,12 +2,12 @@
 // the first violation in words.
 
 import { imageFromSnapshot } from '../image/delta.ts'
-import { describePartition } from '../image/describe.ts'
 import type { MetadataImage } from '../image/image.ts'
 import { imageHash } from '../image/image-hash.ts'
 import type { PartitionImage } from '../image/partition.ts'
 import { noLeader } from '../records/records.ts'
 import { batchFromPlain, batchToPlain } from '../records/registry.ts'
+import { describePartition } from './describe-image.ts'
 
 /** With what was set for topics alone. */
 export function minIsrOf(image: MetadataImage, topic: string): number {

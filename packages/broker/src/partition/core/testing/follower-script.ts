@@ -7,12 +7,12 @@
 
 import { assert } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
-import { describeFollower, describeFollowerAction, describeFollowerEffect } from '../describe.ts'
 import {
   type FetchedPartition,
   PartitionFollower,
   type ReplicatedBatch,
 } from '../partition-follower.ts'
+import { describeFollower, describeFollowerAction, describeFollowerEffect } from './describe.ts'
 import { type Command, epochsOf, needed, pairs, type ScriptState } from './script-state.ts'
 
 /** Undefined: not a command about followers. */

@@ -8,9 +8,9 @@
 //   update partition-epoch=2 [isr=] [replicas=]
 //   ends epoch=3    may-append acks=-1    result end=12    leader?
 
-import { describeFetchResult, describeLeader, describeLeaderEffect } from '../describe.ts'
 import type { ProposalError } from '../isr-state.ts'
 import { PartitionLeader } from '../partition-leader.ts'
+import { describeFetchResult, describeLeader, describeLeaderEffect } from './describe.ts'
 import { type Command, epochsOf, needed, pairs, type ScriptState } from './script-state.ts'
 
 /** Undefined: not a command about leaders. */

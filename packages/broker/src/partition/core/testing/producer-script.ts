@@ -7,7 +7,7 @@
 //   expire time=2000    cut to=10    producers?
 
 import { ProducerStates } from '../../../log/core/producer-state.ts'
-import { describeProducers, describeVerdict } from '../describe.ts'
+import { describeProducers, describeVerdict } from './describe.ts'
 import { type Command, needed, type ScriptState } from './script-state.ts'
 
 /** Undefined: not a command about producers. */

@@ -1,13 +1,13 @@
 // Formats the partition state machines and their outputs as one line of text each, for test
 // scripts, logs and the console.
 
-import type { EpochCache } from '../../log/core/epoch-cache.ts'
-import type { ProducerEntry } from '../../log/core/producer-record.ts'
-import type { ProducerStates, SequenceVerdict } from '../../log/core/producer-state.ts'
-import type { IsrProposal } from './isr-state.ts'
-import type { LeaderEffect, ReplicaFetchResult } from './leader-types.ts'
-import type { FollowerAction, FollowerEffect, PartitionFollower } from './partition-follower.ts'
-import type { PartitionLeader } from './partition-leader.ts'
+import type { EpochCache } from '../../../log/core/epoch-cache.ts'
+import type { ProducerEntry } from '../../../log/core/producer-record.ts'
+import type { ProducerStates, SequenceVerdict } from '../../../log/core/producer-state.ts'
+import type { IsrProposal } from '../isr-state.ts'
+import type { LeaderEffect, ReplicaFetchResult } from '../leader-types.ts'
+import type { FollowerAction, FollowerEffect, PartitionFollower } from '../partition-follower.ts'
+import type { PartitionLeader } from '../partition-leader.ts'
 
 /** Formats each entry of the leader epoch cache as `epoch@startOffset`, oldest first. */
 export function describeEpochs(epochs: EpochCache): string {

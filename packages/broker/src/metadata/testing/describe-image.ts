@@ -2,10 +2,10 @@
 // config.
 
 import { present } from '@klamm/base'
+import type { BrokerImage } from '../image/cluster.ts'
+import type { MetadataImage } from '../image/image.ts'
+import type { PartitionImage } from '../image/partition.ts'
 import type { Acl } from '../records/acl.ts'
-import type { BrokerImage } from './cluster.ts'
-import type { MetadataImage } from './image.ts'
-import type { PartitionImage } from './partition.ts'
 
 export function describeImage(image: MetadataImage): string {
   const { offset, epoch } = image.position
