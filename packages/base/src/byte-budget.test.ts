@@ -78,5 +78,5 @@ test('a callback may take and give back without upsetting the order', () => {
 test('giving back more than was taken is a bug', () => {
   const budget = new ByteBudget('fetches', 10)
   budget.tryAcquire(3)
-  expect(() => budget.release(4)).toThrow('fetches: 4 of 3')
+  expect(() => budget.release(4)).toThrow('fetches: tried to release 4 bytes, but 3 are in use')
 })

@@ -71,7 +71,7 @@ export class ByteBudget {
       bytes >= 0 && bytes <= this.#takenBytes,
       'cannot release more bytes than are in use, or a negative amount',
       () => {
-        return `${this.name}: ${bytes} of ${this.#takenBytes}`
+        return `${this.name}: tried to release ${bytes} bytes, but ${this.#takenBytes} are in use`
       },
     )
     this.#takenBytes -= bytes

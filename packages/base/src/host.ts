@@ -10,7 +10,7 @@ const number = /^(?:\d+|0x[\da-f]*)$/i
 /**
  * Returns the reason why `host` cannot be used, as a phrase for an error message. Returns undefined
  * for a valid host: a host name, a dotted-quad IPv4 address or an IPv6 address (without brackets).
- * `port` is used in the correction that the phrase suggests.
+ * Some reasons include an example of a valid address; `port` is used only in that example.
  */
 export function hostProblem(host: string, port?: number): string | undefined {
   const example = `127.0.0.1:${port ?? 'PORT'}`

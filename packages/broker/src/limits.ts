@@ -130,8 +130,8 @@ export const inlineRecordBytes = {
   perTask: 4 * 1024 * 1024,
   perIteration: 8 * 1024 * 1024,
   /**
-   * When less than this remains of the `perIteration` budget, a timer resets the budget for the
-   * next iteration.
+   * When fewer than this many bytes remain of the record-processing budget (`perIteration`), a
+   * timer is set that refills the budget in the next event loop iteration.
    */
   refillBelow: 7 * 1024 * 1024,
 } as const

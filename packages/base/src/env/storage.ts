@@ -3,8 +3,8 @@
 // see `commit`.
 
 /**
- * One write of a commit. `value: null` deletes the key. A value given in parts is stored as their
- * concatenation, without an intermediate copy.
+ * One write of a storage commit (one transaction of the storage engine). `value: null` deletes the
+ * key. A value given in parts is stored as their concatenation, without an intermediate copy.
  */
 export interface Put {
   /** 1 to 64 bytes; keys are ordered bytewise. */
@@ -49,8 +49,7 @@ export interface Environment {
   copy(key: Uint8Array, from: number, target: Uint8Array): boolean
   /**
    * Visits the keys in [from, to) in ascending order until the callback returns false. The key and
-   * value are valid only until the callback returns. The callback must not write to the
-   * environment.
+   * value are valid only until the callback returns. The callback must not write to this store.
    */
   visit(
     from: Uint8Array | undefined,
@@ -58,32 +57,33 @@ export interface Environment {
     visit: (key: Uint8Array, value: Uint8Array) => boolean,
   ): void
   /**
-   * Reserves about `bytes` of disk space, so that small, essential data can still be written when
-   * the disk is full. The space becomes reusable as data is deleted. Does nothing if the space is
-   * not available now. Must not be called while a commit is in flight.
+   * Reserves about `bytes` of disk space for this store, so that small, essential data can still be
+   * written when the disk is full. Later writes use up the reserved space, and deleting entries
+   * makes their space available to this store again. Does nothing if the disk lacks the space now.
+   * Must not be called while a storage commit is in flight.
    */
   reserve(bytes: number): void
-  /** Makes everything committed so far durable, even if the engine does not flush each commit. */
+  /** Makes all storage commits so far durable, even if the engine does not flush each one. */
   sync(): Promise<void>
-  /** Waits for commits in flight, then closes. */
+  /** Waits for storage commits in flight, then closes. */
   close(): Promise<void>
 }
 
 /** The durability guarantee that holds once the promise returned by `commit` has resolved. */
 export type Durability =
-  /** Survives a power cut: flushed before the commit resolves. */
+  /** Survives a power cut: flushed before `commit` resolves. */
   | 'fsync'
   /**
-   * Survives a process crash, because the data is in the page cache. This applies only to
-   * append-only environments; others are flushed as with 'fsync'. A power cut preserves everything
-   * covered by `sync`, plus a prefix of the later commits, where those commits are sorted by
-   * environment name first and then by commit order.
+   * Survives a process crash, because the data is in the page cache. This applies only to stores
+   * opened with `appendOnly`; other stores are flushed as with 'fsync'. A power cut preserves
+   * everything that `sync` has flushed. Of the unflushed storage commits, it preserves only a
+   * prefix: think of them as one list, sorted by store name and then from oldest to newest.
    */
   | 'os'
   /** No durability: the data is kept in memory or in temporary files. */
   | 'memory'
 
-/** Whether a commit to an environment with these options is flushed before it resolves. */
+/** Whether a key-value store with these options flushes its writes before `commit` resolves. */
 export function flushesEachCommit(durability: Durability, options: EnvironmentOptions): boolean {
   return durability === 'fsync' || (durability === 'os' && options.appendOnly !== true)
 }
@@ -94,15 +94,15 @@ export function flushesEachCommit(durability: Durability, options: EnvironmentOp
  */
 export interface StorageEngine {
   readonly durability: Durability
-  /** Names of the environments that exist, sorted. */
+  /** Names of the key-value stores that exist, sorted. */
   list(): readonly string[]
-  /** Opens an environment, creating it if necessary. Names must match `[a-z0-9-]{1,64}`. */
+  /** Opens a key-value store, creating it if necessary. Names must match `[a-z0-9-]{1,64}`. */
   open(name: string, options?: EnvironmentOptions): Environment
-  /** Deletes a closed environment and frees its space. */
+  /** Deletes a key-value store, which must already be closed, and frees its disk space. */
   drop(name: string): Promise<void>
   /**
-   * Sets whether to keep the files of dropped environments for reuse, if the engine can reuse
-   * files.
+   * Sets whether `drop` keeps the file of a deleted key-value store, so that a new store can reuse
+   * the file. Only engines that can reuse files have this method.
    */
   keepSpareFiles?(keeps: boolean): void
   /** Free space on the device that is available to this process. Cheap enough to call often. */

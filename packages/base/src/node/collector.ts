@@ -66,8 +66,9 @@ export function collectByAllMemory(): void {
 const startMs = 2_000
 /**
  * The flags that let V8 collect garbage before the heap is full; these flags are off during
- * startup. The JIT compilers stay enabled, because code that runs while they are off stays
- * interpreted for thousands of calls, which would affect every request.
+ * startup. Do not add the flags of the JIT compilers to this list: code that runs while the
+ * compilers are disabled stays interpreted for thousands of calls, which would slow down every
+ * request.
  */
 const deferredGcFlags = ['incremental-marking', 'minor-gc-task'] as const
 /**
@@ -82,7 +83,7 @@ const startupThresholds = [
 
 /**
  * Like `collectByAllMemory`, but for the first two seconds V8 collects garbage only when the heap
- * is full, so that collections do not delay a broker's first commits.
+ * is full, so that collections do not slow down a broker's startup.
  */
 export function collectAfterStart(): void {
   if (!hasFlags) return

@@ -55,8 +55,8 @@ export function launchOptions(kind: 'thread' | 'process', host: Host = process):
   }
   const onCommandLine = flagsIn(host.execArgv)
   const all = [...onCommandLine, ...inEnvironment]
-  // Prefer Node's default inheritance of flags: it is exact, and covers flags that are missing from
-  // `perThread`.
+  // Unless `--input-type` must be removed, pass no options. Node then gives the worker thread
+  // exactly the flags of the host program, including any that the `perThread` list does not cover.
   if (!all.some(({ name }) => name === '--input-type')) return {}
   return {
     execArgv: onCommandLine.filter(isPerThread).flatMap(({ args }) => args),

@@ -45,7 +45,8 @@ export class PortNetwork implements Network, AsyncDisposable {
     const text = addressText(address)
     const refusal = new NetworkError('addressInUse', `address ${text} is already in use`)
     if (this.#listening.has(brokerId)) throw refusal
-    // Store `onStream` first: the hub's response may arrive together with the first connection.
+    // Store `onStream` before asking the parent thread to register the listener: the first
+    // connection may arrive together with the parent's confirmation.
     this.#listening.set(brokerId, onStream)
     try {
       await this.#request('listen', brokerId, refusal)
@@ -80,8 +81,8 @@ export class PortNetwork implements Network, AsyncDisposable {
     this.#listening.delete(brokerId)
     this.#keepAlive()
     if (this.#isClosed) return
-    // Wait for the hub's response, so that any later connection is refused.
-    const hubClosed = new NetworkError('closed', 'the hub of the inter-broker network is closed')
+    // Wait until the parent thread has removed the listener, so that later connections are refused.
+    const hubClosed = new NetworkError('closed', 'the inter-broker network is already closed')
     await this.#request('unlisten', brokerId, hubClosed)
   }
 
@@ -116,7 +117,7 @@ export class PortNetwork implements Network, AsyncDisposable {
   #onHubGone(): void {
     this.#isClosed = true
     this.#listening.clear()
-    const gone = new NetworkError('unreachable', 'the hub of the inter-broker network is closed')
+    const gone = new NetworkError('unreachable', 'the inter-broker network has been closed')
     for (const pending of this.#pending.values()) pending.fail(gone)
     this.#pending.clear()
   }

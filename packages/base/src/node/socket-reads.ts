@@ -7,14 +7,15 @@ import { assert } from '../assert.ts'
 import type { StreamHandlers } from '../env/index.ts'
 
 /**
- * The read buffer used when the receiver offers none. All sockets of the thread share this buffer,
- * so idle sockets need no buffer of their own. Sharing is safe because Node reports each read
- * before it starts the next.
+ * The read buffer used when `StreamHandlers.room` supplies none. All sockets of the thread share
+ * this buffer, so idle sockets need no buffer of their own. Sharing is safe because Node reports
+ * each read before it starts the next.
  */
 const sharedBuffer = Buffer.allocUnsafeSlow(64 * 1024)
 /**
- * The small buffer used after a read that went directly into the receiver's buffer. The receiver
- * will likely offer its own buffer again once it sees the next message header.
+ * The buffer for the read that follows a direct read into a buffer from `StreamHandlers.room`. Once
+ * the handlers have seen the next message header, they will likely supply a buffer again. This
+ * buffer is small so that little of that message has to be copied.
  */
 const peekBuffer = sharedBuffer.subarray(0, 1024)
 
@@ -28,7 +29,7 @@ export class SocketReads {
   readonly options: OnReadOpts = {
     buffer: () => this.#nextBuffer(),
     callback: (byteLength, room) => {
-      assert(this.#held === undefined, 'the socket was read while a chunk was still held back')
+      assert(this.#held === undefined, 'the socket was read before the last chunk was delivered')
       const filled = room.subarray(0, byteLength)
       this.#wasDirectRead = room !== sharedBuffer && room !== peekBuffer
       const chunk = this.#wasDirectRead ? filled : copyOf(filled)
@@ -83,7 +84,8 @@ export class SocketReads {
   }
 
   #nextBuffer(): Uint8Array {
-    // Skip the receiver's buffer while a chunk is held back: the chunk still occupies that memory.
+    // Do not read into the receiver's own buffer while a chunk that arrived during a pause is still
+    // undelivered: that chunk may occupy the same memory.
     const place = this.#held === undefined ? this.receiver?.room?.() : undefined
     return place ?? (this.#wasDirectRead ? peekBuffer : sharedBuffer)
   }

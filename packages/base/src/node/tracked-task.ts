@@ -7,20 +7,21 @@ export interface TrackedTask {
   /** Runs `work` as this task, without affecting the context of the caller. */
   run<T>(work: () => Promise<T>): Promise<T>
   /**
-   * Makes the rest of the running async function part of this task. Timers and promises that the
-   * task created earlier no longer belong to the task. A call costs about as much as two awaits.
-   * Before Node.js 24, `callee` is required: it must be a function that the async function called
-   * directly and that is still running.
+   * Marks the rest of the running async function as part of this asynchronous task, so that
+   * `isCurrent` is true there. `isCurrent` becomes false in the callbacks of timers and promises
+   * that the task created earlier. Calling `enter` costs about as much as two awaits. Before
+   * Node.js 24, `callee` is required: it must be a function that the async function called directly
+   * and that is still running.
    */
   enter(callee?: () => unknown): void
   readonly isCurrent: boolean
   /**
-   * Whether the work passed to `run` is awaiting the async function that is running now. This is
-   * read from V8's async stack trace, so it is also false if the trace ends early: at a callback,
-   * or at a promise with several listeners.
+   * Whether the code that is running now is awaited, directly or indirectly, by the function that
+   * was passed to `run`. This is read from V8's async stack trace, so it is also false if the trace
+   * ends early: at a callback, or at a promise with several listeners.
    */
   readonly isAwaiting: boolean
-  /** Ends the task: no code belongs to it until the next `run` or `enter`. */
+  /** Ends the task, so that `isCurrent` is false until the next `run` or `enter`. */
   end(): void
 }
 
@@ -29,8 +30,8 @@ interface Mark {
 }
 
 /**
- * Identifies the tasks that the running code belongs to. Tasks can nest, so the store holds one
- * `Mark` object for each enclosing task.
+ * Identifies the tracked tasks that called the running code, directly or across awaits. Tasks can
+ * nest, so the store holds one `Mark` object for each enclosing task.
  */
 type Marks = AsyncLocalStorage<readonly Mark[]>
 
@@ -87,9 +88,10 @@ const maxFrames = 200
 let lastTaskId = 0
 
 /**
- * Finds the task in V8's async stack trace, which costs nothing until `isCurrent` is read. The
- * trace follows awaits, but not timers or events. After a function has called `enter`, every call
- * of that function counts as part of the task.
+ * Implements `isCurrent` by searching V8's async stack trace, so tracking costs nothing until
+ * `isCurrent` is read. The trace follows awaits, but not timers or events. A function that calls
+ * `enter` is recognized by its source location, so `isCurrent` is then true in every invocation of
+ * that function, not only in the one that called `enter`.
  */
 class TaskOnStack implements TrackedTask {
   readonly #name = `klammTask${++lastTaskId}$`

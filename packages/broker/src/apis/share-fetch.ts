@@ -19,8 +19,9 @@ type Needs = ShareNeeds & Pick<BrokerServices, 'clock' | 'maxFetchBytes' | 'resp
 const longestWaitMs = 5 * 60_000
 
 /**
- * The maximum wait, in ms, before responding to a rejected request or to a large request. A large
- * request holds scarce memory while it waits.
+ * The maximum wait, in ms, in two cases. A large request must not wait long for records, because it
+ * occupies the broker's limited request memory meanwhile. A SHARE_SESSION_LIMIT_REACHED error is
+ * delayed, because clients retry it immediately.
  */
 const shortWaitMs = 500
 

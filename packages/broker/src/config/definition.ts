@@ -24,8 +24,8 @@ export type ConfigType =
 export type UpdateMode = 'clusterWide' | 'clusterOnly' | 'storedOnly' | 'unchangedOnly'
 
 /**
- * Why a config is rejected. Some values of a rejected config may still be accepted, but those
- * values have no effect.
+ * Describes a config that Klamm does not support. Setting the config fails, except for the values
+ * that `allowed` or `onlyIf` exempts; those values have no effect.
  */
 export interface Rejection {
   /** The reason and what to use instead, for the error message. */

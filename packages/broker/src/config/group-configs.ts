@@ -70,7 +70,9 @@ export const groupConfigs = {
     type: 'string',
     default: '',
     isWrittenTopic: true,
-    doc: 'The schedule topic in which records wait during long back-offs.',
+    doc:
+      'The topic that holds records during long back-offs. Its klamm.schedule.target config ' +
+      'must send them back to their original topic when they are due.',
   },
   'klamm.backoff.type': {
     type: 'string',

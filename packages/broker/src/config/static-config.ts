@@ -76,8 +76,9 @@ export function brokerSynonymOf(topicConfigName: string): string | undefined {
 
 /**
  * Whether provisioning sets the config dynamically, on the running cluster, instead of at broker
- * startup. A config whose dynamic value is only stored and has no effect is set at startup, because
- * during a rolling upgrade a controller of an older release would reject the dynamic value.
+ * startup. For some configs, Klamm stores a dynamic value but ignores it. Provisioning sets those
+ * configs at startup, because during a rolling upgrade a controller of an older release would
+ * reject the dynamic value.
  */
 export function isLiveConfig(name: string): boolean {
   const update = staticBrokerDefinitions.get(name)?.update

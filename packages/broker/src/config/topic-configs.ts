@@ -297,8 +297,8 @@ export const topicConfigs = {
     min: 1,
     synonyms: ['log.roll.ms', 'log.roll.hours'],
     doc:
-      'Records younger than this are excluded from compaction, as long as they are within the ' +
-      'newest segment.bytes of the log.',
+      'Records younger than this are excluded from compaction. This applies only to the end ' +
+      'of the log, up to the size that segment.bytes specifies.',
   },
   'unclean.leader.election.enable': {
     type: 'boolean',

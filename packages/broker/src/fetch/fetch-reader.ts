@@ -88,7 +88,10 @@ export interface FetchReaderOptions {
   readonly consumerZone:
     | { readonly name: string; readonly zoneOf: ReadonlyMap<number, string> }
     | undefined
-  /** The shared response memory. If undefined, only `limits` restricts the response size. */
+  /**
+   * The memory budget that the broker's responses share. If undefined, only `limits` restricts the
+   * response size.
+   */
   readonly memory: ReadMemory | undefined
   readonly signal: AbortSignal
 }
@@ -218,9 +221,9 @@ export class FetchReader {
   }
 
   /**
-   * Adds the partitions that were idle when the request arrived and have changed since. The
-   * follower's progress on these partitions is not recorded again, because the request was already
-   * treated as a fetch of all idle partitions when it arrived.
+   * Adds the partitions that the fetch session skipped at first, because they had nothing new, and
+   * that have changed since. A follower's replication progress needs no update here: when the
+   * request arrived, it already counted as a fetch of all skipped partitions.
    */
   #addWoken(): void {
     const { fetch, lookup } = this.#options

@@ -1,6 +1,6 @@
-// Decides which partitions in a fetch response are idle, so that the fetch session can skip them in
-// later fetches. Each idle partition is registered with its replica, which notifies the session of
-// the next change.
+// Decides which partitions in a fetch response are idle (have nothing new for the client), so that
+// the fetch session can skip them in later fetches. Each idle partition is registered with its
+// replica, which notifies the session of the next change.
 
 import type { IdleFetch, IdleWatcher } from '../partition/core/idle-fetch.ts'
 import type { ReadableLog } from '../partition/core/readable-log.ts'
@@ -11,10 +11,11 @@ import type { FetchedData, FetchReaderOptions } from './fetch-reader.ts'
 type Reader = Pick<FetchReaderOptions, 'follower' | 'leaderOnly' | 'limits'>
 
 /**
- * If the partition is idle, returns the watcher that will wake `fetch` when the replica changes.
- * Returns undefined if the next fetch must read the partition. `sent` is the response data for the
- * partition, and must have no error and no records. The replica may have changed since `sent` was
- * read.
+ * Checks whether the partition is idle, meaning that repeating the request would return nothing
+ * new. If so, registers `fetch` to be notified of the partition's next change, and returns the
+ * watcher that it was registered with. Otherwise returns undefined. `sent` is the response data for
+ * the partition, and must have no error and no records. The partition is not idle if its offsets
+ * have changed since `sent` was read.
  */
 export function watchIfIdle(
   { follower, leaderOnly, limits }: Reader,
@@ -27,8 +28,8 @@ export function watchIfIdle(
   if (partition === undefined || log === undefined || !hasOffsetsOf(log, sent)) return undefined
   if (problemWithLeaderEpoch(request.currentLeaderEpoch, log.leaderEpoch)) return undefined
   const { fetchOffset } = request
-  // A fetch at an offset above the high watermark is never idle, because the log may be truncated
-  // above the high watermark without waking the session.
+  // A fetch at an offset above the high watermark must never be skipped, because the log may be
+  // truncated above the high watermark without notifying the fetch session.
   if (fetchOffset < readableEnd(log, limits.isolation) || fetchOffset > log.highWatermark) {
     return undefined
   }
@@ -42,7 +43,7 @@ export function watchIfIdle(
   if (progress === undefined || !leader?.isFollowerIdle(follower.replicaId)) return undefined
   // The progress that the leader has stored for this follower may come from a different fetch by
   // the same broker. Repeating this fetch would then change the stored progress, so the partition
-  // is not idle.
+  // must not be skipped.
   if (progress.brokerEpoch !== follower.brokerEpoch || !follower.hasDiskSpace) return undefined
   if (request.logStartOffset !== log.logStartOffset) return undefined
   idleFetches.addFollower(fetch, progress)

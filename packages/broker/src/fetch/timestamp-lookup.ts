@@ -14,13 +14,17 @@ import type { RecordWork, RequestBudget } from '../records/record-work.ts'
 import type { BatchInfo } from '../storage/segments/segment-store.ts'
 
 /**
- * The number of index entries that a lookup reads at a time, and the CPU cost that is charged for
- * each entry. The cost is expressed in bytes, like `TaskResult.costBytes`.
+ * The number of batch index entries that a lookup reads at a time, and the CPU cost of each entry.
+ * The cost is deducted from the CPU budget of the current event loop iteration. That budget
+ * measures time as the number of bytes that could be decompressed in that time.
  */
 const stepBatches = 4_096
 const indexEntryCostBytes = 128
 
-/** The fixed CPU cost of reading a batch, which is charged in addition to the batch's size. */
+/**
+ * Reading a batch deducts the batch's size plus this fixed overhead from the event loop iteration's
+ * CPU budget, which is measured in bytes of decompression work.
+ */
 const readCostBytes = 4_096
 
 /**

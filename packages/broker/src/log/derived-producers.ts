@@ -13,7 +13,7 @@ import { ProducerStates } from './core/producer-state.ts'
  * may remove some of them, and the rebuilt state must refer only to batches that still exist.
  */
 export interface ProducersSnapshot {
-  /** Base offsets of the last batches and the last marker of each producer. */
+  /** Base offsets of the last batches and the last transaction marker of each producer. */
   readonly sourceOffsets: readonly number[]
   /** Base offsets of the batches of open transactions. */
   readonly openOffsets: readonly number[]
@@ -40,8 +40,9 @@ export class DerivedProducers {
     this.#log = log
     const { logStartOffset, logEndOffset, checkpointedHighWatermark } = log
     if (snapshot !== undefined) this.#restore(snapshot.state, wallMs)
-    // These are the retained headers of deleted batches. They must not open a transaction, because
-    // the transaction's marker may have been deleted too.
+    // The log keeps the headers of some deleted batches to preserve producer state. Apply these
+    // headers as non-transactional: their commit or abort marker may have been deleted too, so the
+    // transaction would appear to be open forever.
     else for (const batch of log.retainedHeaders()) this.#applyToProducers(batch, false, wallMs)
     for (const batch of log.batches(snapshot?.offset ?? logStartOffset, logEndOffset)) {
       this.#replay(batch, wallMs)

@@ -35,8 +35,8 @@ interface Snapshot {
 }
 
 /**
- * The number of batches that `lastProducerHeaders` scans before it yields. Scanning this many
- * blocks the event loop for a few ms.
+ * The number of batches that `lastProducerHeaders` scans before it yields to the event loop. A scan
+ * of this length takes a few ms.
  */
 const defaultStepBatches = 20_000
 
@@ -62,8 +62,8 @@ export class ReplicaLog {
    */
   #pending: { readonly snapshot: Snapshot; readonly batchCount: number } | undefined
   /**
-   * The derived state's `batchCount` at the last snapshot, and how many offsets that snapshot
-   * listed.
+   * Describes the last snapshot of the producer state: how many batches had been applied when it
+   * was taken, and its size (the number of batch offsets that it lists for rebuilding the state).
    */
   #lastSnapshot = noSnapshot
 
@@ -224,7 +224,7 @@ export class ReplicaLog {
     return this.#log.replace(replaced, batches)
   }
 
-  /** Records the offset up to which the log has been compacted; see `PartitionLog`. */
+  /** Stores the offset up to which the log has been compacted; see `PartitionLog`. */
   compactedTo(cleanEndOffset: number): void {
     this.#log.compactedTo(cleanEndOffset)
   }
@@ -334,8 +334,9 @@ export class ReplicaLog {
   }
 
   /**
-   * Takes a snapshot only once the number of new batches exceeds the number of offsets in the last
-   * snapshot. This keeps the amortized cost per batch constant.
+   * Takes a snapshot of the producer state and the leader epoch cache. A snapshot lists the offsets
+   * of the batches from which the producer state can be rebuilt. To keep the amortized cost per
+   * batch constant, does nothing until more batches have been added than the last snapshot listed.
    */
   #takeSnapshot(): void {
     const derived = this.#derived

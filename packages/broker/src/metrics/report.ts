@@ -83,12 +83,13 @@ export interface LeadershipReport {
 export interface ScheduleReport {
   readonly topic: string
   readonly partition: number
-  /** Number of scheduled jobs and cron schedules, including those counted in `blocked`. */
+  /** Number of delayed jobs and cron schedules, including those counted in `blocked`. */
   readonly jobs: number
   /** Number of due jobs that cannot be written to their target topic. */
   readonly blocked: number
   /**
-   * How long the oldest due job has been waiting to reach its target topic. Excludes blocked jobs.
+   * How long the oldest due job has been waiting to reach its target topic. Excludes the jobs that
+   * their target topic cannot currently accept, which are counted in `blocked`.
    */
   readonly overdueMs: number
   /** Number of due jobs written to their target topics in this leader epoch. */

@@ -33,9 +33,9 @@ interface Turn {
   bytes: number
   checks: number
   /**
-   * Whether the connection has received its whole frame. Only one connection at a time may keep
-   * reading while the memory is exhausted. Once its frame is complete and one of its requests
-   * finishes, that permission passes to the next queued connection.
+   * Whether the connection has received its whole frame. While the broker's request memory is
+   * exhausted, only one connection at a time may continue reading a large frame. The next queued
+   * connection gets its turn once this flag is set and a request of this connection has finished.
    */
   isComplete: boolean
 }
@@ -49,14 +49,14 @@ export interface RequestMemoryOptions {
 const checkMs = 2_000
 
 /**
- * The minimum number of bytes that a client must send between two checks while its connection is
- * allowed to exceed the memory limit. This equals 256 KiB/s.
+ * While request memory is exhausted, one connection may exceed the limit to finish its frame. That
+ * connection is closed if it receives fewer than this many bytes per `checkMs` (256 KiB/s).
  */
 const minTurnBytes = 512 * 1024
 
 /**
- * The maximum number of check intervals (`checkMs`) for which a connection may exceed the memory
- * limit. This allows 30 s for one request and its response.
+ * The maximum number of check intervals (`checkMs`) for which a connection may exceed the request
+ * memory limit. This allows 30 s for one request and its response.
  */
 const maxTurnChecks = 15
 
@@ -77,14 +77,17 @@ const stalledMs = 10_000
  * always read, so ordinary requests never queue behind large ones.
  *
  * Liveness: requests in progress finish or time out, but partial frames could fill the memory and
- * cause a deadlock. So the first queued connection with a partial frame is allowed to exceed the
- * limit (see `Turn`; this is the F above) until its frame is complete and one of its requests
- * finishes. If that connection sends less than 256 KiB/s or takes more than 30 s, slow senders are
- * assumed to be holding the memory, and the connection is closed. If its frame was still partial,
- * the connections with the oldest large partial frames are closed too, until such frames hold at
- * most half of the memory; closing hundreds one at a time would take minutes. An unpaused
- * connection whose large partial frame makes no progress for 10 s is closed as soon as any other
- * connection is waiting for memory.
+ * cause a deadlock. When the memory is exhausted, connections are paused and queued. The first
+ * queued connection with a partial frame then gets a turn (see `Turn`): it may exceed the limit to
+ * finish that frame, which is the F above. The turn ends once the frame is complete and the broker
+ * has finished one request of that connection.
+ *
+ * Slow senders: a connection is closed if its turn lasts more than 30 s or its client sends less
+ * than 256 KiB/s during the turn. If it is closed before completing its frame, other slow senders
+ * are assumed to be holding the memory too. The connections with the oldest large partial frames
+ * are then closed, until such frames hold at most half of the memory; giving hundreds of them a
+ * turn each would take minutes. Also, while any connection is queued, a connection that is free to
+ * read is closed if its large partial frame has made no progress for 10 s.
  *
  * Fairness: the queue is first come, first served.
  */
@@ -161,9 +164,9 @@ export class RequestMemory {
 
   /**
    * Reserves memory to preallocate a buffer for the whole frame, until `releaseBuffer` is called.
-   * If this returns false, the frame is read in chunks that are joined afterwards. So a client that
-   * uses up the reservations by announcing large frames without sending them only makes other
-   * clients' requests a little slower.
+   * If this returns false, the frame is read in chunks that are joined afterwards. A client could
+   * use up all reservations by announcing large frames and never sending them. That does little
+   * harm: other clients' requests are then read in chunks, which is only a little slower.
    */
   reserveBuffer(claim: RequestClaim, frameBytes: number): boolean {
     if (claim.preallocatedBytes > 0) return true
@@ -188,8 +191,9 @@ export class RequestMemory {
   leave(claim: RequestClaim): void {
     this.#queue.delete(claim)
     const turn = this.#turn
-    // A connection that was allowed to exceed the limit and has completed its frame blocks the next
-    // connection until its request gets a response. Otherwise many complete frames could exceed the
+    // Only one connection at a time may exceed the request memory limit. If this connection has
+    // that permission and has received its whole frame, it keeps the permission until it has been
+    // sent a response. Otherwise many connections in turn could each add a whole frame beyond the
     // limit.
     if (turn?.claim !== claim || turn.isComplete) return
     this.#turn = undefined
@@ -243,8 +247,9 @@ export class RequestMemory {
   #resumeAll(): void {
     this.#isExhausted = false
     const waiting = [...this.#queue]
-    // Also resume the connection that was allowed to exceed the limit: it is not in the queue, but
-    // it is paused once its frame is complete.
+    // Also resume the one connection that was allowed to exceed the request memory limit. It may be
+    // paused although it is not in the queue, because `mayRead` stops it once its frame is
+    // complete.
     if (this.#turn !== undefined) waiting.unshift(this.#turn.claim)
     this.#turn = undefined
     this.#queue.clear()

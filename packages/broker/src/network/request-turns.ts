@@ -6,16 +6,18 @@ import { type Clock, NextTurn } from '@klamm/base/env'
 import { clientTimeSliceMs } from '../limits.ts'
 
 /**
- * The processing time of a request counts toward the time limit of an event loop iteration, minus
- * an allowance of 1 ms per `bytesPerUncountedMs` bytes of the request. Large requests get this
- * allowance because other connections are served while their bytes arrive. Appending records takes
- * only a fraction of the allowance, so producers never use up the time limit.
+ * Client requests may use only `clientTimeSliceMs` of processing time per event loop iteration.
+ * Part of each request's time is exempt from that limit: 1 ms per `bytesPerUncountedMs` bytes of
+ * the request. Large requests do not starve other connections, which are served while the request's
+ * bytes are still arriving. Appending records takes far less than the exempt time, so producers
+ * never reach the limit.
  */
 const bytesPerUncountedMs = 100 * 1024
 
 /**
- * Once the processing time that counts toward the time limit reaches this many ms, it is reset to 0
- * in the next event loop iteration. A smaller amount carries over to later iterations.
+ * `#workedMs` adds up the time spent on client requests. Once it reaches this many ms, a callback
+ * is scheduled that resets it to 0 in the next event loop iteration. A smaller total is not reset
+ * and carries over to later iterations.
  */
 const countedMs = 1
 
@@ -58,7 +60,7 @@ export class RequestTurns {
     return false
   }
 
-  /** Records the event loop time that a request of `requestBytes` used. */
+  /** Counts the event loop time that a request of `requestBytes` used. */
   worked(requestBytes: number, durationMs: number): void {
     this.#workedMs += Math.max(0, durationMs - requestBytes / bytesPerUncountedMs)
     if (this.#workedMs >= countedMs) this.#nextTurn.schedule()

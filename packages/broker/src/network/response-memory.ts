@@ -52,7 +52,10 @@ export class ResponseMemory {
     return Math.max(0, this.#limitBytes - takenBytes)
   }
 
-  /** Records bytes read from the log for a response that has not reached its connection yet. */
+  /**
+   * Counts bytes that were just read from the log for a fetch response, until that response is
+   * queued on the client's connection.
+   */
   read(bytes: number): void {
     if (bytes === 0) return
     if (this.#justReadBytes === 0) {
@@ -66,7 +69,7 @@ export class ResponseMemory {
     this.#justReadBytes += bytes
   }
 
-  /** Records a change in the bytes queued on one connection. */
+  /** Call after a change in the number of bytes queued on one connection. */
   changed(deltaBytes: number): void {
     this.#queuedBytes += deltaBytes
     assert(this.#queuedBytes >= 0, 'queued response bytes must not be negative')

@@ -1,5 +1,5 @@
-// The fetch sessions that currently skip one replica because the replica is idle. Each session is
-// woken once, by the next change that the session's client has to see.
+// The fetch sessions that currently skip one partition because it has nothing new for them. Each
+// session is notified once, of the next change that the session's client has to see.
 
 import type { TopicTraffic } from '../metrics/topic-traffic.ts'
 import type { FollowerProgress } from './core/follower-progress.ts'
@@ -14,8 +14,9 @@ export class IdleFetches implements IdleWatcher {
   readonly #traffic: TopicTraffic
   #followers: Map<IdleFetch, FollowerProgress> | undefined
   /**
-   * For each idle consumer fetch, the `responseCount` that its session had when `#traffic` was last
-   * updated. Each later response counts as one more fetch of this partition.
+   * Used for the topic's fetch request metric, which also counts fetches that skip this partition.
+   * For each consumer session that is skipping it, holds the session's `responseCount` at the last
+   * update of the metric. Each response since then counts as one more fetch of this partition.
    */
   #consumers: Map<IdleFetch, number> | undefined
 
@@ -23,10 +24,11 @@ export class IdleFetches implements IdleWatcher {
     this.#traffic = traffic
   }
 
-  /** The follower must be idle; see `PartitionLeader.isFollowerIdle`. */
+  /** The follower must be in the ISR and fully caught up; see `PartitionLeader.isFollowerIdle`. */
   addFollower(fetch: IdleFetch, follower: FollowerProgress): void {
     // A follower can have this partition in two fetch sessions, but only one session at a time may
-    // skip the partition as idle. So wake the earlier session.
+    // skip the partition for having nothing new. So make the earlier session read the partition
+    // again.
     follower.idleFetch?.wake(false)
     follower.beginIdle(fetch)
     this.#followers ??= new Map()
@@ -47,8 +49,9 @@ export class IdleFetches implements IdleWatcher {
   }
 
   /**
-   * Wakes the followers that are no longer idle, or all followers if `leader` is undefined. Call it
-   * after every input to the leader state machine.
+   * Makes a follower's fetch session stop skipping this partition if the follower is no longer
+   * fully caught up or in the ISR. If `leader` is undefined, does so for all followers. Call this
+   * method after every input to the leader state machine.
    */
   checkFollowers(leader: PartitionLeader | undefined): void {
     if (this.#followers === undefined || this.#followers.size === 0) return
@@ -58,7 +61,10 @@ export class IdleFetches implements IdleWatcher {
     }
   }
 
-  /** Call when an offset that consumers see has changed. Returns true if any consumer was idle. */
+  /**
+   * Call when an offset that consumers see has changed. Returns true if any consumer's fetch
+   * session was skipping this partition.
+   */
   wakeConsumers(): boolean {
     if (this.#consumers === undefined || this.#consumers.size === 0) return false
     for (const fetch of this.#consumers.keys()) fetch.wake(false)

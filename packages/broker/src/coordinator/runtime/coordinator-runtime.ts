@@ -20,7 +20,9 @@ export interface CoordinatorContext {
   readonly env: Pick<Env, 'clock' | 'log' | 'random'>
   readonly image: () => MetadataImage
   readonly pacer: LoadPacer
-  /** Called on an unexpected error in a shard, after which the broker must shut down. */
+  /**
+   * Called on an unexpected error in a coordinator shard, after which the broker must shut down.
+   */
   readonly onBug: (error: unknown) => void
 }
 
@@ -29,18 +31,24 @@ export interface CoordinatorRuntimeOptions<M, Operation, Entry, Request>
   readonly topic: string
   readonly codec: ShardCodec<Entry>
   /**
-   * Creates a shard's empty state machine. `coordinatorEpoch` is the leader epoch of the shard's
-   * partition.
+   * Creates a coordinator shard's empty state machine. `coordinatorEpoch` is the leader epoch of
+   * the shard's partition.
    */
   readonly createMachine: (coordinatorEpoch: number) => M
   /**
    * Returns how long a response may wait for its records to be committed. The value is read once
-   * for each shard, when the shard starts.
+   * for each coordinator shard, when the shard starts.
    */
   readonly commitTimeoutMs: () => number
-  /** Sends an outgoing request of a shard's state machine; see `ShardDriverOptions.send`. */
+  /**
+   * Sends an outgoing request of a coordinator shard's state machine; see
+   * `ShardDriverOptions.send`.
+   */
   readonly send?: (request: Request, signal: AbortSignal) => Promise<Operation | undefined>
-  /** Called when a shard has loaded its state, before the shard serves its first request. */
+  /**
+   * Called when a coordinator shard has loaded its state, before the shard serves its first
+   * request.
+   */
   readonly onLoaded?: (machine: M, schedule: (key: string, operation: Operation) => void) => void
 }
 
@@ -55,7 +63,10 @@ export class CoordinatorRuntime<
   readonly #options: CoordinatorRuntimeOptions<M, Operation, Entry, Request>
   readonly #shards = new Map<number, ShardDriver<Operation, Entry, Change, Request>>()
   readonly #machines = new Map<number, M>()
-  /** The shards that were stopped (for example after losing leadership) and are still closing. */
+  /**
+   * The coordinator shards that were stopped (for example after losing leadership) and are still
+   * closing.
+   */
   readonly #closing = new Set<Promise<void>>()
 
   constructor(options: CoordinatorRuntimeOptions<M, Operation, Entry, Request>) {
@@ -78,8 +89,8 @@ export class CoordinatorRuntime<
   }
 
   /**
-   * Starts the shard of a partition that this broker now leads. The shard loads its state from the
-   * log and then serves requests.
+   * Starts the coordinator shard of a partition that this broker now leads. The shard loads its
+   * state from the log and then serves requests.
    */
   elected(partition: number, log: ShardLog): void {
     this.resigned(partition)
@@ -102,8 +113,8 @@ export class CoordinatorRuntime<
   }
 
   /**
-   * Stops the shard of a partition. Requests that are still waiting for a response from the shard
-   * fail with NOT_COORDINATOR.
+   * Stops the coordinator shard of a partition. Requests that are still waiting for a response from
+   * the shard fail with NOT_COORDINATOR.
    */
   resigned(partition: number): void {
     const shard = this.#shards.get(partition)
@@ -115,12 +126,18 @@ export class CoordinatorRuntime<
     this.#closing.add(closing)
   }
 
-  /** Passes a metadata change to the state machines of all active shards. */
+  /**
+   * Passes a metadata change to every active coordinator shard (the state machine for one partition
+   * of the internal topic).
+   */
   metadataChanged(changes: MetadataChanges): void {
     for (const shard of this.#shards.values()) shard.metadataChanged(changes)
   }
 
-  /** The state machines of all shards, including loading ones. Callers must not modify them. */
+  /**
+   * The state machines of all coordinator shards, including loading ones. Callers must not modify
+   * them.
+   */
   machines(): Iterable<M> {
     return this.#machines.values()
   }
@@ -134,12 +151,15 @@ export class CoordinatorRuntime<
     throw new KafkaError('COORDINATOR_NOT_AVAILABLE', `${this.#options.topic} does not exist yet`)
   }
 
-  /** The state of the shard that owns `key`; undefined if this broker does not have that shard. */
+  /**
+   * The state of the coordinator shard that owns `key`; undefined if this broker does not have that
+   * shard.
+   */
   stateOf(key: string): ShardState | undefined {
     return this.#shardOf(key)?.state
   }
 
-  /** Runs an operation on the shard that owns `key`; see `ShardDriver.run`. */
+  /** Runs an operation on the coordinator shard that owns `key`; see `ShardDriver.run`. */
   run<Reply>(
     key: string,
     make: (replyTo: ReplyTo<Reply>) => Operation,
@@ -150,8 +170,8 @@ export class CoordinatorRuntime<
   }
 
   /**
-   * Runs a list operation on every shard and merges the results. Rejects if any shard is still
-   * loading.
+   * Runs a list operation on every coordinator shard and merges the results. Rejects if any shard
+   * is still loading.
    */
   async runOnAll<Item>(
     make: (replyTo: ReplyTo<readonly Item[]>) => Operation,
@@ -162,7 +182,7 @@ export class CoordinatorRuntime<
     const lists = await Promise.all(
       shards.map(shard =>
         shard.run(make, signal).catch((error: unknown): readonly Item[] => {
-          // If the shard has moved to another broker, that broker lists the shard's items.
+          // If another broker now leads this partition, that broker lists the partition's items.
           if (error instanceof KafkaError && error.errorName === 'NOT_COORDINATOR') return []
           throw error
         }),
@@ -171,7 +191,7 @@ export class CoordinatorRuntime<
     return lists.flat()
   }
 
-  /** Schedules a background operation on every shard; see `ShardDriver.schedule`. */
+  /** Schedules a background operation on every coordinator shard; see `ShardDriver.schedule`. */
   scheduleOnAll(timerKey: string, operation: Operation): void {
     for (const shard of this.#shards.values()) shard.schedule(timerKey, operation)
   }

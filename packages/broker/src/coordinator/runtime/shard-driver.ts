@@ -20,7 +20,7 @@ import type { DueTimer } from './core/timers.ts'
 import { ParkedRequest } from './parked-request.ts'
 import type { ShardLog, ShardLogRecord } from './shard-log.ts'
 
-/** Converts between the records of a shard and the bytes in its log. */
+/** Converts between the records of a coordinator shard and the bytes in its log. */
 export interface ShardCodec<Entry> {
   encode(entry: Entry): ShardLogRecord
   /** Decodes the records of a stored data batch, in order. Records of unknown types are skipped. */
@@ -32,23 +32,25 @@ export interface ShardDriverOptions<Operation, Entry, Change, Request = never> {
   readonly codec: ShardCodec<Entry>
   readonly log: ShardLog
   readonly clock: Clock
-  /** A logger with fields that identify the shard. */
+  /** A logger with fields that identify the coordinator shard. */
   readonly logger: Logger
   /** How long a response may wait for its records to be committed. */
   readonly commitTimeoutMs: number
-  /** Resolves in a later event loop iteration, when this shard may continue loading. */
+  /** Resolves in a later event loop iteration, when this coordinator shard may continue loading. */
   readonly nextTurn: () => Promise<void>
   /**
    * Sends an outgoing request of the state machine. Resolves with an operation that reports the
    * result to the state machine, or with undefined if there is nothing to report. This function
-   * must handle all failures itself. `signal` aborts when the shard closes.
+   * must handle all failures itself. `signal` aborts when the coordinator shard closes.
    */
   readonly send?:
     | ((request: Request, signal: AbortSignal) => Promise<Operation | undefined>)
     | undefined
   /** Called when the log has been replayed, before the first request is served. */
   readonly onLoaded?: () => void
-  /** Called on an unexpected error in the shard or its log. The broker must shut down. */
+  /**
+   * Called on an unexpected error in the coordinator shard or its log. The broker must shut down.
+   */
   readonly onBug: (error: unknown) => void
 }
 
@@ -67,8 +69,8 @@ const maxTimersPerTurn = 200
 export type ShardState = 'loading' | 'active' | 'resigned'
 
 /**
- * Runs one shard during one leader epoch of its partition. Every waiting request gets a response
- * even if leadership is lost. After `resign` is called, the shard appends nothing.
+ * Runs one coordinator shard during one leader epoch of its partition. Every waiting request gets a
+ * response even if leadership is lost. After `resign` is called, the shard appends nothing.
  */
 export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request = never>
   implements AsyncDisposable
@@ -80,7 +82,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
   #state: ShardState = 'loading'
   #requestCount = 0
   #resultCount = 0
-  /** The operations that were scheduled while the shard was loading. */
+  /** The operations that were scheduled while the coordinator shard was loading. */
   #scheduled: { readonly key: string; readonly operation: Operation }[] = []
   #isAwaitingCommits = false
   #timer: Timer | undefined
@@ -277,8 +279,8 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
 
   /**
    * Sends the responses and outgoing requests that are ready, starts waiting for the next commit,
-   * and sets the timer for the shard's next deadline. Call this method after any change to the
-   * shard.
+   * and sets the timer for the coordinator shard's next deadline. Call this method after any change
+   * to the shard.
    */
   #flushAndReschedule(): void {
     for (const { replyTo, reply, error } of this.#shard.takeAnswers()) {
@@ -293,8 +295,9 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
   }
 
   /**
-   * Sends an outgoing request, then runs the operation that reports the result. That operation is
-   * treated like an expired timer, so that it is retried if its records cannot be appended.
+   * Sends an outgoing request, then passes the result to the coordinator's state machine as a new
+   * operation. If the records that this operation produces cannot be appended, the operation is
+   * retried later, in the same way as an operation that a timer triggered.
    */
   #send(request: Request): void {
     const send = present(this.#options.send, 'cannot send a coordinator request: no `send` option')
@@ -325,7 +328,9 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
     })
   }
 
-  /** Sets the timer for the shard's next deadline. A timer that fires early is harmless. */
+  /**
+   * Sets the timer for the coordinator shard's next deadline. A timer that fires early is harmless.
+   */
   #armTimer(): void {
     const deadlineMs = this.#shard.nextDeadlineMs()
     if (deadlineMs === undefined || deadlineMs >= this.#timerDeadlineMs) return

@@ -20,7 +20,8 @@ export interface ShardLogChunk {
 
 /**
  * The log of one partition of an internal topic during one leader epoch. Each epoch gets a new
- * ShardLog, so that a shard that has lost leadership cannot write to the log in a later epoch.
+ * ShardLog, so that a coordinator that has lost leadership of the partition cannot write to the log
+ * in a later epoch.
  */
 export interface ShardLog {
   readonly leaderEpoch: number

@@ -209,10 +209,11 @@ export class ShareGroups {
   }
 
   /**
-   * Stores start offsets for the topics that have none. Offsets in `given` are stored instead of
-   * the defaults. If a default were stored first and reset afterwards, the partition leader of a
-   * queue topic (one with `klamm.queue.group`) could meanwhile delete the records below the default
-   * offset.
+   * Stores start offsets for the topics that have none. Each partition gets its offset from `given`
+   * if listed there, and otherwise a default based on share.auto.offset.reset. Storing the default
+   * first and correcting it afterwards could lose data: if the topic has `klamm.queue.group`, its
+   * partition leaders treat all records below the group's start offset as processed and delete
+   * them.
    */
   async #initialize(
     groupId: string,

@@ -46,8 +46,8 @@ const hasError = 8
 const headBits = 4
 
 /**
- * A sentinel that is written in place of an offset range's distance or length. It means that the
- * actual value follows as an int64.
+ * A sentinel that replaces a number too large for 32 bits: the length of an offset range, or the
+ * gap between that range and the previous one. The actual value follows as an int64.
  */
 const longMarker = 0xffff_ffff
 

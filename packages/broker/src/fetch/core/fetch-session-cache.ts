@@ -82,8 +82,9 @@ export interface FetchContext {
   /** The top-level error. Unless it is NONE, `partitions` is empty. */
   readonly error: ErrorName
   /**
-   * The partitions to read, in order. The session leaves idle partitions out of this list, and
-   * appends such a partition as soon as its replica changes.
+   * The partitions to read, in order. The fetch session leaves out idle partitions (those with
+   * nothing new for the client). Such a partition is appended to this list as soon as it changes,
+   * for example when records arrive.
    */
   readonly partitions: readonly FetchPartition[]
   /**
@@ -104,8 +105,9 @@ export interface FetchContext {
 }
 
 /**
- * If `partitions[index]` is idle, registers `fetch` with the partition's replica and returns the
- * watcher that will wake `fetch` when the replica changes. Otherwise returns undefined.
+ * If `partitions[index]` has nothing new for the client, registers `fetch` to be notified of the
+ * partition's next change, and returns the watcher that it was registered with. Otherwise returns
+ * undefined.
  */
 type WatchAt = (index: number, fetch: IdleFetch) => IdleWatcher | undefined
 

@@ -1,6 +1,7 @@
 // An incremental fetch session (KIP-227). It remembers a client's last request and response for
 // each partition, so that requests and responses carry only changes. It also tracks which
-// partitions are idle, so that a fetch can skip them. The cache is in `fetch-session-cache.ts`.
+// partitions are idle (have nothing new for the client), so that a fetch can skip them. The cache
+// is in `fetch-session-cache.ts`.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { IdleFetch, IdleWatcher, SessionActivity } from '../../partition/core/idle-fetch.ts'
@@ -66,7 +67,10 @@ export class CachedPartition implements IdleFetch {
   request: FetchPartition
   /** A fetch reads the partitions in ascending order of rank. */
   rank: number
-  /** Wakes this partition when its replica changes. Set only while the partition is idle. */
+  /**
+   * Set only while fetches skip this partition because it has nothing new for the client. The
+   * watcher calls `wake` when the partition changes, for example when records arrive.
+   */
   watcher: IdleWatcher | undefined
   #highWatermark = -1
   #lastStableOffset = -1
@@ -164,8 +168,9 @@ function sameConditions(a: FetchConditions, b: FetchConditions): boolean {
 }
 
 /**
- * If the partition is idle, registers `fetch` with the partition's replica and returns the watcher
- * that will wake `fetch` when the replica changes. Otherwise returns undefined.
+ * If the partition has nothing new for the client, registers `fetch` to be notified of the
+ * partition's next change, and returns the watcher that it was registered with. Otherwise returns
+ * undefined.
  */
 export type WatchIfIdle = (fetch: IdleFetch) => IdleWatcher | undefined
 
@@ -195,8 +200,8 @@ export class FetchSession implements SessionActivity {
   lastFetchMs = Number.NEGATIVE_INFINITY
   responseCount = 0
   /**
-   * Called when an idle partition changes. The fetch in progress sets this callback so that it can
-   * read that partition too.
+   * Called on a change to a partition that was skipped for having nothing new. The fetch in
+   * progress sets this callback so that it can read that partition too.
    */
   onWake: ((partition: CachedPartition, hasNews: boolean) => void) | undefined
   /** The connection last used. A client that reconnects can continue the session. */
@@ -242,8 +247,8 @@ export class FetchSession implements SessionActivity {
   }
 
   /**
-   * The idle partitions, which the next fetch skips. This scans the whole session, so it is meant
-   * only for consistency checks.
+   * The partitions that the next fetch skips because they have nothing new. This scans the whole
+   * session, so it is meant only for consistency checks.
    */
   idle(): CachedPartition[] {
     if (this.#active.size === this.#partitions.size) return []
@@ -276,8 +281,8 @@ export class FetchSession implements SessionActivity {
   }
 
   /**
-   * Starts a fetch; call this after `update`. Idle partitions are not read, but they are treated as
-   * having been fetched at `nowMs` too.
+   * Starts a fetch; call this after `update`. Partitions that have nothing new are not read, but
+   * they are treated as having been fetched at `nowMs` too.
    */
   beginFetch(conditions: FetchConditions, nowMs: number): void {
     if (!sameConditions(conditions, this.#conditions)) this.#wakeAll()
@@ -313,8 +318,8 @@ export class FetchSession implements SessionActivity {
   }
 
   /**
-   * Unregisters the session's idle partitions from their replicas. A fetch in progress still
-   * completes.
+   * Stops listening for changes to the partitions that the session was skipping because they had
+   * nothing new. A fetch in progress still completes.
    */
   close(): void {
     this.#isClosed = true
@@ -328,8 +333,8 @@ export class FetchSession implements SessionActivity {
 
 /**
  * Whether the partition's response has no error, diverging epoch or preferred read replica. A
- * partition with one of those fields set cannot become idle, because the field must be repeated in
- * every response.
+ * partition with one of those fields set cannot be skipped in later fetches, because the field must
+ * be repeated in every response.
  */
 function mayBecomeIdle({
   error,

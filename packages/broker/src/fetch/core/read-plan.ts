@@ -106,7 +106,7 @@ export class ReadPlan {
     return { kind: 'read', fromOffset: fetchOffset, endOffset, maxBytes, atLeastOne }
   }
 
-  /** Records the number of bytes read for the partition just planned. */
+  /** Reports how many bytes the caller read for the partition that it last passed to `next`. */
   read(sizeInBytes: number): void {
     assert(sizeInBytes >= 0, 'the number of bytes read must not be negative')
     this.#readBytes += sizeInBytes

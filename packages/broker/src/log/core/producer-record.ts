@@ -22,9 +22,9 @@ export interface ProducerEntry {
   readonly producerEpoch: number
   /** The producer's most recent batches, oldest first. There are at most five. */
   readonly batches: readonly ProducerBatch[]
-  /** The timestamp of the last batch or marker; -1 if none. */
+  /** The timestamp of the last batch or transaction marker; -1 if none. */
   readonly lastTimestamp: number
-  /** The epoch of the coordinator that wrote the last marker; -1 if none. */
+  /** The epoch of the coordinator that wrote the last transaction marker; -1 if none. */
   readonly coordinatorEpoch: number
   /** The offset of the producer's last transaction marker, or -1 if there is none. */
   readonly lastMarkerOffset: number
@@ -96,11 +96,15 @@ export class ProducerRecord {
     return this.#lastSequencedOffset >= 0
   }
 
-  /** The base offsets of the batches and the marker that must be replayed to rebuild this state. */
+  /**
+   * The base offsets of the batches and the transaction marker that must be replayed to rebuild
+   * this state.
+   */
   get sourceOffsets(): number[] {
     const offsets = this.#batches.map(({ baseOffset }) => baseOffset)
-    // If the current epoch has no batch, list a batch from an earlier epoch, so that a replay still
-    // shows that the producer uses sequence numbers.
+    // If the producer's current epoch has no batch, include the offset of a batch from an earlier
+    // epoch. The state that is rebuilt from these offsets then still shows that the producer uses
+    // sequence numbers.
     if (offsets.length === 0 && this.hasSeenSequence) offsets.push(this.#lastSequencedOffset)
     if (this.#lastMarkerOffset >= 0) offsets.push(this.#lastMarkerOffset)
     return offsets

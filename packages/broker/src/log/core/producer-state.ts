@@ -1,6 +1,6 @@
 // The idempotent producers of one partition: the next expected sequence of each, and its recent
 // batches for duplicate detection (KIP-98, KIP-360). Derived from the log: replaying the headers of
-// its batches and markers always rebuilds the same state.
+// its batches and transaction markers always rebuilds the same state.
 
 import { assert } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -39,7 +39,7 @@ export type SequenceVerdict =
  */
 export type Verification = 'verified' | 'unverified'
 
-/** A marker that a coordinator or an admin client wants appended. */
+/** A transaction marker that a coordinator or an admin client wants appended. */
 export interface MarkerToAppend extends Omit<LoggedMarker, 'offset' | 'timestamp'> {
   /**
    * The transaction protocol version: 2 if the coordinator bumped the producer epoch for this
@@ -55,8 +55,8 @@ export interface ProducerSnapshot {
 }
 
 /**
- * The maximum producer epoch. It cannot be bumped, so a marker is allowed to carry this epoch even
- * if the producer already has it.
+ * The maximum producer epoch. It cannot be bumped, so a transaction marker is allowed to carry this
+ * epoch even if the producer already has it.
  */
 const maxProducerEpoch = 32_767
 
@@ -97,13 +97,13 @@ export class ProducerStates {
     return producer?.currentTxnFirstOffset !== undefined && producer.producerEpoch === producerEpoch
   }
 
-  /** Whether a marker of this producer may lie at or after `offset`. */
+  /** Whether a transaction marker of this producer may lie at or after `offset`. */
   mayHaveMarkerFrom(producerId: number, offset: number): boolean {
     const known = this.#producers.get(producerId)?.lastMarkerOffset ?? -1
     return Math.max(known, this.#expiredMarkerOffset) >= offset
   }
 
-  /** The coordinator epoch of the producer's last marker; -1 if none. */
+  /** The coordinator epoch of the producer's last transaction marker; -1 if none. */
   coordinatorEpochOf(producerId: number): number {
     return this.#producers.get(producerId)?.coordinatorEpoch ?? -1
   }
@@ -162,7 +162,7 @@ export class ProducerStates {
     if (batch.producerId >= 0) this.#record(batch.producerId).applied(batch, wallMs)
   }
 
-  /** Applies a marker that is in the log. */
+  /** Applies a transaction marker (commit or abort) that has been appended to the log. */
   appliedMarker(marker: LoggedMarker, wallMs: number): void {
     this.#moveTo(marker.offset, marker.offset + 1)
     this.#record(marker.producerId).appliedMarker(marker, wallMs)
@@ -205,7 +205,10 @@ export class ProducerStates {
     return false
   }
 
-  /** The base offsets of the batches and markers needed to rebuild all producers, unsorted. */
+  /**
+   * The base offsets of the batches and transaction markers needed to rebuild all producers,
+   * unsorted.
+   */
   sourceOffsets(): number[] {
     return [...this.#producers.values()].flatMap(producer => producer.sourceOffsets)
   }

@@ -16,8 +16,8 @@ interface Session {
    */
   shutdownOffset: number | undefined
   /**
-   * Offset at which the broker was last fenced or lost a leadership; -1 if neither has happened in
-   * this session.
+   * Offset at which the broker was last fenced or lost a partition leadership; -1 if neither has
+   * happened in this heartbeat session.
    */
   lossOffset: number
   /** When the broker began to report a full disk; undefined if it has free space. */
@@ -94,15 +94,15 @@ export class BrokerHeartbeats {
     return this.#sessions.get(brokerId)?.shutdownOffset
   }
 
-  /** Records that the broker was fenced or lost a leadership at `offset`. */
+  /** Call when the broker was fenced or lost a partition leadership at `offset`. */
   recordLeadershipLoss(brokerId: number, offset: number): void {
     const session = this.#sessions.get(brokerId)
     if (session !== undefined) session.lossOffset = offset
   }
 
   /**
-   * A metadata offset at or after the record with which the broker last lost a leadership; -1 if it
-   * has not lost any in this session.
+   * A metadata offset at or after the latest record that fenced the broker or took a partition
+   * leadership away from it; -1 if there was none during the broker's current heartbeat session.
    */
   lossOffset(brokerId: number): number {
     return this.#sessions.get(brokerId)?.lossOffset ?? -1

@@ -5,7 +5,10 @@
 import { batchToPlain } from '../records/registry.ts'
 import type { MetadataImage } from './image.ts'
 
-/** Returns 16 hex digits. The position is not hashed. The cost is linear in the image size. */
+/**
+ * Returns 16 hex digits. The image's position in the metadata log is not part of the hash. The cost
+ * is linear in the image size.
+ */
 export function imageHash(image: MetadataImage): string {
   const text = JSON.stringify(batchToPlain(image.toRecords()))
   return hex(fnv(text, 0x811c9dc5)) + hex(fnv(text, 0x9747b28c))

@@ -17,7 +17,7 @@ export interface PlainCodec<T> {
   read(plain: unknown, where: string): T
 }
 
-/** The codec of a value that needs no conversion to plain form. */
+/** The codec of a value that msgpack and JSON can represent as is, so it is only validated. */
 function scalar<T extends Plain>(
   name: string,
   isOne: (value: unknown) => value is T,

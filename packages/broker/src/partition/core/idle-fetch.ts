@@ -2,8 +2,9 @@
 // nothing new.
 
 /**
- * The activity of a fetch session. While the session skips a replica as idle, the replica reads
- * these values to keep its follower fetch times and fetch counts up to date.
+ * The activity of a fetch session. A session skips partitions that have nothing new, but each of
+ * its requests still counts as a fetch of those partitions. A skipped partition reads these values
+ * to update its follower's last fetch time and the topic's fetch request metric.
  */
 export interface SessionActivity {
   /** When the last incremental request arrived; -Infinity before the first. */
@@ -11,7 +12,7 @@ export interface SessionActivity {
   readonly responseCount: number
 }
 
-/** A partition that a fetch session is skipping because the partition is idle. */
+/** A partition that a fetch session is skipping because the partition has nothing new. */
 export interface IdleFetch {
   readonly session: SessionActivity
   /**
@@ -21,8 +22,14 @@ export interface IdleFetch {
   wake(hasNews: boolean): void
 }
 
-/** A replica that a fetch session skips as idle. When the replica changes, it wakes the session. */
+/**
+ * Tracks the fetch sessions that are skipping one partition because it has nothing new. When the
+ * partition changes (for example, records arrive), the watcher calls their `IdleFetch.wake`.
+ */
 export interface IdleWatcher {
-  /** Call when the session reads or drops the partition without being woken by the replica. */
+  /**
+   * Unregisters `fetch`. Call when its fetch session stops skipping the partition, either to read
+   * the partition again or because the partition has left the session.
+   */
   remove(fetch: IdleFetch): void
 }

@@ -46,9 +46,10 @@ const firstRetryDelayMs = 50
 const maxRetryDelayMs = 1000
 
 /**
- * Errors that prove that the controller did not apply the proposal, although the proposal was based
- * on the controller's current partition state. The maximal ISR includes the members that a pending
- * proposal would add. Only after one of these errors may the leader remove those members again.
+ * Errors that prove that the proposed ISR change has not taken effect. The controller's partition
+ * state is still the one that the proposal was based on, so no earlier attempt succeeded either.
+ * The maximal ISR includes the members that a pending proposal would add. Only after one of these
+ * errors may the leader withdraw the proposal and remove those members from the maximal ISR.
  */
 const notAppliedErrors: ReadonlySet<ProposalError> = new Set([
   'INELIGIBLE_REPLICA',

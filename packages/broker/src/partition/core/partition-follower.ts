@@ -186,9 +186,10 @@ export class PartitionFollower {
   }
 
   /**
-   * Whether a notification that the log is flushed up to `durableEndOffset` can be applied. During
-   * a truncation or reset, the log is already shorter than the end offset stored in this object;
-   * `truncated` or `restarted` then reports the new end.
+   * Whether the caller may pass `durableEndOffset` to `durable()` after a flush. Always false while
+   * the log is being truncated, or emptied to start at a new offset: the log is then already
+   * shorter than the end offset stored in this object. The caller reports the new end afterwards,
+   * by calling `truncated()` or `restarted()`.
    */
   mayBecomeDurable(durableEndOffset: number): boolean {
     return this.#state !== 'truncating' && durableEndOffset <= this.#logEndOffset

@@ -259,7 +259,7 @@ export class PartitionLeader {
     return follower.lastSentHighWatermark < this.#highWatermark
   }
 
-  /** Records that consumers have been redirected to read from this follower (KIP-392). */
+  /** Call when consumers have been redirected to read from this follower (KIP-392). */
   consumersSentTo(replicaId: number): void {
     const follower = this.#followers.get(replicaId)
     if (follower === undefined) return
@@ -272,7 +272,7 @@ export class PartitionLeader {
     return this.#hasFollowerConsumers
   }
 
-  /** Records the high watermark sent to the follower (KIP-392). */
+  /** Stores the high watermark that was sent to the follower (KIP-392). */
   highWatermarkSent(replicaId: number, highWatermark: number): void {
     const follower = this.#followers.get(replicaId)
     if (follower !== undefined) follower.lastSentHighWatermark = highWatermark
@@ -323,7 +323,7 @@ export class PartitionLeader {
     this.#changed()
   }
 
-  /** Applies a change in the eligible brokers; see `LeaderOptions`. */
+  /** Call when the set of brokers that are eligible for the ISR changes; see `LeaderOptions`. */
   brokersChanged(eligibleBrokers: ReadonlyMap<number, number>): void {
     this.#eligibleBrokers = eligibleBrokers
     this.#maybeExpandIsr()
@@ -359,9 +359,9 @@ export class PartitionLeader {
 
   #changed(): void {
     this.#assignFollowers()
-    // Advance the high watermark before expanding the ISR. Otherwise a lagging replica that was
-    // just removed could rejoin only because it had held the high watermark back. The high
-    // watermark still waits for replicas that are caught up; see `#isAboutToJoin`.
+    // Advance the high watermark before expanding the ISR. A lagging replica that was just removed
+    // had held the high watermark back, so it would look caught up and rejoin immediately. The high
+    // watermark still waits for replicas that really are caught up; see `#isAboutToJoin`.
     this.#advanceHighWatermark()
     this.#maybeExpandIsr()
   }

@@ -22,10 +22,10 @@ export function epochEndOnLeader(log: LeaderLog, epoch: number): EpochEnd | unde
   if (epoch === leaderEpoch) return { leaderEpoch, endOffset: logEndOffset }
   const known = epochs.endOffsetFor(epoch, logEndOffset)
   if (known !== undefined) return known
-  // The requested epoch is newer than all records in this log but older than this leader's epoch,
-  // so this log has no records of the requested epoch (KIP-279). If the requester has such records,
-  // they start at our log end offset. If all records of this log were deleted, it has no latest
-  // epoch. Then return the requested epoch, which ended at or before our log end offset.
+  // This log has no records of the requested epoch or any later one (KIP-279). If the requester has
+  // records of that epoch, they start at our log end offset, so return that offset with the epoch
+  // of our last record. If all our records were deleted, there is no last record; in that case
+  // return the requested epoch, which ended at or before our log end offset.
   return { leaderEpoch: epochs.latestEpoch ?? epoch, endOffset: logEndOffset }
 }
 

@@ -12,7 +12,7 @@ interface Cell {
   appended: CommittedOffset | undefined
   /** The value according to the committed records (those below the high watermark). */
   committed: CommittedOffset | undefined
-  /** The number of records for this offset that are appended but not yet committed. */
+  /** The number of records for this offset that are in the log but not yet replicated. */
   pendingCount: number
   /** The position in the log of the record that set `appended`. */
   sequence: number
@@ -49,12 +49,13 @@ export type View = 'appended' | 'committed'
 export class Offsets {
   readonly #groups = new Map<string, Topics>()
   /**
-   * Maps each producer id to the `Cell`s for which that producer's open transaction has an offset.
+   * Maps each producer id to the entries (one per group and partition) for which that producer's
+   * open transaction has an offset.
    */
   readonly #transactions = new Map<number, Set<Cell>>()
   /**
-   * For each transaction marker that is appended but not yet committed: the offset records that the
-   * marker put into effect.
+   * For each transaction marker that is in the log but not yet replicated: the offset records that
+   * the marker put into effect.
    */
   readonly #markers: OffsetCommitRecord[][] = []
   #sequence = 0
@@ -112,7 +113,10 @@ export class Offsets {
     this.#markers.push(effective)
   }
 
-  /** Applies the oldest uncommitted transaction marker to the `committed` offsets. */
+  /**
+   * Call when the high watermark passes the next transaction marker. The offsets that the marker
+   * put into effect become visible to clients.
+   */
   committedMarker(): void {
     for (const record of this.#markers.shift() ?? []) this.committed(record)
   }
@@ -129,7 +133,7 @@ export class Offsets {
     return this.#groups.get(groupId)?.get(topic)?.get(partition)?.[view]
   }
 
-  /** Whether an offset record for this partition has been appended but not yet committed. */
+  /** Whether an offset record for this partition is in the log but not yet replicated. */
   isPending(groupId: string, topic: string, partition: number): boolean {
     const cell = this.#groups.get(groupId)?.get(topic)?.get(partition)
     return cell !== undefined && cell.pendingCount > 0
@@ -140,8 +144,9 @@ export class Offsets {
   }
 
   /**
-   * The offsets that may become the partition's final offset: the appended one, and those of open
-   * transactions.
+   * The offsets that the group may have for the partition once all open transactions have ended:
+   * the latest offset written to the log (replicated or not), and the offset of each open
+   * transaction.
    */
   candidates(groupId: string, topic: string, partition: number): CommittedOffset[] {
     const cell = this.#groups.get(groupId)?.get(topic)?.get(partition)
@@ -150,7 +155,10 @@ export class Offsets {
     return values
   }
 
-  /** The group's partitions that have an appended offset or an offset in an open transaction. */
+  /**
+   * The partitions for which the group has an offset, including offsets that are not replicated yet
+   * or are in an open transaction.
+   */
   *partitionsOf(
     groupId: string,
   ): Iterable<{ topic: string; partition: number; values: readonly CommittedOffset[] }> {
@@ -162,29 +170,29 @@ export class Offsets {
     }
   }
 
-  /** Whether the group has any appended offset or any offset in an open transaction. */
+  /** Whether the group has any offset, even one that is unreplicated or in an open transaction. */
   has(groupId: string): boolean {
     const [first] = this.partitionsOf(groupId)
     return first !== undefined
   }
 
   /**
-   * The group's topics that have any offset (appended, committed or in an open transaction), in no
-   * particular order.
+   * The topics for which the group has any offset (replicated, not yet replicated or in an open
+   * transaction), in no particular order.
    */
   topics(groupId: string): Iterable<string> {
     return this.#groups.get(groupId)?.keys() ?? []
   }
 
   /**
-   * The partitions of a topic for which the group has any offset (appended, committed or in an open
-   * transaction).
+   * The partitions of a topic for which the group has any offset (replicated, not yet replicated or
+   * in an open transaction).
    */
   partitions(groupId: string, topic: string): Iterable<number> {
     return this.#groups.get(groupId)?.get(topic)?.keys() ?? []
   }
 
-  /** The groups that have any offset (appended, committed or in an open transaction). */
+  /** The groups that have any offset (replicated, not yet replicated or in an open transaction). */
   groupIds(): Iterable<string> {
     return this.#groups.keys()
   }

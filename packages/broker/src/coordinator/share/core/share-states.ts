@@ -54,9 +54,9 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
   readonly table = new StateTable()
   readonly #partitionCountOf: (topicId: string) => number
   /**
-   * The last state epoch that had been issued when the shard was loaded. Compaction keeps only one
-   * epoch record for the whole shard, so each group's own last epoch is unknown after loading, and
-   * must be assumed to be as high as this value.
+   * The last state epoch that had been issued when this coordinator loaded its log. Compaction
+   * keeps only one epoch record for all groups in that log, so each group's own last epoch is
+   * unknown after loading, and must be assumed to be as high as this value.
    */
   #loadedEpoch = 0
 
@@ -206,8 +206,9 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
   }
 
   /**
-   * Resets the start offsets of the partitions. Also sets their state epoch to 0, which no load
-   * ever returns, so that writes based on earlier loads are fenced.
+   * Resets the start offsets of the partitions. Also sets their state epoch to 0, which fences
+   * writes that are based on the old state: a partition leader writes with the state epoch that it
+   * received when it loaded the state, and that epoch is never 0.
    */
   #reset({ groupId, partitions }: StateRequest): Decision {
     const isKnown = partitions.every(({ topicId }) => this.table.hasTopic(groupId, topicId))

@@ -43,12 +43,12 @@ export const initialState: StoredState = {
 }
 
 /**
- * - `describe` returns all partitions of the group, without their ranges.
+ * - `describe` returns all partitions of the group, without their per-record delivery state.
  * - `initialize` stores the partitions of topics that the group has no state for, and returns what
  *   `describe` would have returned before this request.
  * - `load` returns the state of each partition with a new state epoch, which fences earlier loads.
  * - `write` replaces the state of each partition.
- * - `reset` sets the start offset of each partition and drops its ranges.
+ * - `reset` sets the start offset of each partition and drops its per-record delivery state.
  * - `delete` deletes all state of each partition's topic.
  */
 export interface StateRequest {
@@ -67,7 +67,7 @@ export interface PartitionResult extends PartitionState {
 }
 
 export interface StateReply {
-  /** The last state epoch that the shard has issued. */
+  /** The last state epoch issued by this partition of the share coordinator's internal topic. */
   readonly epoch: number
   /** For `load` and `write`, one result per requested partition, in order. */
   readonly partitions: readonly PartitionResult[]

@@ -169,8 +169,10 @@ function endWithPreviousEpoch(
   context: DecisionContext,
 ): Decision {
   const cause = known.previous?.cause
-  // Accept the retry in any transaction protocol version, because after a restart Flink repeats the
-  // commit of a v2 producer with EndTxn v4, which belongs to protocol v1.
+  // If an EndTxn request bumped the epoch, this request is a retry of that one. Accept the retry
+  // even if it uses another transaction protocol version: after a restart, Flink repeats a commit
+  // that was made under protocol v2 with an older request (EndTxn API version 4) that implies
+  // protocol v1.
   if (cause === 'end')
     return endedWith(known, isCommit) ? accept(known) : reject('INVALID_TXN_STATE')
   // After a transaction timeout has bumped the epoch, only a v2 producer can continue, because only

@@ -1,8 +1,10 @@
-// The transaction state machine of one shard: turns decisions into records, responses, timers and
-// marker requests, and holds the requests that arrive while markers are being written.
+// The transaction coordinator's state machine for one partition of its internal topic. It turns the
+// results of decisions.ts into records, responses, timers and transaction marker requests, and
+// holds the requests that arrive while markers are being written.
 //
-// A producer gets its response only after a record has been committed, even if nothing changed. A
-// deposed coordinator cannot commit, so it never reports success or fencing from outdated state.
+// A producer gets its response only after a record has been replicated, even if nothing changed. A
+// deposed coordinator cannot replicate records, so it never reports success or fencing from
+// outdated state.
 
 import { assert, present, unreachable } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -71,9 +73,9 @@ export class Transactions
 {
   readonly #config: TransactionConfig
   readonly #coordinatorEpoch: number
-  /** The state of each transactional id, including changes that are not yet committed. */
+  /** The state of each transactional id, including changes that are not yet replicated. */
   readonly #transactions = new Map<string, Transaction>()
-  /** The latest record of each transactional id, kept until it is committed. */
+  /** The latest record of each transactional id, kept until the record is replicated. */
   readonly #uncommitted = new Map<string, TransactionRecord>()
   /**
    * For each transactional id, the requests that are waiting for its transaction markers to be
@@ -162,7 +164,10 @@ export class Transactions
       ])
   }
 
-  /** Resumes the work of the previous coordinator: pending markers and transaction timeouts. */
+  /**
+   * Resumes the work of the previous coordinator: pending transaction markers and transaction
+   * timeouts.
+   */
   loaded(at: Instant): TransactionOutcome {
     const timers = [expiryTimer(at.nowMs + this.#config.expirationCheckIntervalMs)]
     const requests: MarkerRequest[] = []
@@ -320,7 +325,7 @@ export class Transactions
 
   /**
    * Completes the transaction and resumes the requests that were waiting for its markers. These
-   * requests can run before the CompleteCommit or CompleteAbort record is committed, because their
+   * requests can run before the CompleteCommit or CompleteAbort record is replicated, because their
    * own records come after that record in the log.
    */
   #markersWritten(transactionalId: string, at: Instant): TransactionOutcome {

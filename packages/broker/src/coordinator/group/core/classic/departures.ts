@@ -1,6 +1,6 @@
 // Handles members that a new coordinator must not wait for: those that left or were removed after
-// the last assignment was stored, and those that ran in the same process as an embedded cluster
-// that has since been restarted.
+// the last assignment was stored, and those that ran inside the same application as an embedded
+// cluster and joined before that cluster restarted.
 //
 // A departure is stored as a copy of the last group record, with the member's session timeout set
 // to zero. Any coordinator that reads Kafka's format, including older releases, expires such a
@@ -34,9 +34,10 @@ export function departureRecord(
 }
 
 /**
- * Restores a group on a new coordinator. The members that have not left get a fresh session. If an
- * embedded cluster has restarted, and a static member ran in the cluster's process, the partitions
- * of that member stay reserved for its restarted instance (KIP-345) until a rebalance starts.
+ * Restores a group on a new coordinator. The members that have not left get a fresh session. When
+ * an application that embeds the cluster restarts, the consumers in its process are gone. If such a
+ * consumer was a static member (KIP-345), its partitions stay reserved until a rebalance starts, so
+ * that it can rejoin and get them back.
  */
 export function loadGroup(record: GroupMetadataRecord, effects: Effects): ClassicGroup {
   const { runId } = effects.context

@@ -13,7 +13,7 @@ import { type GroupState, isValidTransition } from './state.ts'
 export interface InitialDelay {
   /** The remaining time by which the initial rebalance delay may be extended. */
   readonly remainingMs: number
-  /** Whether a member has joined since the delay started or was last extended. */
+  /** Whether a member has joined since the initial rebalance delay started or was last extended. */
   readonly hasNewMembers: boolean
 }
 
@@ -41,7 +41,7 @@ export class ClassicGroup {
   #pendingJoins = new Set<string>()
   /** Members that received this generation's JoinGroup response but have not sent SyncGroup. */
   #pendingSyncs = new Set<string>()
-  /** Set during the first rebalance of an empty group, until the initial delay ends. */
+  /** Set during the first rebalance of an empty group, until the initial rebalance delay ends. */
   initialDelay: InitialDelay | undefined
   /**
    * Whether the group leader's assignment for this generation has been appended to the log. The

@@ -48,7 +48,8 @@ export class ClassicGroupHandle implements GroupHandle {
 
   decide(operation: MemberOperation, effects: Effects): void {
     if (operation.kind === 'heartbeat') {
-      // The group is not copied: a heartbeat, the most frequent operation, only sets a timer.
+      // Other operations modify a copy of the group, so that a failed append changes nothing. A
+      // heartbeat, the most frequent operation, needs no copy because it only sets a timer.
       effects.answer(operation.replyTo, heartbeat(this.group, operation.request, effects))
       return
     }

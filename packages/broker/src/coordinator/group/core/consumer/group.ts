@@ -43,9 +43,10 @@ export const unassigned: MemberAssignment = {
 export const partitionBytes = 96
 
 /**
- * While the log is loaded, records with different keys may be replayed in any order, because
- * compaction has removed some of the earlier ones. The invariants in `check` therefore hold only
- * between record batches and once the whole log is loaded.
+ * The state of one consumer group (KIP-848). Compaction keeps only the latest record of each key,
+ * so while the log is loaded, a record may be replayed before a record that it depends on. The
+ * invariants in `check` therefore hold only once the whole log is loaded, and then only between
+ * record batches.
  */
 export class ConsumerGroup {
   readonly groupId: string

@@ -178,7 +178,10 @@ export function eraseGroup(draft: Draft): void {
   draft.write({ kind: 'groupEpoch', value: undefined })
 }
 
-/** Whether the member ran in the process of an embedded cluster that has since restarted. */
+/**
+ * Whether the member ran inside the same application as an embedded cluster, and joined before that
+ * cluster restarted.
+ */
 export function isOrphaned(
   { runId }: Pick<MemberMetadata, 'runId'>,
   { context }: Effects,
@@ -214,9 +217,10 @@ export function stopRebalanceTimer(group: ConsumerGroup, memberId: string, effec
 }
 
 /**
- * Starts the members' timers on a new coordinator. If an embedded cluster has restarted, and a
- * static member ran in the cluster's process, the partitions of that member stay reserved for its
- * restarted instance until the next target assignment.
+ * Starts the members' timers on a new coordinator. When an application that embeds the cluster
+ * restarts, the consumers in its process are gone, so their sessions expire immediately. Static
+ * members are the exception: they get a full session, so that they can rejoin and get their
+ * partitions back, unless a new target assignment is computed first.
  */
 export function startTimers(group: ConsumerGroup, effects: Effects): void {
   for (const [memberId, member] of group.members) {

@@ -75,8 +75,8 @@ function hashText(text: string, multiplier: number): number {
 }
 
 /**
- * Removes the members that ran in the process of an embedded cluster that has since restarted, so
- * that no rebalance waits for them.
+ * Removes the members that ran inside the same application as an embedded cluster and joined before
+ * that cluster restarted. Those members are gone, so no rebalance should wait for them.
  */
 function removeOrphans(draft: Draft, requesterId: string): void {
   const orphans = [...draft.group.members].filter(([memberId, member]) => {

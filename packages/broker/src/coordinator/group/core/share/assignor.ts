@@ -9,10 +9,11 @@
 export const maxPairsPerTopic = 4_096
 
 /**
- * The partitions of the member at `position` among `memberCount` members, in ascending order.
- * Beyond `maxPairsPerTopic`, each member gets a window of consecutive partitions. The windows
- * overlap, so that every partition still has a consumer if one member has failed and has not been
- * removed from the group yet.
+ * The partitions of the member at `position` among `memberCount` members, in ascending order. Each
+ * member gets all partitions, unless members times partitions exceeds `maxPairsPerTopic`. In that
+ * case, each member gets a window of consecutive partitions. The windows overlap, so that every
+ * partition still has a consumer if one member has failed and has not been removed from the group
+ * yet.
  */
 export function sharedPartitions(
   partitionCount: number,

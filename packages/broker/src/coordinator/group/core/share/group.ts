@@ -14,8 +14,8 @@ const overheadBytes = 512
 const noEpoch: ShareGroupEpoch = { epoch: 0, wallMs: 0, topics: new Map() }
 
 /**
- * While the log is loaded, records with different keys may be replayed in any order, because
- * compaction has removed some of the earlier ones.
+ * Compaction keeps only the latest record of each key, so while the log is loaded, a record may be
+ * replayed before a record that it depends on.
  */
 export class ShareGroup {
   readonly groupId: string
@@ -109,8 +109,8 @@ export class ShareGroup {
 }
 
 /**
- * Approximate memory used by a member. Each topic name is counted twice, because the record of the
- * group epoch also lists the name.
+ * Approximate memory used by a member. Each topic name is counted twice, because the group also
+ * stores its own list of all subscribed topics (in `ShareGroupEpoch`).
  */
 export function shareMemberBytes(memberId: string, member: ShareMember | undefined): number {
   if (member === undefined) return 0

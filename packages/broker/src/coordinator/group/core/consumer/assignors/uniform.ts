@@ -18,13 +18,17 @@ import {
 const maxCandidates = 16
 
 /**
- * Balancing compares each member with every other subscription, which blocks the event loop. So
- * balancing stops after this many comparisons of subscriptions and topics, and the next assignment
- * continues from the partly balanced result.
+ * Limits the work of balancing, which blocks the event loop. To move a partition away from a
+ * member, the assignor checks every other distinct subscription for a recipient, and checks which
+ * of the member's topics that recipient subscribes to. Balancing stops after this many checks, and
+ * the next assignment continues from the partly balanced result.
  */
 const maxComparisons = 10_000_000
 
-/** The number of comparisons left for balancing. Identical subscriptions need no comparisons. */
+/**
+ * The remaining work budget for balancing partitions between members; see `maxComparisons`. If all
+ * members have the same subscription, none of the budget is used.
+ */
 interface ComparisonBudget {
   left: number
 }
