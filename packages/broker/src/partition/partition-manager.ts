@@ -250,8 +250,9 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
 
   /**
    * Deletes the logs of unassigned replicas once all data loss has been reported to the controller.
-   * A store that lost its most recent writes must not be written before then, or the loss could not
-   * be detected after another restart.
+   * The deletion must wait because it writes to the store. After any new write, recovery can no
+   * longer detect that the store had lost its most recent writes, so a restart would leave that
+   * loss unreported.
    */
   #finishStartupRecovery(): void {
     if (this.#isSettled || !this.#quarantined.areReported) return

@@ -67,16 +67,16 @@ export interface BatchRejection {
   readonly recordErrors: readonly RecordError[]
 }
 
-/** Hooks that let a topic's index of scheduled jobs control produce requests and compaction. */
+/** Hooks that a schedule topic (which stores delayed jobs) adds to produce and compaction. */
 export interface ScheduleHooks {
   /**
-   * Compaction must stop at this offset: the stored schedule index needs all later records and
-   * tombstones.
+   * Compaction must stop at this offset. The on-disk index of the topic's delayed jobs covers only
+   * earlier records, and catches up by reading all later records and tombstones from the log.
    */
   readonly compactableEndOffset: number
   /**
-   * Returns undefined if the schedule index has caught up with the log, or if a request waiting
-   * since `sinceMs` should give up. Otherwise returns a promise; call again when it resolves.
+   * Returns undefined if the index of delayed jobs has caught up with the log, or if a request
+   * waiting since `sinceMs` should give up. Otherwise returns a promise; await it and call again.
    */
   whenReady(sinceMs: number): Promise<unknown> | undefined
   /** Returns the batch to append in place of a client's valid batch. Append it in the same tick. */

@@ -11,11 +11,11 @@ import { logIdOf, type ReplicaId } from './replica-id.ts'
 export interface QuarantinedReplicasOptions {
   readonly store: SegmentStore
   readonly log: Logger
-  /** Reports the loss to the controller; resolves once the controller has recorded it. */
+  /** Reports to the controller that these replicas lost data; resolves once that is recorded. */
   readonly report: (replicas: readonly ReplicaId[]) => Promise<void>
   /**
-   * Called once the controller has recorded the loss. The replicas may then be opened as soon as
-   * their partitions have a leader.
+   * Called once the controller has recorded that these replicas lost data. The replicas may then be
+   * opened as soon as their partitions have a leader.
    */
   readonly onReported: (replicas: readonly ReplicaId[]) => void
   readonly onFailure: (error: unknown) => void
@@ -23,8 +23,8 @@ export interface QuarantinedReplicasOptions {
 
 interface QuarantinedReplica extends ReplicaId {
   /**
-   * The leader epoch in which the loss was found. Metadata up to this epoch may assume that this
-   * replica still has the lost data.
+   * The leader epoch in which the data loss was found. Metadata up to this epoch may assume that
+   * this replica still has the lost data.
    */
   readonly leaderEpoch: number
   isReported: boolean
@@ -49,13 +49,16 @@ export class QuarantinedReplicas {
     return this.#quarantined.has(logIdOf(replica))
   }
 
-  /** Whether the controller knows of all losses found so far. */
+  /** Whether the controller has recorded the data loss of every quarantined replica. */
   get areReported(): boolean {
     for (const { isReported } of this.#quarantined.values()) if (!isReported) return false
     return true
   }
 
-  /** Quarantines the replica. Call `report` afterwards, once for all losses found together. */
+  /**
+   * Quarantines a replica that has lost data. To notify the controller, call `report` once after
+   * quarantining all such replicas that were found together.
+   */
   quarantine(
     { topicId, topicName, partitionIndex }: Lost,
     leaderEpoch: number,

@@ -128,9 +128,10 @@ export class TransactionVerifier {
   }
 
   /**
-   * Returns the transaction's pending request, which covers all partitions of a Produce request.
-   * Transactions do not share requests, because one could hold up the others: the coordinator
-   * delays adding a partition until the producer's previous transaction completes.
+   * Returns the transaction's unsent AddPartitionsToTxn request, creating it if needed, so that all
+   * partitions of one Produce request are verified together. Transactions do not share requests,
+   * because one could hold up the others: the coordinator delays adding a partition until the
+   * producer's previous transaction completes.
    */
   #pendingFor(brokerId: number, claim: TransactionClaim): Pending {
     const { transactionalId, producerId, producerEpoch, transactionVersion } = claim

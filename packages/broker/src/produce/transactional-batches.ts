@@ -9,9 +9,10 @@ import type { TransactionVerifier, Verified } from './transaction-verifier.ts'
 export class TransactionalBatches {
   readonly #verifier: TransactionVerifier
   /**
-   * The lowest sequence number that verification rejected with a retriable error, per partition,
-   * producer id and epoch (see `keyOf`). A later batch must not overtake the retry of the rejected
-   * batch, even if this partition has no state for the producer (KAFKA-14920).
+   * For each partition, producer id and epoch (see `keyOf`), the lowest sequence number of a batch
+   * whose transaction verification (KIP-890) failed with a retriable error. A later batch must not
+   * overtake the retry of that batch, even if the partition has no state for the producer
+   * (KAFKA-14920).
    */
   readonly #rejected = new Map<string, number>()
 

@@ -47,7 +47,10 @@ export class VoterManager implements Disposable {
     this.#options = options
   }
 
-  /** Starts the checks when this node becomes leader, and stops them otherwise. */
+  /**
+   * While this node is the quorum leader, periodically checks whether a voter must be added or
+   * replaced. Any other role stops the checks.
+   */
   roleChanged(role: Status['role']): void {
     this[Symbol.dispose]()
     if (role === 'leader') this.#schedule()

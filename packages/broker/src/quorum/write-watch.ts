@@ -38,7 +38,8 @@ export class WriteWatch implements Disposable {
   began(): void {
     if (this.#inFlight === 0) this.#idleChecks = 0
     this.#inFlight += 1
-    // The timer is not cancelled when the write ends, so at most one timer is created per second.
+    // The one-second timer keeps running when a write ends, and later writes reuse it. This avoids
+    // creating a timer for every write.
     if (!this.#isStopped) this.#timer ??= this.#nextCheck()
   }
 

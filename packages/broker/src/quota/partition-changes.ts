@@ -20,7 +20,8 @@ export class PartitionChanges {
 
   /**
    * Returns a function that the controller calls for each topic while it handles the request at
-   * `nowMs`. The function returns whether the quota allows that many partitions to be changed.
+   * `nowMs`. The function takes the number of partitions to create or delete, and returns whether
+   * the client's quota allows the change.
    */
   admitAt(nowMs: number): (partitionCount: number) => boolean {
     const account = this.#account

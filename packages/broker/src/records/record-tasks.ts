@@ -69,7 +69,10 @@ export type TaskOutcome<T extends RecordTask> =
   | TaskFailure
 
 export interface TaskResult<T extends RecordTask> {
-  /** Undefined if the task was abandoned because its CPU cost would exceed `maxCostBytes`. */
+  /**
+   * Undefined if the task was abandoned because it would exceed its CPU time limit, `maxCostBytes`.
+   * CPU time is expressed as the number of bytes that could be decompressed in that time.
+   */
   readonly outcome: TaskOutcome<T> | undefined
   /**
    * The CPU time spent, expressed as the number of bytes that could be decompressed in that time.
@@ -87,14 +90,15 @@ const compressionCostBytes = 32
 const cursorCostBytes = 128
 
 /**
- * The minimum CPU cost charged per compressed byte, because crafted input can be slow to decode
- * while producing no output.
+ * Each compressed input byte counts toward a task's CPU time limit at least as much as
+ * decompressing this many output bytes, because crafted input can be slow to decode while producing
+ * no output.
  */
 const compressedInputCostBytes = 4
 
 /**
  * Runs the task without modifying `task.batch`. The result's `outcome` is undefined only if the
- * task's CPU cost would exceed `maxCostBytes`.
+ * task would exceed its CPU time limit, `maxCostBytes` (in the unit of `TaskResult.costBytes`).
  */
 export function runRecordTask<T extends RecordTask>(
   task: T,
@@ -119,8 +123,8 @@ function validate(task: ValidateTask, meter: CostMeter): TaskOutcome<ValidateTas
   if (records === undefined) return undefined
   if (meter.javaConsumerError !== undefined)
     throw new RecordsError('INVALID_RECORD', meter.javaConsumerError)
-  // The scan is not charged to the cost meter, because scanning the bytes takes less time than
-  // receiving or decompressing them.
+  // The scan does not count toward the task's CPU time limit, because scanning the bytes takes less
+  // time than receiving or decompressing them.
   let maxTimestamp: number | bigint | undefined = scanRecords(records, header, rules)
   if (maxTimestamp === undefined) {
     if (!meter.spend(header.recordCount * cursorCostBytes)) return undefined
@@ -177,7 +181,7 @@ class CostMeter {
     this.#maxCostBytes = maxCostBytes
   }
 
-  /** Returns false, and spends nothing, if the cost would exceed the limit. */
+  /** Returns false, and spends nothing, if `costBytes` would exceed the task's CPU time limit. */
   spend(costBytes: number): boolean {
     if (this.costBytes + costBytes > this.#maxCostBytes) return false
     this.costBytes += costBytes
@@ -185,8 +189,8 @@ class CostMeter {
   }
 
   /**
-   * Returns the decompressed records, or undefined if decompressing them would exceed the cost
-   * limit. Throws RecordsError if the batch is malformed or too large.
+   * Returns the decompressed records, or undefined if decompressing them would exceed the task's
+   * CPU time limit. Throws RecordsError if the batch is malformed or too large.
    */
   open(batch: Uint8Array, header: BatchHeader): Uint8Array | undefined {
     if (compressionOf(header) === 'none') return batch.subarray(batchHeaderBytes)

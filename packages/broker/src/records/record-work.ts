@@ -1,5 +1,5 @@
 // Schedules tasks that read record batches so that no client can block the event loop or starve the
-// others. Cheap tasks run on the event loop, up to a CPU allowance per iteration that all requests
+// others. Cheap tasks run on the event loop, up to a CPU budget per iteration that all requests
 // share. The rest run in a worker thread one at a time, round-robin across connections. Each
 // request has a limit on decompressed bytes and a deadline, which all of its tasks share. See
 // docs/decisions/0025-batches-are-validated.md.
@@ -54,19 +54,23 @@ export class RecordWork implements AsyncDisposable {
     }
   }
 
-  /** False once this event loop iteration has used up its CPU allowance; see `nextIteration`. */
+  /**
+   * False once record processing has used up its CPU budget for this event loop iteration; see
+   * `nextIteration`.
+   */
   get mayRunInline(): boolean {
     return this.#inlineBytes >= inlineRecordBytes.perTask
   }
 
   /**
-   * Charges the CPU cost of other work, such as reading a batch, to the allowance of this event
-   * loop iteration.
+   * Deducts work done on the event loop, such as reading a batch, from the CPU time that record
+   * processing may use in this event loop iteration. `costBytes` expresses the time spent as the
+   * number of bytes that could be decompressed in that time.
    */
   spendInline(costBytes: number): void {
     this.#inlineBytes -= costBytes
-    // Schedule a reset of the allowance only once it has fallen below a threshold, so that light
-    // traffic does not set a timer in every event loop iteration.
+    // Schedule a reset of the event loop's CPU budget for record processing only once the budget
+    // has fallen below a threshold, so that light traffic does not set a timer in every iteration.
     if (this.#inlineBytes < inlineRecordBytes.refillBelow) this.#refill.schedule()
   }
 
@@ -90,10 +94,11 @@ export class RecordWork implements AsyncDisposable {
   }
 
   /**
-   * Runs the task after the earlier tasks of its connection. `makeTask` is called only when the
-   * task's turn comes, so a waiting task keeps no batch in memory; the promise rejects if
-   * `makeTask` throws. Set `mayBeCheap` if the task was deferred only because the event loop
-   * iteration's allowance was used up: the task then gets another try on the event loop.
+   * Runs the task in the worker thread, after the earlier tasks of its connection. `makeTask` is
+   * called only when the task's turn comes, so a waiting task keeps no batch in memory; the promise
+   * rejects if `makeTask` throws. Set `mayBeCheap` if the task was deferred only because this event
+   * loop iteration had no CPU budget left for record processing: the task is then tried on the
+   * event loop first.
    */
   runLater<T extends RecordTask>(
     makeTask: () => T,

@@ -8,9 +8,10 @@ import type { Partition } from '../partition/partition.ts'
 type Applicable = Exclude<FollowerAction, { readonly kind: 'retry' | 'fail' }>
 
 /**
- * Returns undefined if the action completed synchronously, otherwise a promise that resolves when
- * its result is durable. If the replica's role changes meanwhile, the partition has a new state
- * machine and the result is ignored.
+ * Performs `action` (such as an append or a truncation), which `follower` chose for a fetch
+ * response. Returns undefined if the action completed synchronously, otherwise a promise that
+ * resolves when its result is durable. If the replica's role changes meanwhile, `follower` is no
+ * longer the partition's state machine, and the result is ignored.
  */
 export function applyFetched(
   partition: Partition,

@@ -167,7 +167,8 @@ export class Fetcher implements AsyncDisposable {
       const body = this.#request(nothing, 0)
       await channel.request(Fetch, fetchVersion, body, deadline.signal)
     } catch (error) {
-      // If this request failed, the fetch that the leader holds has failed too, or will time out.
+      // Ignore a failure of this empty fetch. The earlier fetch, which it was meant to wake at the
+      // leader, has then failed too or will time out.
       if (!signal.aborted && !isPeerFailure(error)) throw error
     }
   }

@@ -41,7 +41,7 @@ export class LossReports implements AsyncDisposable {
   }
 
   /**
-   * Resolves once the controller has recorded the loss in a way that survives a controller
+   * Resolves once the controller has recorded the lost replicas in a way that survives a controller
    * failover. Never settles if the broker stops first.
    */
   report(replicas: readonly ReplicaId[]): Promise<void> {
@@ -50,10 +50,10 @@ export class LossReports implements AsyncDisposable {
       while (!(await this.#tryReport(replicas, signal))) {
         await this.#options.clock.sleep(retryMs, signal)
       }
-      // This broker may have been elected leader of a lost replica's partition while the report was
-      // in flight. Wait for its metadata to catch up: if it saw the election but not yet the
-      // report's effect, it would lead with an empty log, and its followers would truncate their
-      // logs.
+      // While the controller was being notified of the lost replicas, it may have elected this
+      // broker leader of one of their partitions. The notification revokes that leadership, so wait
+      // for this broker's metadata to catch up. If the broker saw the election but not yet the
+      // revocation, it would lead with an empty log, and its followers would truncate their logs.
       while (!(await this.#options.isUpToDate(signal))) {
         await this.#options.clock.sleep(retryMs, signal)
       }

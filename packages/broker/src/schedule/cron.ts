@@ -1,22 +1,23 @@
-// Computes the ticks (scheduled run times) of cron patterns with the croner package (decision 50).
-// No clock is read: a result depends only on the arguments and on the runtime's time zone data.
+// Computes the ticks (scheduled run times) of cron patterns with the croner package; see
+// docs/decisions/0050-cron-by-croner.md. No clock is read: a result depends only on the arguments
+// and on the runtime's time zone data.
 
 import type { CronSchedule } from '@klamm/protocol'
 import { Cron } from 'croner'
 
-/** Returns the first tick after a time; undefined if there is none. */
+/** Returns a cron schedule's first run time after `ms`; undefined if there is none. */
 export type TickAfter = (ms: number) => number | undefined
 
 const maxPatternLength = 200
 
 /**
- * Parses a cron schedule into a function that computes its ticks. Returns an error message for the
- * producer instead if the pattern or the time zone is invalid.
+ * Parses a cron schedule into a function that computes its run times. Returns an error message for
+ * the producer instead if the pattern or the time zone is invalid.
  */
 export function ticksOf({ pattern, timeZone }: CronSchedule): TickAfter | string {
   const expected = 'header klamm.cron must be a cron pattern such as "0 8 * * 1-5"'
   const got = JSON.stringify(pattern.slice(0, maxPatternLength))
-  // Reject colons, because croner would interpret such a pattern as a date.
+  // Reject colons, because the croner package would interpret such a pattern as a date.
   if (pattern.length > maxPatternLength || pattern.includes(':')) return `${expected}, got ${got}`
   if (!isTimeZone(timeZone)) {
     const zone = JSON.stringify(timeZone.slice(0, maxPatternLength))
@@ -35,7 +36,7 @@ function tickAfter(cron: Cron, ms: number): number | undefined {
     const tickMs = cron.nextRun(new Date(ms))?.getTime()
     return tickMs !== undefined && tickMs > ms ? tickMs : undefined
   } catch {
-    // The search for a tick went beyond the range of years that croner supports.
+    // The search for the next run time went beyond the years that the croner package supports.
     return undefined
   }
 }

@@ -1,8 +1,9 @@
-// Moves the due jobs of one schedule partition to their target topic, for one leader epoch
-// (decision 49). The leader first replaces the jobs with move records that contain those jobs. Once
-// a move record is committed, the leader produces the record's jobs to the target and deletes the
-// record. A new leader repeats unfinished moves with the same producer id and sequence, so the
-// target recognizes them as retries.
+// Moves due jobs from one partition of a schedule topic (a topic of delayed jobs) to their target
+// topic, for one leader epoch. First the leader appends a "move record", which holds a copy of the
+// due jobs, and removes the original jobs in the same batch. Once the move record is committed, the
+// leader produces its jobs to the target topic and deletes the move record. A new leader repeats
+// unfinished moves with the same producer id and sequence number, so the target recognizes them as
+// retries. See docs/decisions/0049-schedule-topics.md.
 
 import { Backoff, type Random } from '@klamm/base'
 import { type Clock, type Logger, type LogThrottle, TaskScope, type Timer } from '@klamm/base/env'
@@ -31,7 +32,9 @@ import {
 } from './schedule-records.ts'
 import { fingerprintOf, type Targets } from './targets.ts'
 
-/** Shared by all schedule partitions of a broker. */
+/**
+ * What is needed to move due jobs to their target topics. All of a broker's partitions share it.
+ */
 export interface MoveServices {
   readonly clock: Clock
   readonly random: Random
@@ -40,10 +43,7 @@ export interface MoveServices {
   readonly producer: Pick<InternalProducer, 'produce'>
   /** Allocates a producer id. Rejects with KafkaError if none is available now. */
   readonly newProducerId: (signal: AbortSignal) => Promise<number>
-  /**
-   * The total size of the move records (records that hold due jobs) whose jobs are currently being
-   * produced to their target topics.
-   */
+  /** The total size of the due jobs that are currently being produced to their target topics. */
   readonly inFlight: { bytes: number }
 }
 
@@ -51,13 +51,13 @@ export interface DueJobsOptions extends MoveServices {
   readonly partition: Partition
   readonly indexer: LogIndexer
   readonly targets: () => Targets
-  /** Schedules a call of `step`. */
+  /** Schedules a call of `DueJobs.step`, which moves the next due jobs to their target topic. */
   readonly wake: () => void
   readonly onError: (error: unknown) => void
 }
 
 export interface Step {
-  /** The work that the step did, counted in records. */
+  /** The work done by one call of `step`, expressed as a number of records processed. */
   readonly work: number
   /** The wall time at which to call `step` again, unless `wake` is called earlier. */
   readonly nextMs?: number | undefined
@@ -73,8 +73,8 @@ const maxInFlightBytes = 32 * 1024 * 1024
  */
 const slowMoveMs = 200
 /**
- * The retry delay while a target partition is unavailable or the schedule partition rejects
- * appends, in ms.
+ * The delay before trying again to move due jobs, in ms. It applies while a partition of the target
+ * topic is unavailable, or the schedule topic's own partition rejects appends.
  */
 const pauseMs = 100
 const retryBackoff = { initialMs: 10, maxMs: 1_000 }
@@ -84,8 +84,8 @@ interface OpenMove extends Destination {
   /** Whether the target topic rejected these jobs. If so, later jobs do not wait for them. */
   isRejected: boolean
   /**
-   * Each write to a target partition has its own scope, and thus its own AbortSignal, because Node
-   * 20 warns about a signal with more than ten listeners.
+   * Each write of due jobs to their target topic has its own `TaskScope`, and thus its own
+   * AbortSignal, because Node 20 warns about a signal with more than ten listeners.
    */
   readonly scope: TaskScope
 }
@@ -96,18 +96,19 @@ export class DueJobs implements AsyncDisposable {
   readonly #options: DueJobsOptions
   readonly #scope: TaskScope
   /**
-   * The unfinished writes to target partitions, keyed by the offset of the move record that holds
-   * the jobs being written.
+   * The unfinished writes of due jobs to their target topic. Until a write completes, a record in
+   * the schedule topic holds a copy of its jobs; the map key is that record's offset.
    */
   readonly #openMoves = new Map<number, OpenMove>()
   /**
-   * The producer id for new writes to the target topic. It is used in this leader epoch only, so
-   * its sequence numbers need not be stored.
+   * The producer id for new writes of due jobs to their target topic. It is used in this leader
+   * epoch only, so its sequence numbers need not be stored.
    */
   #producer: { readonly id: number; readonly sequences: Map<string, number> } | undefined
   #isRequestingId = false
   /**
-   * The fingerprint of the target topics (`fingerprintOf`) when jobs were last marked as blocked.
+   * A fingerprint of the target topics' existence and configuration, taken when a due job was last
+   * blocked because its target topic could not accept it.
    */
   #targetsFingerprint = ''
   #rounds = 0
@@ -119,7 +120,10 @@ export class DueJobs implements AsyncDisposable {
     this.#scope = new TaskScope((_task, error) => options.onError(error))
   }
 
-  /** Call only while the schedule index is up to date with the log end offset. */
+  /**
+   * Starts moving the next due jobs to their target topic. Call only while the schedule topic's
+   * index is up to date with the log end offset.
+   */
   step(): Step {
     const { indexer, clock } = this.#options
     for (const entry of indexer.index.list('move', maxOpenMoves)) this.#startMove(entry)
@@ -140,7 +144,10 @@ export class DueJobs implements AsyncDisposable {
     await Promise.all(scopes.map(scope => scope[Symbol.asyncDispose]()))
   }
 
-  /** Moves blocked jobs back to the list `waiting` if their target topic has changed. */
+  /**
+   * Retries the due jobs that were blocked because their target topic could not accept them, if a
+   * target topic has since been created, deleted or reconfigured.
+   */
   #unblock(limit: number): Step | undefined {
     const { indexer, targets, wake } = this.#options
     const { index } = indexer
@@ -180,8 +187,8 @@ export class DueJobs implements AsyncDisposable {
     const records = plan.replacements.concat(ended.map(({ record }) => tombstone(record.key)))
     const isAppended = records.length > 0 && this.#appendMoves(records, plan)
     const work = due.length + ended.length + (maxReadBytesPerRound - budget.readBytes) / 4_096
-    // Jobs were skipped because their target partition is unavailable. Pause briefly, or every
-    // batch produced to this partition would cause those jobs to be read again.
+    // Due jobs were skipped because their target partition is unavailable. Pause briefly, or every
+    // batch produced to the schedule topic's partition would cause those jobs to be read again.
     if (plan.hasSkipped) this.#skippedUntilMs = clock.monotonicMs() + pauseMs / 10
     if (!isAppended && plan.blocked.length === 0) return { ...this.#paused(pauseMs), work }
     wake()
@@ -237,7 +244,7 @@ export class DueJobs implements AsyncDisposable {
     const startedMs = clock.monotonicMs()
     const open = { ...destinationOf(entry.id), startedMs, isRejected: false, scope }
     this.#openMoves.set(entry.offset, open)
-    scope.spawn('move due jobs', async signal => {
+    scope.spawn('write delayed jobs to their target topic', async signal => {
       const backoff = new Backoff(retryBackoff, random)
       while (!(await this.#attempt(entry, open, signal)))
         await clock.sleep(backoff.failed(), signal)
@@ -247,13 +254,15 @@ export class DueJobs implements AsyncDisposable {
   }
 
   /**
-   * Makes one attempt to produce the jobs held in a move record to their target partition. Returns
-   * true if the move record has been deleted as a result.
+   * Makes one attempt to produce a group of due jobs to their target topic. `entry` refers to the
+   * schedule topic's record that holds the jobs until they are written. Returns true if that record
+   * has been deleted, so that no further attempt is needed.
    */
   async #attempt(entry: ListedEntry, open: OpenMove, signal: AbortSignal): Promise<boolean> {
     const { partition, inFlight, targets } = this.#options
-    // Wait until the move record is committed. An uncommitted record may be truncated, and the next
-    // leader would then write the same jobs to the target topic a second time.
+    // Wait until the schedule topic has committed the record that marks these jobs as being moved.
+    // An uncommitted record may be truncated, and the next leader would then write the same jobs to
+    // the target topic a second time.
     const committed = await whenCommitted(partition, entry.offset + 1, signal)
     signal.throwIfAborted()
     if (committed !== 'NONE' || inFlight.bytes >= maxInFlightBytes) return false
@@ -263,7 +272,8 @@ export class DueJobs implements AsyncDisposable {
     if (move === undefined) return this.#append([end], 1)
     const { name, partitions } = targets()[move.priority]
     if (partitions.length === 0) return false
-    // The target may have been re-created, with fewer partitions or without this producer's state.
+    // The target topic may have been re-created since these jobs were assigned to a partition. It
+    // may now have fewer partitions, or no state for this producer id.
     const isLost = move.partition >= partitions.length
     const error = isLost ? undefined : await this.#produce(name, move, record.value, signal)
     if (error === 'NONE') {

@@ -1,24 +1,28 @@
-// Stores the indexes of all schedule partitions of a broker in one LMDB environment, which exists
-// only while there is an index. Each index is a numbered table, and every key starts with its
-// table's number. Table 0 maps each table number to the id of the indexed log, or to nothing once
-// the table is being deleted. Every value ends with a checksum.
+// Stores the indexes of delayed jobs, one per partition of a schedule topic, in one LMDB
+// environment per broker. The environment exists only while there is an index. Each index is a
+// numbered table, and every key starts with its table's number. Table 0 maps each table number to
+// the id of the indexed log, or to an empty string once the table is being deleted. Every value
+// ends with a checksum.
 
 import { Buffer } from 'node:buffer'
 import { type Environment, type Put, type StorageEngine, StorageError } from '@klamm/base/env'
 import type { Changes, StoredTable } from './core/layered-table.ts'
 
-/** When the format changes, use a new name and drop the environments with the earlier names. */
+/**
+ * The name of the LMDB environment (database file). When the stored format changes, use a new name
+ * and delete the LMDB environments that have the earlier names.
+ */
 const environmentName = 'schedule-1'
 /**
- * The environment is sized for a few million jobs from the start, because when LMDB grows its
- * memory map, the old mapping is kept too, which inflates resident memory.
+ * The LMDB environment is sized for a few million delayed jobs from the start, because when LMDB
+ * grows its memory map, the old mapping is kept too, which inflates resident memory.
  */
 const environmentOptions = { isDerived: true, expectedBytes: 512 * 1024 * 1024 }
 
 const prefixLength = 4
 const checksumLength = 4
 const catalog = prefixOf(0)
-/** How many keys of deleted tables one commit removes. */
+/** A deleted partition index is removed gradually, by at most this many keys per storage commit. */
 const maxRemovedKeys = 5_000
 
 export interface IndexTable extends StoredTable {
@@ -30,9 +34,12 @@ export class IndexStore implements AsyncDisposable {
   readonly #engine: StorageEngine
   #environment: Environment | undefined
   #isLoaded = false
-  /** Whether the environment is discarded: it is no longer read, and the next commit deletes it. */
+  /**
+   * Whether the LMDB environment has been discarded: it is no longer read, and the next call of
+   * `commit` deletes it from disk.
+   */
   #isDiscarded = false
-  /** Table prefixes by log id. */
+  /** The key prefix of each partition's index, by the id of the partition's log. */
   readonly #tables = new Map<string, string>()
   readonly #deleted = new Set<string>()
   readonly #catalogChanges = new Map<string, string | null>()
@@ -42,14 +49,14 @@ export class IndexStore implements AsyncDisposable {
     this.#engine = engine
   }
 
-  /** Whether `commit` has work to do even without changes. */
+  /** Whether `commit` must be called even without index changes, to remove deleted indexes. */
   get needsCommit(): boolean {
     return this.#isDiscarded || this.#deleted.size > 0
   }
 
   /**
-   * Returns the index table for a log, creating the table if needed. Throws StorageError if the
-   * stored data is corrupt, and so do later reads of the table.
+   * Returns the table that stores the index of a partition's log, creating the table if needed.
+   * Throws StorageError if the stored data is corrupt, and so do later reads of the table.
    */
   table(logId: string): IndexTable {
     this.#load()
@@ -77,13 +84,15 @@ export class IndexStore implements AsyncDisposable {
     this.#catalogChanges.set(prefix, '')
   }
 
-  /** Deletes the tables of logs that were deleted or reassigned while the broker was down. */
+  /**
+   * Deletes the indexes of partitions that were deleted or reassigned while the broker was down.
+   */
   deleteOthers(isKept: (logId: string) => boolean): void {
     this.#load()
     for (const logId of [...this.#tables.keys()]) if (!isKept(logId)) this.delete(logId)
   }
 
-  /** Deletes all tables. */
+  /** Deletes the stored indexes of all partitions. */
   discard(): void {
     this.#isLoaded = true
     this.#isDiscarded = true
@@ -92,7 +101,10 @@ export class IndexStore implements AsyncDisposable {
     this.#catalogChanges.clear()
   }
 
-  /** Stores the changes atomically, except those to a deleted table. Calls must not overlap. */
+  /**
+   * Writes the changes in one storage commit, skipping those to an index that has been deleted.
+   * Calls must not overlap.
+   */
   async commit(changed: ReadonlyMap<IndexTable, Changes>): Promise<void> {
     if (this.#tables.size === 0) this.discard()
     if (this.#isDiscarded) await this.#drop()
@@ -102,7 +114,7 @@ export class IndexStore implements AsyncDisposable {
       for (const [key, value] of changes) puts.push(putOf(prefix + key, value))
     }
     if (puts.length === 0 && this.#environment === undefined) {
-      // The environment does not exist yet, so the deleted tables have nothing on disk to remove.
+      // The LMDB environment does not exist yet, so deleted indexes have nothing on disk to remove.
       for (const prefix of this.#deleted) this.#catalogChanges.delete(prefix)
       this.#deleted.clear()
       return
@@ -178,7 +190,7 @@ function verified(key: string, stored: Uint8Array): string {
   const text = textOf(stored)
   const value = text.slice(0, -checksumLength)
   if (text.slice(-checksumLength) === checksum(key, value)) return value
-  throw new StorageError('corrupt', `a value in ${environmentName} has a wrong checksum`)
+  throw new StorageError('corrupt', `an entry in database ${environmentName} has a wrong checksum`)
 }
 
 /**

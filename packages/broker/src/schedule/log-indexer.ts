@@ -1,6 +1,7 @@
-// Keeps the schedule index of one replica up to date with its log, up to the log end. Index changes
-// stay in memory until their records are committed. After a truncation it is therefore enough to
-// discard those changes and read the log again from the last checkpoint.
+// Keeps one replica's index of delayed jobs (the schedule index) up to date with its log, up to the
+// log end. Index changes stay in memory until their records are committed. After a truncation it is
+// therefore enough to discard those changes and read the log again from the offset that the stored
+// index has reached.
 
 import { isControlBatch, isTransactionalBatch, readBatchHeader } from '@klamm/protocol'
 import type { Partition } from '../partition/partition.ts'
@@ -12,12 +13,15 @@ import { batchAt, batchesFrom, readCostOf, visitRecords } from './log-reads.ts'
 import { idOf, indexedRecordOf } from './schedule-records.ts'
 
 /**
- * The limits on the number of index changes held in memory. Each job causes two changes. While the
- * changes are being written to the store, each may use a 4 KiB page of memory, which the process
- * does not return to the OS.
+ * The limits on the number of index changes held in memory. Each delayed job causes two changes.
+ * While the changes are being written to disk, each may use a 4 KiB page of memory, which the
+ * process does not return to the OS.
  */
 const maxChanges = { perBroker: 30_000, perPartition: 15_000, reservedPerPartition: 100 }
-/** Reading this many bytes counts as much work as indexing one record. */
+/**
+ * The work of one indexing step is limited to a number of records. Reading this many bytes of the
+ * log counts as one record toward that limit.
+ */
 const bytesPerRecord = 1_024
 const checkpointKey = 's'
 
@@ -34,7 +38,10 @@ interface Checkpoint {
   readonly counts: ScheduleCounts
 }
 
-/** Index changes that are set aside, to be stored once their records are committed. */
+/**
+ * Index changes that are frozen in memory, to be written to disk once the log records that caused
+ * them are committed.
+ */
 interface Sealed extends Pick<Checkpoint, 'nextOffset' | 'seenEndOffset'> {
   readonly changes: Changes
   isBeingStored: boolean
@@ -70,8 +77,8 @@ export class LogIndexer {
   }
 
   /**
-   * The schedule index. It covers the whole log only while `isCurrent` is true. `advance` may
-   * replace it with a new object.
+   * The index of the partition's delayed jobs. It covers the whole log only while `isCurrent` is
+   * true. `advance` may replace it with a new object.
    */
   get index(): ScheduleIndex {
     return this.#index
@@ -92,17 +99,19 @@ export class LogIndexer {
   }
 
   /**
-   * How many of the `wanted` records may be indexed before the changes in memory must be stored.
+   * How many of the `wanted` records may be indexed now, given the limits on index changes that are
+   * held in memory and not yet stored.
    */
   allowance(wanted: number): number {
     const { size } = this.#table
     if (size < maxChanges.perPartition && this.#count.total < maxChanges.perBroker) return wanted
-    // Each partition may always hold a small number of changes in memory, so that other partitions
-    // cannot block it by using up the broker's limit with changes that are never committed.
+    // Each partition may always hold a few index changes in memory. Otherwise partitions whose high
+    // watermark is stuck, and whose changes therefore cannot be stored, could use up the
+    // broker-wide limit on in-memory changes and block all other partitions.
     return Math.min(wanted, Math.max(0, maxChanges.reservedPerPartition - size))
   }
 
-  /** Indexes about `maxRecords` records. Returns the work done, in records. */
+  /** Indexes about `maxRecords` log records. Returns the work done, as a number of records. */
   advance(maxRecords: number): number {
     this.#handleTruncation()
     const partition = this.#partition
@@ -120,8 +129,9 @@ export class LogIndexer {
   }
 
   /**
-   * Returns the index changes whose records are committed, if any. Call `stored` once the changes
-   * are written to the store. Repeated calls eventually return all changes.
+   * Returns the next set of in-memory changes to the schedule topic's index, provided that the log
+   * records which caused them are committed. Call `stored` once the changes are written to disk.
+   * Repeated calls eventually return all changes.
    */
   takeChanges(): readonly [IndexTable, Changes] | undefined {
     this.#handleTruncation()
@@ -142,13 +152,13 @@ export class LogIndexer {
     this.#table.stored()
   }
 
-  /** Discards the changes in memory. The stored index is kept. */
+  /** Discards the index changes that are in memory. The stored index is kept. */
   close(): void {
     this.#sealed = undefined
     this.#table.discard(false)
   }
 
-  /** Applies at most `limit` records of a batch. Returns the work done, in records. */
+  /** Indexes at most `limit` records of a batch. Returns the work done, as a number of records. */
   #apply(batch: Uint8Array, limit: number): number {
     const header = readBatchHeader(batch)
     const { baseOffset, producerId } = header
@@ -201,8 +211,8 @@ export class LogIndexer {
   }
 
   /**
-   * Resumes from the last checkpoint. Returns false if the checkpoint does not match the current
-   * log.
+   * Resumes indexing from the last checkpoint, which is the log position saved with the index.
+   * Returns false if the checkpoint does not match the current log.
    */
   #resume(): boolean {
     const { logStartOffset, logEndOffset, truncationCount } = this.#partition.log

@@ -1,5 +1,6 @@
-// Reads the records of a schedule partition: sequentially to index them, and by offset to move due
-// jobs to their target topic.
+// Reads the records of a schedule topic, which stores delayed jobs until they are due. Records are
+// read sequentially to build the topic's index, and by offset to produce the due jobs to their
+// target topic.
 
 import { StorageError } from '@klamm/base/env'
 import {
@@ -21,7 +22,7 @@ import {
   maxBatchHeaders,
 } from './schedule-records.ts'
 
-/** The assumed compression ratio, for estimating the cost of a read. */
+/** The assumed compression ratio, for estimating how many bytes a batch decompresses to. */
 const compressionRatio = 8
 
 export interface ReadBudget {
@@ -40,7 +41,7 @@ export interface ReadBudget {
 export interface ReadEntry {
   readonly entry: ListedEntry
   readonly record: KeyedRecord
-  /** Whether an earlier entry was skipped because the read budget was used up. */
+  /** Whether an earlier job was skipped because the limit on bytes to read had been reached. */
   readonly followsSkippedEntry: boolean
 }
 
@@ -86,9 +87,10 @@ export function readCostOf(header: Pick<BatchHeader, 'attributes' | 'sizeInBytes
 }
 
 /**
- * Reads the records of `entries`, in the given order. Once the read budget is used up, only entries
- * in batches that are being read anyway are returned. Each record is checked against its index
- * entry, so that an error in the index cannot cause a job to be moved early.
+ * Reads the log records that the index entries refer to, in the given order. Once
+ * `budget.readBytes` is used up, only records in batches that are being read anyway are returned.
+ * Each record is checked against its index entry, so that an error in the index cannot cause a
+ * delayed job to reach its target topic before the job is due.
  */
 export function readEntries(
   partition: Partition,
@@ -130,7 +132,7 @@ export function readEntries(
 /**
  * Reads the records at the given offsets, with one set of offsets per batch. Skips the remaining
  * batches once `maxBatchHeaders` record headers have been decoded. This limit is needed in addition
- * to the byte budget, because even a small compressed batch can hold that many headers.
+ * to the limit on bytes, because even a small compressed batch can hold that many headers.
  */
 function readRecordsAt(partition: Partition, offsetsByBatch: Iterable<ReadonlySet<number>>) {
   const records = new Map<number, KeyedRecord>()

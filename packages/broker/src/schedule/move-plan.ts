@@ -1,6 +1,8 @@
-// Plans one pass that moves due jobs to their target topic: which jobs go to which partition, and
-// the records that replace them in the schedule topic. The leader appends all these records as one
-// batch, so a job is always either still waiting or contained in a move record.
+// Plans one pass that moves due jobs from a schedule topic (a topic of delayed jobs) to their
+// target topic: which jobs go to which partition, and which records supersede them in the schedule
+// topic. The leader appends those records in the same batch as the "move records", which hold
+// copies of the jobs until the target topic has them. So a job is always either still waiting or
+// held in a move record.
 
 import { assert, murmur2, partitionOfHash } from '@klamm/base'
 import { batchHeaderBytes, type NewRecord, parseJobSchedule } from '@klamm/protocol'
@@ -48,10 +50,17 @@ export interface PlannedMove extends Destination {
 
 export class MovePlan {
   readonly moves: PlannedMove[] = []
-  /** The tombstones and other records that replace the moved jobs in the schedule topic. */
+  /**
+   * The records that supersede due jobs in the schedule topic when the jobs leave for their target
+   * topic. Each is a tombstone, a record that keeps the job's id for deduplication, or a cron
+   * schedule with its next run time.
+   */
   readonly replacements: NewRecord[] = []
   readonly blocked: { readonly entry: ListedEntry; readonly reason: string }[] = []
-  /** Whether a job was skipped because its target partition is busy or has no leader. */
+  /**
+   * Whether a due job was skipped because its target partition has no leader, or because earlier
+   * jobs are still being written to that partition.
+   */
   hasSkipped = false
   readonly #context: RoundContext
   #bytes = 0
@@ -74,8 +83,8 @@ export class MovePlan {
       return true
     }
     const { schedule, job, target, tickAfter } = due
-    // Earlier jobs were skipped because the read budget was used up. A job with a key must not
-    // overtake them, because jobs with the same key must stay in order.
+    // Earlier due jobs were skipped because this pass reached its limit on bytes read from the log.
+    // A job with a key must not overtake them, because jobs with the same key must stay in order.
     if (read.followsSkippedEntry && job.key !== null) return true
     const move = this.#moveFor(target, schedule.priority, job)
     if (move === undefined) {

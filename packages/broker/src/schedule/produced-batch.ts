@@ -44,7 +44,7 @@ const maxRecordErrors = 100
 
 export interface ProduceContext {
   readonly partition: Partition
-  /** The schedule index, up to date with the log end. */
+  /** The schedule topic's index of delayed jobs, up to date with the log end. */
   readonly index: ScheduleIndex
   readonly targets: Targets
   readonly wallMs: number
@@ -54,9 +54,10 @@ export interface AcceptedBatch {
   readonly error: 'NONE'
   readonly batch: Uint8Array
   /**
-   * The ids of jobs that were already moved to their target topic and whose deduplication window
-   * this batch cancels. The batch's tombstones for these ids were dropped, so the caller must
-   * append replacement tombstones.
+   * Ids that must no longer be deduplicated, because the batch has a tombstone for a job that was
+   * already moved to its target topic. Such a tombstone is dropped from the batch, which shows the
+   * producer that no job was cancelled. To end the deduplication, the caller must append a
+   * tombstone of its own for each id.
    */
   readonly endedWindows: readonly Uint8Array[]
 }
@@ -167,7 +168,7 @@ class BatchCheck {
     })
   }
 
-  /** Returns the time of the schedule's first tick, or an error message if it has none. */
+  /** Returns the cron schedule's first run time, or an error message if it has none. */
   #firstTick(id: string, { atMs = 0 }: JobSchedule, cron: CronSchedule): number | string {
     this.cronCount += 1
     const tickAfter = ticksOf(cron)
@@ -178,9 +179,9 @@ class BatchCheck {
   }
 
   /**
-   * If a cron schedule with the same id, pattern and time zone exists, returns the time of its next
-   * tick. Applications write their cron schedules again at every start, and the new record must
-   * neither skip an overdue tick nor repeat a tick.
+   * If a cron schedule with the same id, pattern and time zone exists, returns its next run time.
+   * Applications write their cron schedules again at every start, and the new record must neither
+   * skip an overdue run nor repeat a run.
    */
   #pendingTick(id: string, { pattern, timeZone }: CronSchedule): number | undefined {
     const { index, partition } = this.#context

@@ -1,9 +1,9 @@
-// The records of a schedule topic. Producers write jobs and tombstones. The leader adds:
-//
-// - a move record, with the key `__klamm.move.<priority>.<partition>.<producer id>`. Its value is
-//   the record batch of due jobs to produce to that target partition, including the sequence.
-// - a record with an empty value and the header `__klamm.dedup.until`, which replaces a moved job
-//   whose id is still being deduplicated.
+// The records of a schedule topic. Producers write delayed jobs and tombstones. The leader adds:
+// - a move record, which holds due jobs until they are written to their target topic. Its key is
+//   `__klamm.move.<priority>.<partition>.<producer id>`. Its value is the record batch to produce
+//   to that target partition, including the idempotent producer's sequence number.
+// - a record with an empty value and the header `__klamm.dedup.until`. It replaces a job that was
+//   moved to its target topic, so that new jobs with that id count as duplicates until that time.
 // - a copy of a cron schedule with its next run time, which replaces the schedule after each run.
 //   While missed runs are being enqueued, the header `__klamm.missed` counts them.
 
@@ -37,8 +37,8 @@ export interface KeyedRecord extends StoredRecord {
 }
 
 /**
- * A partition that due jobs are produced to. It belongs either to the target topic or to one of
- * that topic's priority topics.
+ * A partition that due jobs are produced to. It belongs either to the target topic or to one of the
+ * companion topics for that topic's high- and low-priority jobs.
  */
 export interface Destination {
   readonly priority: JobPriority
@@ -68,7 +68,10 @@ const scheduleOnlyHeaders: ReadonlySet<string> = new Set([
   missedCountHeader,
 ])
 
-/** The index's id for a record key: the key itself or, for a long key, its prefix plus its hash. */
+/**
+ * Converts a record key to the job id used in the schedule topic's index: the key itself or, for a
+ * long key, its prefix plus its hash.
+ */
 export function idOf(key: Uint8Array): string {
   const bytes = Buffer.from(key.buffer, key.byteOffset, key.length)
   if (key.length < maxIdLength) return bytes.toString('latin1')
@@ -90,8 +93,8 @@ export function keyedRecordAt(cursor: RecordCursor, baseOffset: number): KeyedRe
 }
 
 /**
- * Converts a record for the index. The record may be invalid if it was written before the topic
- * became a schedule topic.
+ * Converts a log record to the form in which the schedule topic's index holds it. The record may be
+ * invalid if it was written before the topic became a schedule topic.
  */
 export function indexedRecordOf(id: string, record: KeyedRecord): IndexedRecord {
   const { offset, value, headers } = record
@@ -138,7 +141,7 @@ export function dedupRecord(key: Uint8Array, untilMs: number): NewRecord {
   return { key, value: new Uint8Array(0), headers, timestamp: 0 }
 }
 
-/** Returns a copy of a cron schedule's record, with the given tick as its next one. */
+/** Returns a copy of a cron schedule's record, with `tickMs` as its next run time. */
 export function cronRecord(
   { key, value, headers }: KeyedRecord,
   { tickMs, missedCount }: Omit<DueTick, 'policy'>,
@@ -164,14 +167,18 @@ export function moveRecord(move: Move): NewRecord {
   }
 }
 
-/** Parses the target priority and partition from `id`, the key of a move record in the index. */
+/**
+ * Returns the priority and target partition of a group of due jobs. `id` is the key of the record
+ * that holds those jobs in the schedule topic until they are written to their target topic.
+ */
 export function destinationOf(id: string): Destination {
   const [, priority, partition] = moveKey.exec(id) ?? []
   return { priority: priority as JobPriority, partition: Number(partition) }
 }
 
 /**
- * Decodes a move record; undefined if the key is that of a move record but the value is invalid.
+ * Decodes a record that holds due jobs until they are written to their target topic. Returns
+ * undefined if the record's value is invalid.
  */
 export function moveOf({ key, value }: KeyedRecord): Move | undefined {
   try {

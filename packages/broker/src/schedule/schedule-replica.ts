@@ -1,5 +1,6 @@
-// One replica of a schedule topic's partition. The replica keeps its index up to date. While it is
-// the leader, it also checks produced batches and moves due jobs to their target topic.
+// One replica of a partition of a schedule topic (a topic of delayed jobs). The replica keeps its
+// index of the jobs up to date. While it is the leader, it also checks produced batches and moves
+// due jobs to their target topic.
 
 import { Notifier } from '@klamm/base/env'
 import { type BatchHeader, readBatchHeader } from '@klamm/protocol'
@@ -16,7 +17,7 @@ export interface ScheduleReplicaOptions extends MoveServices {
   readonly partition: Partition
   readonly indexer: LogIndexer
   readonly targets: () => Targets
-  /** Schedules a call of `step`. */
+  /** Schedules a call of `ScheduleReplica.step`, which indexes records and moves due jobs. */
   readonly wake: () => void
   /** Reports an error. The callback may close this replica. */
   readonly onError: (error: unknown) => void
@@ -61,7 +62,10 @@ export class ScheduleReplica implements ScheduleHooks {
     return this.indexer.storedOffset
   }
 
-  /** Does a bounded amount of work. */
+  /**
+   * Indexes a bounded number of records. On the leader, also starts moving the next due jobs to
+   * their target topic.
+   */
   step(): Step {
     const { indexer, partition } = this
     const { wake } = this.#options
@@ -105,24 +109,26 @@ export class ScheduleReplica implements ScheduleHooks {
       return { error: 'REQUEST_TIMED_OUT', message: indexIsBehindMessage, recordErrors: [] }
     }
     if (checked.error !== 'NONE') return checked
-    // Append the tombstones that end deduplication windows first, so that they are committed no
-    // later than the producer's batch.
+    // For job ids that the producer's batch releases from deduplication, append the tombstones
+    // first, so that they are committed no later than that batch.
     const ended = checked.endedWindows.map(tombstone)
     if (ended.length > 0) appendOwnRecords(this.partition, ended, 1, wallMs)
     return checked.batch
   }
 
   /**
-   * Returns the positions, within the batch at `baseOffset`, of the records that the leader
-   * dropped. The positions are derived from the log, so that a retry of the batch gets the same
-   * result on any leader.
+   * Returns the positions, within the batch at `baseOffset`, of the records that the leader dropped
+   * because they had no effect: duplicate jobs, and tombstones with no job to cancel. The positions
+   * are derived from the log, so that a producer that retries the batch gets the same result from
+   * any leader.
    */
   droppedFrom(baseOffset: number): number[] {
     const { partition } = this
     const info = batchAt(partition, baseOffset)
     if (info?.baseOffset !== baseOffset || info.recordCount > info.lastOffsetDelta) return []
-    // Report nothing for a compacted batch: records removed by compaction cannot be distinguished
-    // from records that the leader dropped.
+    // If the batch may have been compacted, report no dropped records to the producer. Records
+    // removed by compaction cannot be distinguished from those that the leader dropped on append,
+    // such as duplicate jobs.
     if (baseOffset < partition.log.cleanEndOffset) return []
     const [batch] = this.#guarded(() => batchesFrom(partition, baseOffset, 0)) ?? []
     if (batch === undefined) return []

@@ -35,10 +35,11 @@ export interface FetchPlannerOptions {
    */
   readonly maxAdded: number
   /**
-   * How long to delay a fetch request for partitions that are still processing their last response.
-   * A partition that the request omits is not fetched until the request completes, which takes up
-   * to `maxWaitMs` if the leader has no data. So a request should wait for a partition's flush, but
-   * not for a slow truncation.
+   * How long the next fetch request waits for a partition that is still processing its last
+   * response, before the request is sent without that partition. An omitted partition is not
+   * fetched until the request completes, which takes up to `maxWaitMs` if the leader has no data.
+   * So the wait should be long enough for a partition to flush its appended records, but should not
+   * cover a slow log truncation.
    */
   readonly busyWaitMs: number
 }
@@ -47,7 +48,7 @@ interface Entry {
   readonly partition: FollowedPartition
   readonly leaderEpoch: number
   state: FetchState
-  /** The next fetch; undefined until the follower provides it. */
+  /** The parameters of the partition's next fetch; undefined until `ready` is first called. */
   fetch: FollowerFetch | undefined
   /** The current delay, while the state is `delayed`. */
   delay: Delay | undefined
@@ -67,7 +68,10 @@ export class FetchPlanner {
   readonly #options: FetchPlannerOptions
   readonly #session: FetchSessionClient
   readonly #entries = new Map<string, Entry>()
-  /** The busy partitions that the next request waits for, with their deadlines. Earliest first. */
+  /**
+   * The partitions that the next request waits for because they are still processing their last
+   * response, each with the time at which the wait ends. Earliest first.
+   */
   readonly #awaited = new Map<Entry, number>()
   /** The partitions' fetch delays. A delay that no longer applies is removed only on expiry. */
   readonly #delays = new Heap<Delay>()

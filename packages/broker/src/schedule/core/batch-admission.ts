@@ -1,26 +1,29 @@
-// Decides which records of a batch produced to a schedule topic have no effect: duplicate jobs, and
-// tombstones that have no job to cancel. The leader drops those records and reports them to the
-// producer.
+// Decides which records of a batch produced to a schedule topic (a topic of delayed jobs) have no
+// effect: duplicate jobs, and tombstones that have no job to cancel. The leader drops those records
+// and reports them to the producer.
 
 import { type Entry, isWaiting } from './schedule-index.ts'
 
 type IdState = Pick<Entry, 'kind' | 'dedupEndMs' | 'openTransactionRecords'>
 
-/** Create one instance per batch: the decision on a record depends on the records before it. */
+/**
+ * Decides which records of one produced batch have no effect and can be dropped. Create one
+ * instance per batch, because the decision on a record depends on the records before it.
+ */
 export class BatchAdmission {
   readonly #entryOf: (id: string) => IdState
   readonly #wallMs: number
   readonly #changed = new Map<string, IdState>()
 
-  /** `entryOf` looks up a job id in the schedule index, as of the log end offset. */
+  /** `entryOf` looks up a job id in the schedule topic's index, which must cover the whole log. */
   constructor(entryOf: (id: string) => IdState, wallMs: number) {
     this.#entryOf = entryOf
     this.#wallMs = wallMs
   }
 
   /**
-   * Returns false if the job is a duplicate. Without `dedupMs` a job is never a duplicate: it
-   * replaces an earlier job with the same id.
+   * Returns false if the delayed job is a duplicate. A job without a deduplication window
+   * (`dedupMs`) is never a duplicate: it replaces an earlier job with the same id.
    */
   admitsJob(id: string, dedupMs: number | undefined): boolean {
     if (dedupMs !== undefined) {

@@ -1,26 +1,35 @@
 // Decides whether a cron schedule enqueues a job for a tick (a scheduled run time) that is due, and
 // which tick comes next.
 
-/** A tick counts as missed if it is overdue by more than this, or if the next tick is due too. */
+/**
+ * A cron tick (a scheduled run time) counts as missed if it is overdue by more than this many ms,
+ * or if the next tick is due too.
+ */
 export const maxTickDelayMs = 60_000
 
-/** The missed-tick policy `all` enqueues at most this many ticks in a row, and skips the rest. */
+/**
+ * A cron schedule that catches up on missed runs (policy `all`) enqueues jobs for at most this many
+ * missed runs in a row, and skips the rest.
+ */
 export const maxMissedTicks = 1_000
 
 export interface DueTick {
   readonly tickMs: number
   readonly policy: 'skip' | 'once' | 'all'
-  /** The number of consecutive missed ticks that were enqueued immediately before this tick. */
+  /** How many missed cron runs in a row were enqueued late, immediately before this run. */
   readonly missedCount: number
 }
 
 export interface TickDecision {
   readonly isEnqueued: boolean
-  /** Undefined if the schedule has no further tick. */
+  /** The cron schedule's next run; undefined if there is none. */
   readonly next: DueTick | undefined
 }
 
-/** `tickAfter` returns the schedule's first tick after a time. */
+/**
+ * Decides whether to enqueue a job for a due tick (a cron run time), and which tick comes next.
+ * `tickAfter` returns the cron schedule's first tick after a given time.
+ */
 export function decideTick(
   { tickMs, policy, missedCount }: DueTick,
   wallMs: number,
@@ -28,8 +37,8 @@ export function decideTick(
 ): TickDecision {
   const tick = (ms: number | undefined, count: number): DueTick | undefined =>
     ms === undefined ? undefined : { tickMs: ms, policy, missedCount: count }
-  // Compute the next tick from this tick's time rather than from the current time, so that no tick
-  // is skipped when the timer fires late.
+  // Compute the next cron run time from this run's scheduled time rather than from the current
+  // time, so that no run is skipped when the timer fires late.
   const followingMs = tickAfter(tickMs)
   if (followingMs === undefined || followingMs > wallMs) {
     const isEnqueued = policy !== 'skip' || wallMs - tickMs <= maxTickDelayMs

@@ -15,7 +15,7 @@ export interface StoredTable {
   visit(from: string, to: string, visit: (key: string, value: string) => boolean): void
 }
 
-/** The total number of in-memory changes of all tables that share this counter. */
+/** The total number of keys changed in memory by all `LayeredTable`s that share this counter. */
 export interface ChangeCount {
   total: number
 }
@@ -23,11 +23,11 @@ export interface ChangeCount {
 class Layer {
   readonly changes = new Map<string, string | null>()
   /**
-   * Keys that exist neither in an older layer nor in the store. Deleting such a key requires no
-   * write to the store.
+   * Keys that exist neither in the store nor in earlier changes that are waiting to be stored.
+   * Deleting such a key requires no write to the store.
    */
   readonly added = new Set<string>()
-  /** The keys that `range` can return and that have a value in this layer, ascending. */
+  /** In ascending order, the keys that have a value in `changes` and that `range` can return. */
   readonly listed: string[] = []
 
   /** The index in `listed` of the first key at or after `key`. */
@@ -44,8 +44,9 @@ class Layer {
 }
 
 /**
- * Keys with the same first character form a list, which `range` can scan. Keys for which
- * `isListKey` is false belong to no list: they are cheaper to write, but `range` omits them.
+ * A key-value table that layers in-memory changes over a stored table. `range` scans keys that
+ * share their first character. Keys for which `isListKey` is false must not be scanned with
+ * `range`, and are cheaper to write.
  */
 export class LayeredTable {
   readonly #stored: StoredTable
@@ -55,8 +56,8 @@ export class LayeredTable {
   /** The changes that `seal` set aside and that have not been written to the store yet. */
   #sealed: Layer | undefined
   /**
-   * For each list (keys with the same first character), a key below which all stored keys are
-   * overridden in memory. `range` skips those stored keys.
+   * Maps a first character to the key at which a scan of the stored keys with that character can
+   * start. All lower stored keys have been deleted or overwritten in memory, so `range` skips them.
    */
   readonly #floors = new Map<string, string>()
 
@@ -66,7 +67,7 @@ export class LayeredTable {
     this.#count = count
   }
 
-  /** The number of changes in memory. */
+  /** The number of key changes that are held in memory and not yet stored. */
   get size(): number {
     return this.#active.changes.size + (this.#sealed?.changes.size ?? 0)
   }
@@ -103,7 +104,10 @@ export class LayeredTable {
     }
   }
 
-  /** The first `limit` rows in [from, to). All keys in that range must share a first character. */
+  /**
+   * Returns the first `limit` key-value pairs with a key in [from, to). All keys in that range must
+   * share their first character.
+   */
   range(from: string, to: string, limit: number): Row[] {
     const [active, sealed] = [this.#active, this.#sealed]
     const rows = this.#storedRange(from, to, limit)
@@ -121,7 +125,10 @@ export class LayeredTable {
 
   /** Freezes and returns the changes so far. Call `stored` once they are written to the store. */
   seal(): Changes {
-    assert(this.#sealed === undefined, 'only one set of changes may be sealed at a time')
+    assert(
+      this.#sealed === undefined,
+      'table changes that were frozen for writing to disk must be stored before more are frozen',
+    )
     this.#sealed = this.#active
     this.#active = new Layer()
     return this.#sealed.changes
@@ -132,8 +139,8 @@ export class LayeredTable {
   }
 
   /**
-   * Discards the changes made since `seal`. Also discards the sealed changes, unless `keepsSealed`
-   * is set.
+   * Discards the unstored changes in memory. If `keepsSealed` is set, the changes that `seal` froze
+   * for writing to the store are kept.
    */
   discard(keepsSealed: boolean): void {
     this.#count.total -= this.#active.changes.size

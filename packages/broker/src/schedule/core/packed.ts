@@ -13,7 +13,10 @@ export function pack(...numbers: readonly number[]): string {
   return String.fromCharCode(...bytes)
 }
 
-/** Decodes the `index`-th of the packed integers that begin at character `start` of `text`. */
+/**
+ * Decodes one of the consecutive seven-byte integers that begin at character `start` of `text`.
+ * `index` selects the integer, counting from 0.
+ */
 export function unpack(text: string, index: number, start = 0): number {
   const at = start + index * packedLength
   let number = 0

@@ -27,17 +27,20 @@ export interface IndexedRecord {
    * ordered by offset alone, independent of any clock.
    */
   readonly dueMs: number
-  /** The end of the deduplication window; 0 if there is none. */
+  /** The time until which a new job with the same id counts as a duplicate; 0 if there is none. */
   readonly dedupEndMs: number
 }
 
 export interface Entry extends IndexedRecord {
   /**
-   * The number of records with this key in open transactions. The entry does not become due until
+   * The number of records with this job id in open transactions. The job does not become due until
    * those transactions end.
    */
   readonly openTransactionRecords: number
-  /** Whether the target topic rejected the job. The flag is local to this replica. */
+  /**
+   * Whether the due job is blocked because its target topic cannot accept it. The flag is local to
+   * this replica.
+   */
   readonly isBlocked: boolean
 }
 
@@ -54,20 +57,23 @@ export interface ListPosition {
 }
 
 export interface ScheduleCounts {
-  /** The number of jobs and cron schedules, including those that their target topic rejected. */
+  /**
+   * The number of delayed jobs and cron schedules, including those that are blocked because their
+   * target topic cannot accept them.
+   */
   readonly jobs: number
   readonly cron: number
   readonly blocked: number
 }
 
-/** Thrown when the index is inconsistent with itself or with the partition's log. */
+/** Thrown when a schedule topic's index is inconsistent with itself or with the partition's log. */
 export class IndexMismatchError extends Error {
   override readonly name = 'IndexMismatchError'
 }
 
 /**
- * The maximum length of a job id in the index, so that the table key stays within the store's key
- * size limit.
+ * The maximum length of a job id in the schedule topic's index, so that an index key stays within
+ * the storage engine's key size limit.
  */
 export const maxIdLength = 56
 
@@ -111,15 +117,15 @@ export class ScheduleIndex {
     return value === undefined ? noEntry : decode(value)
   }
 
-  /** Applies the next record of the log. The record must not be transactional. */
+  /** Adds the log's next record to the index. The record must not be transactional. */
   apply(id: string, record: IndexedRecord): void {
     const before = this.get(id)
     this.#replace(id, before, entryOf(record, before.openTransactionRecords, false))
   }
 
   /**
-   * Applies the next record of the log when it is transactional. The record takes effect only if
-   * its transaction commits.
+   * Adds the log's next record to the index, if that record is transactional. The record takes
+   * effect only if its transaction commits.
    */
   applyTransactional(id: string, record: IndexedRecord, producerId: number): void {
     const value = encode(entryOf(record, 0, false)) + id
@@ -129,8 +135,9 @@ export class ScheduleIndex {
   }
 
   /**
-   * Applies a transaction marker to at most `limit` records and returns how many records were
-   * processed. Call this method again until the result is below the limit.
+   * Applies a commit or abort marker to at most `limit` records of the producer's open transaction,
+   * and returns how many were processed. Call this method again until the result is below the
+   * limit.
    */
   applyMarker(producerId: number, isCommit: boolean, limit: number): number {
     const prefix = `t${pack(producerId)}`
@@ -139,7 +146,7 @@ export class ScheduleIndex {
       const [record, id] = [decode(value), value.slice(entryLength)]
       const before = this.get(id)
       if (before.openTransactionRecords === 0) {
-        throw new IndexMismatchError('a record of an open transaction has no index entry')
+        throw new IndexMismatchError('the schedule index has no entry for a transactional record')
       }
       const winner = isCommit && record.offset >= before.offset ? record : before
       this.#table.delete(key)
@@ -152,14 +159,14 @@ export class ScheduleIndex {
     return rows.length
   }
 
-  /** Moves a job between the lists `waiting` and `blocked`. */
+  /** Marks a due job as blocked because its target topic cannot accept it, or unblocks the job. */
   setBlocked(entry: ListedEntry, isBlocked: boolean): void {
     this.#replace(entry.id, entry, entryOf(entry, entry.openTransactionRecords, isBlocked))
   }
 
   /**
-   * Returns the first entries of a list that are due at or before `untilMs`, sorted by due time and
-   * then by offset.
+   * Returns the first `limit` index entries in the named list (such as the waiting jobs) that are
+   * due at or before `untilMs`, sorted by due time and then by offset.
    */
   list(name: ListName, limit: number, untilMs?: number, from?: ListPosition): ListedEntry[] {
     const list = listKeys[name]
