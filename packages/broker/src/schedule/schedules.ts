@@ -1,5 +1,6 @@
-// All schedule partitions of a broker. They share one index store, one timer and one queue of work,
-// so an idle partition has no timer, task or file of its own.
+// Manages this broker's replicas of schedule topics, which hold delayed jobs until they are due.
+// Each replica has an index of its jobs. All replicas share one store for these indexes, one timer
+// and one queue of work, so an idle replica has no timer, task or file of its own.
 
 import { present } from '@klamm/base'
 import {
@@ -35,17 +36,17 @@ export interface SchedulesOptions extends Omit<MoveServices, 'warnings' | 'inFli
 }
 
 /**
- * Index changes are stored after this time, or as soon as their number reaches
- * `storeThresholdChanges`.
+ * Changes to the indexes of delayed jobs are written to disk after this time, or as soon as the
+ * number of changes reaches `storeThresholdChanges`.
  */
 const storeIntervalMs = 2_000
 const storeThresholdChanges = 7_000
 /**
- * The retry delay, in ms, when many index changes are waiting but cannot be stored because their
- * records are not committed yet.
+ * The retry delay, in ms, when many changes to a schedule topic's index are waiting to be written
+ * to disk. A change cannot be written until the log records that it was derived from are committed.
  */
 const storeRetryMs = 10
-/** The wall clock may jump, so it is checked this often (in ms) while waiting for a due time. */
+/** The wall clock may jump, so it is checked this often (in ms) until the next job is due. */
 const wallCheckMs = 1_000
 const warningIntervalMs = 60_000
 
@@ -55,15 +56,18 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
   readonly #services: MoveServices
   readonly #store: IndexStore
   readonly #scope: TaskScope
-  /** The replicas of schedule partitions, keyed by log id. */
+  /** This broker's replicas of schedule topics (topics of delayed jobs), keyed by log id. */
   readonly #replicas = new Map<string, ScheduleReplica>()
-  /** The target topics according to the current metadata, cached by queue name. */
+  /**
+   * The topics to which due jobs are moved, according to the current metadata. Cached by queue name
+   * (the schedule topic's `klamm.schedule.target`).
+   */
   readonly #targets = new Map<string, Targets>()
   readonly #runnable = new Set<ScheduleReplica>()
   readonly #nextTurn: NextTurn
   /**
-   * The wall time at which each replica's next job is due. `#earliestMs` is a lower bound of these
-   * times.
+   * The wall time at which each replica's next delayed job is due. `#earliestMs` is a lower bound
+   * of these times.
    */
   readonly #dueMs = new Map<ScheduleReplica, number>()
   #earliestMs = Number.POSITIVE_INFINITY
@@ -85,7 +89,7 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
     this.#storeNow = new Notifier(clock)
   }
 
-  /** Undefined unless the partition belongs to a schedule topic. */
+  /** Undefined unless the partition belongs to a schedule topic (a topic of delayed jobs). */
   replicaOf(partition: Partition): ScheduleReplica | undefined {
     return this.#replicas.get(partition.key)
   }
@@ -121,12 +125,17 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
     }
   }
 
-  /** One entry for each schedule partition that this broker leads. */
+  /**
+   * One entry for each partition of a schedule topic (a topic of delayed jobs) that this broker
+   * leads.
+   */
   report(): ScheduleReport[] {
     return [...this.#replicas.keys()].flatMap(logId => this.#replicas.get(logId)?.report() ?? [])
   }
 
-  /** Index changes that are not stored yet are rebuilt from the log at the next start. */
+  /**
+   * Unwritten changes to the indexes of delayed jobs are rebuilt from the log at the next start.
+   */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#timer?.cancel()
     for (const replica of [...this.#replicas.values()]) this.#close(replica)
@@ -239,7 +248,7 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
         const isUrgent = this.#changeCount.total >= storeThresholdChanges || this.#store.needsCommit
         if (isUrgent) await clock.sleep(storeRetryMs, signal)
         else await this.#storeNow.wait(storeIntervalMs, signal)
-        // Check the disk first: a commit that fails for lack of space would stop the broker.
+        // Check free space first: a storage commit that fails on a full disk stops the broker.
         if (hasDiskSpace() || this.#replicas.size === 0) await this.#storeChanges()
       }
       this.#isStoring = false
@@ -277,7 +286,10 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
     }
   }
 
-  /** Corruption may affect the whole store, so all indexes are rebuilt. Other errors are fatal. */
+  /**
+   * Corruption may affect the whole store, so the indexes of all schedule topics are rebuilt. Other
+   * errors are fatal.
+   */
   #handleError(error: unknown, opening?: Partition): void {
     if (!isCorruption(error)) {
       this.#options.onFailure(error)

@@ -1,5 +1,6 @@
-// Describes the target topics of due jobs, based on the metadata, and decides which jobs those
-// topics would reject.
+// When a delayed job is due, the broker moves it from its schedule topic to a target topic. This
+// file describes the target topics, based on the metadata, and decides whether a job can be written
+// to one: for example, the topic must exist and the job must not exceed its max.message.bytes.
 
 import { type JobPriority, type NewRecord, priorityTopicOf } from '@klamm/protocol'
 import type { BrokerLayers } from '../config/effective.ts'
@@ -36,13 +37,14 @@ export function targetsOf(queue: string, image: MetadataImage, layers: BrokerLay
 }
 
 /**
- * A fingerprint of the targets, which changes whenever `rejectionReasonOf` may give another result.
+ * A fingerprint of the topics to which due jobs are moved. It changes whenever those topics may
+ * accept or reject different jobs than before; see `rejectionReasonOf`.
  */
 export function fingerprintOf(targets: Targets): string {
   return JSON.stringify(targets, (key, value) => (key === 'partitions' ? value.length > 0 : value))
 }
 
-/** Why the job cannot be written to the target topic; undefined if it can. */
+/** Why a due job cannot be moved to its target topic; undefined if it can. */
 export function rejectionReasonOf(target: Target, job: NewRecord): string | undefined {
   const { name } = target
   if (target.partitions.length === 0) return `the target topic ${name} does not exist`

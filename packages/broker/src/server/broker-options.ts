@@ -66,7 +66,10 @@ export interface BrokerOptions extends StoresOptions {
   readonly config: ReadonlyMap<string, string>
   /** Compacts batches, for example in a worker thread. Default: on the event loop. */
   readonly cleaner?: Cleaner
-  /** Decompresses large batches for requests. Default: a simulated worker on the event loop. */
+  /**
+   * Decompresses large batches for requests, for example in a worker thread. By default no thread
+   * is used: each task runs on the event loop after a short delay.
+   */
   readonly recordWorker?: RecordWorker
   /**
    * Called once on a fatal error (a disk failure or a bug). The caller must then stop the broker.

@@ -1,5 +1,6 @@
-// Copies the failed records of one share partition to its dead letter topic or its back-off topic.
-// A record stays in flight until its copy is committed, however long that takes (decision 45).
+// Copies the failed records of one share partition to its dead letter topic, or to its back-off
+// topic, in which they wait as delayed jobs until their retry is due. A record stays in flight
+// until its copy is committed, however long that takes (decision 45).
 
 import { Backoff, murmur2, partitionOfHash } from '@klamm/base'
 import { LogThrottle } from '@klamm/base/env'
@@ -185,8 +186,8 @@ export class RecordCopier {
       jobs.push({ record, job })
       byPartition.set(partition, jobs)
     }
-    // If the topic rejects the batch, each record is sent alone. A record that is still rejected
-    // backs off in its original partition.
+    // If the back-off topic rejects the batch, each record is sent alone. A record that is still
+    // rejected waits for its retry in its original partition.
     const batches = [...byPartition]
     for (const [partition, batch] of batches) {
       const copies = batch.map(({ job }) => job)
@@ -221,8 +222,9 @@ export class RecordCopier {
   }
 
   /**
-   * A job's priority selects its target topic. Returns the priority that routes a job from the
-   * back-off topic `topic` back to this partition's topic; undefined if no priority does.
+   * Failed records wait for their retry as delayed jobs in the back-off topic `topic`. When a job
+   * is due, its priority selects the topic that it moves to. Returns the priority that selects this
+   * partition's topic; undefined if no priority does.
    */
   #priorityIn(topic: string) {
     const target = this.#configOf(topic)?.scheduleTarget

@@ -1,5 +1,5 @@
-// Builds the copies of a failed record: its dead letter (KIP-1191), and the scheduled job that is
-// written to the back-off topic.
+// Builds the two kinds of copies of a record whose delivery failed: a dead letter (KIP-1191), and a
+// delayed job that waits in the share group's back-off topic until the record's retry is due.
 
 import {
   headerInteger,
@@ -29,11 +29,14 @@ export interface FailedRecord {
 const contextPrefix = '__dlq.errors.'
 
 /**
- * How long the back-off topic keeps deduplicating a copied record after the record's retry is due.
+ * A failed record is retried by copying it to the back-off topic as a delayed job. Further copies
+ * with the same job id are dropped as duplicates until this long after the retry is due.
  */
 const dedupWindowMs = 24 * 3_600_000
 
-/** The headers that a copy in a back-off topic must not inherit. */
+/**
+ * The scheduling headers that the delayed job for a retry must not inherit from the failed record.
+ */
 const scheduleHeaders: ReadonlySet<string> = new Set([
   jobHeaders.at,
   jobHeaders.attempts,
@@ -45,6 +48,10 @@ const scheduleHeaders: ReadonlySet<string> = new Set([
   jobHeaders.timeZone,
 ])
 
+/**
+ * The texts of a dead letter's `__dlq.errors.message` header. "At the delivery limit" means during
+ * the record's last allowed delivery.
+ */
 const causes = {
   rejected: 'The consumer rejected the record.',
   released: 'The consumer released the record at the delivery limit.',
@@ -94,9 +101,9 @@ export function omissionOf({ content }: FailedRecord, form: DeadLetterContent): 
 }
 
 /**
- * Builds the job that schedules a failed record's retry through the back-off topic; undefined if
- * the record cannot be scheduled. The job's key identifies the original record, so the back-off
- * topic drops the duplicate if a new partition leader copies the record again.
+ * Builds the delayed job that waits in the back-off topic until a failed record's retry is due;
+ * undefined if the record cannot be scheduled. The job's key identifies the original record, so the
+ * broker drops the duplicate job if a new partition leader copies the record again.
  */
 export function backoffJob(
   failed: FailedRecord,

@@ -87,8 +87,8 @@ export class ShareFetch {
   #timer: { readonly atMs: number; readonly timer: Timer } | undefined
   #cancelMemoryWait: (() => void) | undefined
   /**
-   * The time until which this fetch waits for the leader to renew its `DeliveryLease`s. Set by the
-   * fetch's first attempt to acquire records.
+   * The time until which this fetch waits for the leader to renew its leases to deliver records
+   * (`DeliveryLease`). Set by the fetch's first attempt to acquire records.
    */
   #renewalDeadlineMs: number | undefined
   #isDone = false
@@ -114,7 +114,10 @@ export class ShareFetch {
   /** Ends the wait with an empty result. */
   readonly cancel = (): void => this.#finish([])
 
-  /** Like `cancel`, but a fetch that waits only for a lease renewal still gets its records. */
+  /**
+   * Like `cancel`, but a fetch still gets its records if they are available and it is waiting only
+   * for this leader to renew its lease to deliver them (`DeliveryLease`).
+   */
   stopWaitingForRecords(): void {
     const nowMs = this.#options.partitions.context.clock.monotonicMs()
     if (nowMs < (this.#renewalDeadlineMs ?? nowMs)) this.#deadlineMs = nowMs
@@ -153,9 +156,10 @@ export class ShareFetch {
   }
 
   /**
-   * Renews the expired `DeliveryLease` of every partition that has records, and returns the time
-   * until which to wait for the renewals. Without that wait, a partition whose lease happens to be
-   * valid would be read first, regardless of the round-robin order.
+   * A leader may deliver records only while its `DeliveryLease` is valid. Renews the expired lease
+   * of every partition that has records, and returns a deadline for the renewals. The fetch waits
+   * for them, because otherwise a partition whose lease happens to be valid would be read first,
+   * regardless of the round-robin order.
    */
   #renewLeases(ready: readonly ReadyPartition[], nowMs: number): number {
     const renewals = ready.flatMap(({ share }) => share.renewLeaseIfNeeded(nowMs) ?? [])
@@ -231,8 +235,8 @@ export class ShareFetch {
         retryMs = Math.min(retryMs, limit.limiter.nextMs(limit.rate.windowMs))
         continue
       }
-      // If this partition's lease must be renewed first, stop here, so that lower-priority topics
-      // do not overtake it.
+      // If the leader must first renew its lease to deliver this partition's records, stop here, so
+      // that lower-priority topics do not overtake this partition.
       if (share.group.priorities !== undefined && share.renewLeaseIfNeeded(nowMs) !== undefined)
         break
       const result = share.acquire(member.session.memberId, {

@@ -76,7 +76,10 @@ export class ShareLogReader implements ShareLog {
     return opened?.record(offset) ?? { problem, isDeleted: true }
   }
 
-  /** The bytes to send for the planned records. Incomplete if the replica went offline. */
+  /**
+   * The bytes to send for the records that a share fetch has acquired. Incomplete if the replica
+   * went offline.
+   */
   chunks(batches: readonly PlannedBatch[]): Uint8Array[] {
     const chunks: Uint8Array[] = []
     // Consecutive whole batches are read together.

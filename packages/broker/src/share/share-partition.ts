@@ -32,7 +32,8 @@ export interface DeliveredRecords {
 }
 
 /**
- * Finished records are deleted at most this often, since each deletion requires a storage commit.
+ * The records that the topic's `klamm.queue.group` has acknowledged or archived are deleted from
+ * the log at most this often, since each deletion requires a storage commit.
  */
 const deletionIntervalMs = 1_000
 
@@ -58,8 +59,8 @@ export class SharePartition {
   #reloadMs = 0
   #deletionMs = 0
   /**
-   * The request number that `store.sync()` returned for the write that confirms the start offset.
-   * No records are deleted until that write has completed.
+   * Identifies the `store.sync()` request that checks with the share coordinator that the group's
+   * offsets were not reset. No records are deleted from the log until that request has completed.
    */
   #deletionSync: number | undefined
   /** This share partition's contribution to `ShareContext.memory.unfinishedRecords`. */
@@ -98,7 +99,10 @@ export class SharePartition {
     return this.#isClosed
   }
 
-  /** Whether this group is the topic's queue group, whose finished records are deleted. */
+  /**
+   * Whether this group is the topic's `klamm.queue.group`, so that records can be deleted from the
+   * log once the group has acknowledged or archived them.
+   */
   get isQueue(): boolean {
     return this.partition.config.queueGroup === this.group.id
   }
@@ -121,8 +125,8 @@ export class SharePartition {
   }
 
   /**
-   * Renews the `DeliveryLease` if it has expired and there are records to deliver. In that case,
-   * returns the promise of `StateStore.renewLease`.
+   * Renews the leader's lease to deliver records (`DeliveryLease`) if it has expired and there are
+   * records to deliver. In that case, returns the promise of `StateStore.renewLease`.
    */
   renewLeaseIfNeeded(nowMs: number): Promise<void> | undefined {
     const { store } = this
@@ -281,7 +285,7 @@ export class SharePartition {
     }
   }
 
-  /** The new log start offset if there are finished records to delete, else 0. */
+  /** The new log start offset if acknowledged or archived records can be deleted, else 0. */
   #deletableEnd(): number {
     const { config, lastStableOffset, log } = this.partition
     if (this.#isClosed || !this.isQueue || !config.isDeleted) return 0
@@ -293,8 +297,9 @@ export class SharePartition {
     if (!this.isQueue) this.#deletionSync = undefined
     const offset = this.#deletableEnd()
     if (offset === 0) return
-    // Sync with the share coordinator before the first deletion, because the group's offsets may
-    // have been reset before the topic became a queue.
+    // This topic is a queue: records that the group has finished are deleted from the log. Before
+    // deleting any, sync with the share coordinator, because the group's offsets may have been
+    // reset before `klamm.queue.group` was set on the topic.
     this.#deletionSync ??= this.store.sync()
     if (!this.store.hasSynced(this.#deletionSync)) return
     if (nowMs < this.#deletionMs) {

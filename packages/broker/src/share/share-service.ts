@@ -72,8 +72,8 @@ interface ConnectedMember extends Member {
 const success: PartitionError = { error: 'NONE' }
 
 /**
- * The maximum number of finished offset ranges that DescribeSharePartitions returns for one share
- * partition.
+ * The maximum number of finished (acknowledged or archived) offset ranges that
+ * DescribeSharePartitions returns for one share partition.
  */
 const maxFinishedSpans = 1_000
 
@@ -90,7 +90,8 @@ export class ShareService {
   /**
    * Updates the session and applies the acknowledgements before the first await. A request with
    * acknowledgements never waits for records, so that the acknowledgement results are not delayed.
-   * Such a request does wait for the renewal of a delivery lease, which takes one write.
+   * It does wait if this leader's lease to deliver records (`DeliveryLease`) has expired; renewing
+   * the lease takes one write to the share coordinator.
    */
   async handle(request: ShareRequest): Promise<ShareResult | ShareError> {
     const { groupId, epoch, partitions, fetch, signal } = request
@@ -128,7 +129,8 @@ export class ShareService {
     if (share === undefined) return { error: 'COORDINATOR_NOT_AVAILABLE' }
     const { store } = share
     // If the share partition is not in use, its state may be stale, because the offsets of a group
-    // without members can be reset. After a reset the first sync fails, so try twice.
+    // without members can be reset. `store.sync()` writes the state to the share coordinator, which
+    // rejects it after a reset. A second `sync()` then loads the new state, so try twice.
     let isCurrent = store.state !== undefined && share.isInUse
     for (let attempt = 1; !isCurrent; attempt++) {
       const result = store.nextResult()

@@ -31,14 +31,15 @@ export class StateStore {
   #loaded: { readonly state: SharePartitionState; readonly stored: LoadedShareState } | undefined
   #lease = new DeliveryLease()
   /**
-   * Set while the delivery lease is being renewed. A write requests a lease of a certain duration.
-   * If that lease has already expired when the write completes, the write is repeated.
+   * Set while this leader is renewing its lease to deliver records. Each write of the state to the
+   * share coordinator renews the lease, counted from the start of the write. If the lease has
+   * already expired when the write completes, the write is repeated.
    */
   #renewal: PromiseWithResolvers<void> | undefined
   #storedStartOffset = 0
   /**
-   * The request numbers of the last load or write that was started, completed and requested.
-   * Requests are numbered from 1.
+   * Loads and writes of the state are numbered from 1. These three fields hold the highest number
+   * that has been started, that has been completed, and that has been requested, respectively.
    */
   #started = 0
   #completed = 0
@@ -63,7 +64,10 @@ export class StateStore {
     return this.#loaded?.state
   }
 
-  /** The start offset that the share coordinator has stored. All records below it are finished. */
+  /**
+   * The start offset that the share coordinator has stored. All records below it are finished
+   * (acknowledged or archived).
+   */
   get storedStartOffset(): number {
     return this.#storedStartOffset
   }
@@ -77,14 +81,16 @@ export class StateStore {
     return this.#backoff.failures > 0
   }
 
-  /** True after `close`, or when a later partition leader has loaded the state (SHR-5). */
+  /**
+   * True after `close`, or when a later partition leader has loaded the state (invariant SHR-5).
+   */
   get isClosed(): boolean {
     return this.#isClosed
   }
 
   /**
    * Whether this leader may deliver records, which requires that no other leader can be using the
-   * share state (SHR-6).
+   * share state (invariant SHR-6).
    */
   mayDeliver(nowMs: number): boolean {
     return this.#lease.isValid(nowMs) || !this.#options.needsLease()

@@ -1,4 +1,5 @@
-// All persistent stores of a broker, opened in order: meta store, Raft state, partition logs.
+// All persistent stores of a broker, opened in this order: the meta store (the data directory's
+// identity and clean shutdown marker), the Raft state, and the partition logs.
 
 import type { Env } from '@klamm/base/env'
 import type { VoterId } from '@klamm/raft'
@@ -9,10 +10,16 @@ import { openSegmentStore, type SegmentStore, type StoreSizes } from './segments
 
 /** The meta store key of the broker epoch at the last clean shutdown. */
 const lastBrokerEpochKey = 'lastBrokerEpoch'
-/** The key of the segment store's `endSequence` (its end position) at the last clean shutdown. */
+/**
+ * The meta store key of the segment store's end position (`endSequence`) at the last clean
+ * shutdown.
+ */
 const cleanEndSequenceKey = 'cleanEndSequence'
 
-/** Reads the segment store's `endSequence` at the last clean shutdown; 0 if none is recorded. */
+/**
+ * Reads the segment store's end position (`endSequence`) at the last clean shutdown; 0 if none is
+ * recorded.
+ */
 export function knownEndSequence(facts: { get(name: string): unknown }): number {
   const sequence = facts.get(cleanEndSequenceKey)
   return typeof sequence === 'number' ? sequence : 0
@@ -119,8 +126,8 @@ export class BrokerStores implements AsyncDisposable {
   }
 
   /**
-   * Requests that, when the stores are closed, their last write records a clean shutdown with this
-   * broker epoch.
+   * Marks the coming shutdown as clean. When the stores are closed, their last write will store the
+   * clean shutdown marker with this broker epoch.
    */
   closeCleanly(brokerEpoch: number): void {
     if (brokerEpoch >= 0 && this.#mayBeClean) this.#cleanEpoch = brokerEpoch
@@ -154,7 +161,7 @@ export class BrokerStores implements AsyncDisposable {
       await this.#meta.set(lastBrokerEpochKey, epoch)
       await this.#meta.set(cleanEndSequenceKey, this.segments.endSequence)
     }
-    // Check `#mayBeClean` again: the failure of a final commit may have been reported meanwhile.
+    // Check `#mayBeClean` again: one of the last storage commits may have failed meanwhile.
     await this.#meta.close(epoch !== undefined && this.#mayBeClean)
   }
 }

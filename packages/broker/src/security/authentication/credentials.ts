@@ -1,13 +1,16 @@
 // Provides the SCRAM verifiers against which passwords are checked. An unknown user gets a fake
-// (decoy) verifier. To prevent user enumeration (SEC-4), real and decoy verifiers look alike and
-// take equally long to check.
+// (decoy) verifier. To prevent user enumeration (invariant SEC-4), real and decoy verifiers look
+// alike and take equally long to check.
 
 import { Buffer } from 'node:buffer'
 import { createHmac } from 'node:crypto'
 import { digestBytes, type ScramMechanism, type ScramVerifier } from '@klamm/protocol'
 import type { ScramCredential, ScramProfile, UsersImage } from '../../metadata/index.ts'
 
-/** The SCRAM iteration count of decoy verifiers in a cluster without users. */
+/**
+ * The SCRAM iteration count of the fake (decoy) credentials that unknown user names are checked
+ * against, if the cluster has no real user to copy the count from.
+ */
 const defaultIterations = 4_096
 const defaultProfile: ScramProfile = { 'SCRAM-SHA-512': defaultIterations }
 
@@ -20,7 +23,8 @@ export function verifierFor(
   mechanism: ScramMechanism,
 ): ScramVerifier {
   const credential = users.credentialOf(user, mechanism)
-  // Always compute the decoy, so that timing does not reveal whether the user exists.
+  // Always compute the fake (decoy) verifier, so that timing does not reveal whether the user
+  // exists.
   const decoy = decoyFor(users, user, mechanism)
   return credential === undefined ? decoy : verifierIn(credential)
 }

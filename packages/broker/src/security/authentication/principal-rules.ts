@@ -9,9 +9,9 @@ interface Rule {
   /** The replacement text, in which `$1` stands for the first capture group. */
   readonly replacement: string
   /**
-   * The replacement with backslash escapes resolved, as in Kafka. It is applied to the subject as
-   * Kafka formats it. The user's alias is derived from the subject as OpenSSL formats it, and uses
-   * `replacement` instead, which keeps the backslashes.
+   * `replacement` with its backslash escapes resolved, as in Kafka. A certificate subject is mapped
+   * in two formats. Kafka's format is mapped with this text, and gives the user name. OpenSSL's
+   * format is mapped with `replacement`, and gives a second name (alias) that ACLs also match.
    */
   readonly unescaped: string
   readonly letters: string
@@ -66,9 +66,10 @@ export class PrincipalRules {
 
   /**
    * Maps a certificate subject to a user; undefined when no rule matches. Kafka and OpenSSL format
-   * a subject differently, and a rule may be written for either format. Matching stops at the first
-   * rule that matches OpenSSL's format: trying later rules against Kafka's format could also give
-   * the client the rights of a catch-all rule.
+   * a subject differently, so each rule is tried on both formats, and the client can get a name
+   * from each. Once a rule matches OpenSSL's format, no later rule is tried, even if Kafka's format
+   * has not matched yet. Otherwise Kafka's format could match a final catch-all rule, and the
+   * client would get the permissions of the catch-all user in addition to its own.
    */
   userOf({ name: subject, alias: otherForm }: UserNames): UserNames | undefined {
     const masked = otherForm === undefined ? subject : maskValues(otherForm)

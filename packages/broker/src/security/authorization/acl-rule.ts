@@ -15,8 +15,8 @@ export interface AccessRow<S extends ApiSchema = ApiSchema> {
   /** The permission required for the request as a whole. */
   readonly whole?: RequiredAcl<RequestOf<S>>
   /**
-   * Set if the response may take minutes. The permission in `whole` is then checked again before
-   * the response is sent.
+   * Set if the response may take minutes. The permission for the request as a whole (`whole`) is
+   * then checked again before the response is sent.
    */
   readonly isLongRunning?: boolean
   readonly items?: readonly Items[]
@@ -48,6 +48,7 @@ interface Definition<S extends ApiSchema> extends Omit<AccessRow<S>, 'items'> {
 
 /** The schema argument serves only for type inference. */
 export function row<S extends ApiSchema>(_schema: S, definition: Definition<S>): AccessRow {
-  // The cast is safe: `Definition` has type-checked each permission check against its list.
+  // The cast is safe: the `Definition` type ensures that each permission check in `items` accepts
+  // the elements of the request field that it is paired with.
   return definition as AccessRow
 }

@@ -89,7 +89,7 @@ export const accessTable = {
     items: [{ requestField: 'topics', responseField: 'topics', need: topic('describe') }],
   }),
   Metadata: {
-    additionalChecks: 'Describe Topic; Create Cluster or Create Topic to auto-create a topic',
+    additionalChecks: 'Describe Topic; auto-creation needs the Create Cluster or Create Topic ACL',
   },
   OffsetCommit: row(OffsetCommit, {
     whole: group('read'),
@@ -121,7 +121,7 @@ export const accessTable = {
     items: [{ requestField: 'groups', responseField: 'groups', need: group('describe') }],
   }),
   ListGroups: row(ListGroups, {
-    additionalChecks: 'Describe Cluster or Describe Group',
+    additionalChecks: 'listing a group needs the Describe Cluster or Describe Group ACL',
     filterResponse: filterGroups,
   }),
   SaslHandshake: unauthenticated,
@@ -160,7 +160,7 @@ export const accessTable = {
   }),
   AddPartitionsToTxn: row(AddPartitionsToTxn, {
     whole: addsPartitions,
-    additionalChecks: 'Write Topic (up to v3)',
+    additionalChecks: 'requests up to v3 also need the Write Topic ACL',
   }),
   AddOffsetsToTxn: row(AddOffsetsToTxn, { whole: transactionalOffsets }),
   EndTxn: row(EndTxn, { whole: transactionalId('write') }),
@@ -185,7 +185,7 @@ export const accessTable = {
         need: withWrittenTopics(alteredConfigs('all')),
       },
     ],
-    additionalChecks: 'Alter Cluster for broker configs',
+    additionalChecks: 'broker configs also need the Alter Cluster ACL',
   }),
   AlterReplicaLogDirs: { whole: cluster('alter') },
   DescribeLogDirs: { whole: cluster('describe') },
@@ -211,7 +211,7 @@ export const accessTable = {
         need: withWrittenTopics(alteredConfigs('some')),
       },
     ],
-    additionalChecks: 'Alter Cluster for access control configs',
+    additionalChecks: 'access control configs like super.users also need the Alter Cluster ACL',
   }),
   AlterPartitionReassignments: { whole: cluster('alter') },
   ListPartitionReassignments: { whole: cluster('describe') },
@@ -227,7 +227,9 @@ export const accessTable = {
   AlterPartition: brokers,
   UpdateFeatures: { whole: cluster('alter') },
   Envelope: brokers,
-  DescribeCluster: { additionalChecks: 'Describe Cluster to list the authorized operations' },
+  DescribeCluster: {
+    additionalChecks: 'listing the authorized operations needs the Describe Cluster ACL',
+  },
   DescribeProducers: row(DescribeProducers, {
     items: [{ requestField: 'topics', responseField: 'topics', need: topic('read') }],
   }),

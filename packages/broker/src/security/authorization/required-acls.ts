@@ -22,7 +22,7 @@ export interface AclContext {
 }
 
 export interface RequiredAcl<T, Request = unknown> {
-  /** A human-readable description in Kafka's terms, such as `Read Topic`. */
+  /** Describes the required ACLs, each as an operation and a resource type: `Read Topic`. */
   readonly text: string
   /**
    * Returns the authorization error for one item of a request, or undefined if it is allowed.
@@ -85,8 +85,8 @@ function nameOf(item: string | RequestedTopic, { access }: AclContext): string |
 }
 
 /**
- * Requires the permission passed as `changing`. Changing the audit topic also requires Alter
- * Cluster, so that users cannot erase their audit trail.
+ * Requires the permission passed as `changing`. Changing the audit topic also requires the Alter
+ * permission on the cluster, so that users cannot erase their audit trail.
  */
 export function withAuditTopicCheck(
   changing: RequiredAcl<string | RequestedTopic>,
@@ -175,8 +175,9 @@ interface AlteredResource {
 }
 
 /**
- * Requires AlterConfigs, plus Alter Cluster for access control configs. `which` is `some` if only
- * the listed configs change, and `all` if the unlisted configs also revert to their defaults.
+ * Requires the AlterConfigs permission. Changing a broker config that controls access, such as
+ * `super.users`, also requires the Alter permission on the cluster. `which` is `some` if only the
+ * listed configs change, and `all` if the unlisted configs also revert to their defaults.
  */
 export function alteredConfigs(which: 'some' | 'all'): RequiredAcl<AlteredResource> {
   const altering = configs('alterConfigs')
@@ -205,9 +206,10 @@ const readTopic = topic('read')
 const writeTopic = topic('write')
 
 /**
- * Requires the permission passed as `configuring`, plus Write on each topic that brokers will write
- * to because of the configs. Setting a schedule target also requires Read on the topic being
- * configured, because that topic's records then move to the target.
+ * Requires the permission passed as `configuring`. Some configs name a topic that brokers will
+ * write to, such as a dead letter topic; the client also needs the Write permission on that topic.
+ * Setting `klamm.schedule.target` also requires Read on the topic being configured, because brokers
+ * then move that topic's records to the named target topic when they are due.
  */
 export function withWrittenTopics<T>(
   configuring: RequiredAcl<T>,
@@ -261,7 +263,9 @@ export function coordinator<T>(
 
 /** Write access to any topic implies idempotent write (KIP-679). */
 export const producerId: RequiredAcl<{ readonly transactionalId: string | null }> = {
-  text: 'Write TransactionalId; if there is none, IdempotentWrite Cluster or Write on any Topic',
+  text:
+    'Write TransactionalId; a producer without a transactional id needs ' +
+    'the IdempotentWrite Cluster ACL or a Write ACL on any topic',
   authorizationError({ transactionalId }, { access }) {
     if (transactionalId !== null) {
       const isAllowed = access.may('write', 'transactionalId', transactionalId)
@@ -283,7 +287,7 @@ export function transactionalId(
 
 /** From v4 on, AddPartitionsToTxn is sent by brokers (KIP-890). */
 export const addsPartitions: RequiredAcl<{ readonly v3AndBelowTransactionalId: string }> = {
-  text: 'Write TransactionalId (up to v3); ClusterAction Cluster (from v4)',
+  text: 'the Write TransactionalId ACL (up to v3) or the ClusterAction Cluster ACL (from v4)',
   authorizationError({ v3AndBelowTransactionalId }, context, request) {
     const { authorizationError } =
       context.apiVersion >= 4 ? cluster('clusterAction') : transactionalId('write')

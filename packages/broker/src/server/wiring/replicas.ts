@@ -48,7 +48,8 @@ export function createReplication(
     hasDiskSpace: () => disk.rejection('follower') === undefined,
     isBehind: () => disk.isBehind,
     // A broker stays fenced until it has reported the replicas that it found lost at startup. Until
-    // then it cannot have been elected leader, so there is no need to ask the controller.
+    // then it cannot have been elected leader, so it need not confirm with the controller that it
+    // knows of every leadership it has lost.
     isUpToDate: async signal => !later.partitions.mayUnfence || confirmNotFenced(signal),
     fetchLimits: sizes.replicaFetch,
     throttleWindowSeconds: times.replicationWindowSeconds,

@@ -32,13 +32,13 @@ export interface PlanStart {
    * is reached.
    */
   readonly freeWindow: number
-  /** Cached results of `ShareLog.keyHash`. Planning adds entries to this map. */
+  /** Cached results of `ShareLog.keyHash`. `AcquisitionPlan` adds entries to this map. */
   readonly keyHashes: Map<number, number>
 }
 
 /**
- * The maximum number of batches and offset gaps that planning skips for one fetch, so that it
- * blocks the event loop only briefly.
+ * While choosing the records for one fetch, at most this many offset gaps and undeliverable batches
+ * (such as transaction markers) are skipped, so that the event loop is blocked only briefly.
  */
 const maxSkips = 20_000
 
@@ -52,7 +52,10 @@ export class AcquisitionPlan {
    * acquired or skipped, or is waiting for an earlier record with the same key.
    */
   endOffset: number
-  /** Whether planning stopped early to bound its work, so that a new plan may find more records. */
+  /**
+   * Whether the search for records to deliver stopped early to bound its work, so that a new plan
+   * may find more records.
+   */
   isIncomplete = false
 
   readonly #inputs: ShareInputs
@@ -195,7 +198,7 @@ export class AcquisitionPlan {
 
   /**
    * Returns the hash of the record's key, or undefined if the hash is not cached and the request
-   * has used up its budget for reading batches.
+   * has already parsed its maximum number of batch bytes.
    */
   #keyHash(offset: number): number | undefined {
     const { keyHashes } = this.#start

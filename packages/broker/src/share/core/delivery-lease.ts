@@ -7,22 +7,30 @@
 // The old leader counts the duration from the start of its write, so its lease ends first.
 
 /**
- * Bounds on the lease duration. A longer lease delays each leader change, but a lease must outlast
- * a write of the state, so slow writes increase the duration.
+ * Bounds on the duration of the lease during which a leader may deliver share group records. A new
+ * leader must wait for the old lease to expire, so a longer lease delays each leader change. But a
+ * lease must outlast the write to the share coordinator that renews it, so slow writes increase the
+ * duration.
  */
 const durationLimitsMs = { min: 250, max: 16_000 }
 
-/** The new leader waits longer than the lease, in case the hosts' clocks run at different rates. */
+/**
+ * A new leader waits longer than the old leader's lease to deliver records lasts, in case the
+ * hosts' clocks run at different rates.
+ */
 const clockRateMargin = 1.05
 
-/** How long a leader must wait after it has loaded a state that was stored with `leaseMs`. */
+/**
+ * How long a new leader must wait before it delivers records, so that the previous leader's lease
+ * to deliver them has expired. `leaseMs` is the lease duration in the share state that it loaded.
+ */
 export function leaseWaitMs(leaseMs: number): number {
   return Math.ceil(leaseMs * clockRateMargin)
 }
 
 /**
- * Tracks the leader's lease. All times are from the monotonic clock. Only one write of the share
- * partition's state may be in flight at a time.
+ * Tracks the leader's lease to deliver the records of a share partition. All times are from the
+ * monotonic clock. Only one write of the share partition's state may be in flight at a time.
  */
 export class DeliveryLease {
   #durationMs = durationLimitsMs.min
@@ -33,12 +41,16 @@ export class DeliveryLease {
     return nowMs < this.#endMs
   }
 
-  /** Returns the lease duration to store with the write, which is 0 unless `isNeeded`. */
+  /**
+   * Call before each write of the share state to the share coordinator. Returns the duration of the
+   * lease to deliver records, which the write must store. The duration is 0 unless `isNeeded`.
+   */
   writeStarted(nowMs: number, isNeeded: boolean): number {
     const leaseMs = isNeeded ? this.#durationMs : 0
     this.#write = { startMs: nowMs, leaseMs }
-    // Shorten the lease now rather than on success: this write may replace a longer stored duration
-    // even if its response is lost.
+    // The next leader waits only for the lease duration that the share coordinator stored last. The
+    // write that is starting may store a shorter duration even if its response is lost, so shorten
+    // this leader's lease now rather than when the write succeeds.
     this.#endMs = Math.min(this.#endMs, nowMs + leaseMs)
     return leaseMs
   }
@@ -46,8 +58,9 @@ export class DeliveryLease {
   writeSucceeded(nowMs: number): void {
     const { startMs, leaseMs } = this.#write
     this.#endMs = startMs + leaseMs
-    // Aim for four times the write latency, but at most double the duration, because a single write
-    // may be unusually slow (for example during a coordinator change).
+    // Make the next lease four times as long as this write took, but at most twice the current
+    // lease duration, because a single write may be unusually slow (for example during a
+    // coordinator change).
     const wantedMs = Math.min(4 * Math.ceil(nowMs - startMs), 2 * this.#durationMs)
     this.#durationMs = Math.min(Math.max(wantedMs, durationLimitsMs.min), durationLimitsMs.max)
   }

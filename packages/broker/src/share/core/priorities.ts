@@ -3,8 +3,9 @@
 // starves.
 
 /**
- * A skipped topic is read first once the number of records delivered from higher-priority topics
- * reaches this multiple of the fetch's `maxRecords`.
+ * Prevents starvation of a low-priority topic. When the number of records delivered from
+ * higher-priority topics since its last turn reaches this multiple of the fetch's `maxRecords`, the
+ * fetch reads the low-priority topic first.
  */
 const maxSkippedFetches = 10
 

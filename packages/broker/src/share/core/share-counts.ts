@@ -1,4 +1,5 @@
-// Counts the unfinished records of a share partition, for DescribeSharePartitions and metrics.
+// Counts the unfinished (not yet acknowledged or archived) records of a share partition, for
+// DescribeSharePartitions and metrics.
 
 import { appendSpan, type Span, sizeOf } from './record-ranges.ts'
 import { isDeliverable, type ShareInputs } from './share-inputs.ts'
@@ -18,17 +19,18 @@ export interface ShareCounts {
   readonly active: number
   /**
    * The number of records that are waiting in this partition for a retry back-off to end, or are
-   * being copied to the back-off topic.
+   * being copied to the group's back-off topic to wait there.
    */
   readonly backingOff: number
   readonly deadLettering: number
-  /** The max timestamp of the first batch with a waiting record; -1 if there is none. */
+  /** The max timestamp of the first batch with a record that awaits delivery; -1 if none does. */
   readonly oldestWaitingTimestamp: number
 }
 
 /**
- * The maximum number of batches that are scanned to count waiting records. After that, every
- * remaining offset counts as a waiting record, including transaction markers and aborted records.
+ * The maximum number of batches that are scanned to count the records that await delivery. After
+ * that, every remaining offset counts as such a record, including transaction markers and aborted
+ * records.
  */
 const maxScannedBatches = 5_000
 
@@ -54,7 +56,10 @@ export function shareCounts(state: SharePartitionState, inputs: ShareInputs): Sh
   }
 }
 
-/** The first `limit` spans of finished offsets above the start offset. */
+/**
+ * The first `limit` spans of finished (acknowledged or archived) offsets above the share
+ * partition's start offset.
+ */
 export function finishedSpans(state: SharePartitionState, limit: number): readonly Span[] {
   const spans: Span[] = []
   let at = state.startOffset

@@ -28,7 +28,10 @@ export interface ShareLog {
   readonly startOffset: number
   /** The high watermark, or the last stable offset for a read_committed group. */
   readonly endOffset: number
-  /** False once the current request has used up its budget for reading batches; see `keyHash`. */
+  /**
+   * False once the current request has parsed its maximum number of batch bytes. Check this before
+   * calling `keyHash`, which has to parse a batch to find the record's key.
+   */
   readonly mayRead: boolean
   /** Lists the batches that have a record in [from, to). Reads only the batch index. */
   batches(from: number, to: number): Iterable<LogBatch>

@@ -75,14 +75,16 @@ export class SharePartitionState {
     this.#hasChanges = storedEnd > logEndOffset
   }
 
-  /** The share-partition start offset: no record below it will be delivered again (SHR-4). */
+  /**
+   * The share-partition start offset: no record below it will be delivered again (invariant SHR-4).
+   */
   get startOffset(): number {
     return this.#ranges.list[0]?.first ?? this.#endOffset
   }
 
   /**
-   * This leader has delivered no record from this offset on. A lower offset is finished unless it
-   * is in one of `ranges`.
+   * This leader has delivered no record from this offset on. A lower offset is finished
+   * (acknowledged or archived) unless it is in one of `ranges`.
    */
   get endOffset(): number {
     return this.#endOffset
@@ -107,7 +109,10 @@ export class SharePartitionState {
     return nextMs
   }
 
-  /** Expires locks, and drops waiting records that retention has deleted. */
+  /**
+   * Expires acquisition locks. Also drops the records that retention has deleted while they were
+   * waiting to be delivered or retried.
+   */
   advance(inputs: ShareInputs): void {
     const { log, nowMs } = inputs
     this.#failWhere(range => range.state === 'acquired' && range.dueMs <= nowMs, 'expired', inputs)
@@ -161,8 +166,8 @@ export class SharePartitionState {
   }
 
   /**
-   * Applies the acknowledgements atomically: if any is invalid, applies none and returns the error
-   * (SHR-2).
+   * Applies the acknowledgements atomically: if any is invalid, applies none and returns the error.
+   * Only the member that has locked a record may acknowledge it (invariant SHR-2).
    */
   acknowledge(
     member: string,
@@ -204,8 +209,8 @@ export class SharePartitionState {
   }
 
   /**
-   * Call when the copies of the records in `span` have been committed in the dead letter topic or
-   * the back-off topic.
+   * Call when copies of the failed records in `span` have been committed in the dead letter topic,
+   * or in the back-off topic in which they wait for their retry.
    */
   markCopied(span: Span): void {
     this.#ranges.update(span, range => {
@@ -217,8 +222,9 @@ export class SharePartitionState {
   }
 
   /**
-   * Call when `span` will not be copied. Records bound for the back-off topic back off in this
-   * partition instead. Those bound for a dead letter topic that is no longer set are discarded.
+   * Cancels the pending copy of the failed records in `span` to another topic. Records that were to
+   * wait for their retry in the group's back-off topic wait in this partition instead. Records that
+   * were to become dead letters are discarded, because the group no longer has a dead letter topic.
    */
   cancelCopy(span: Span): void {
     this.#ranges.update(span, range => {
@@ -266,9 +272,9 @@ export class SharePartitionState {
     if (type === 'renew' && !rules.allowsRenewal) {
       return { error, message: 'lock renewal is disabled by share.renew.acknowledge.enable' }
     }
-    // As in Kafka, acknowledging a record below the start offset succeeds and does nothing. But
-    // with a back-off topic the acknowledgement fails, because the record may have moved to that
-    // topic and may be delivered again (QUE-3).
+    // As in Kafka, acknowledging a record below the start offset succeeds and does nothing. But the
+    // acknowledgement fails if the group has a back-off topic, in which failed records wait for
+    // their retry: the record may have moved there and may be delivered again (invariant QUE-3).
     const needsLock = type === 'renew' || (type !== 'gap' && rules.backoff.topic !== undefined)
     let at = needsLock ? first : Math.max(first, this.startOffset)
     for (const range of this.#ranges.overlapping(acknowledgement)) {
@@ -290,8 +296,9 @@ export class SharePartitionState {
   }
 
   /**
-   * Returns a function that applies a failed delivery to a range. The function caches the number of
-   * records that are backing off.
+   * Returns a function that computes the new state of a range of records whose delivery has failed.
+   * Across its calls, the function caches the number of records that are waiting for a retry
+   * back-off to end.
    */
   #failureHandler(inputs: ShareInputs) {
     const isBackingOff = (range: RecordRange): boolean => {

@@ -12,7 +12,7 @@ import { type Appender, DiskSpace, nextCheckMs } from './disk-space.ts'
  */
 const checkIntervalBytes = 8 * 1024 * 1024
 
-/** The reserve of free space is at most this fraction of a size-limited volume. */
+/** The reserved free space is at most this fraction of the size limit log.dir.max.bytes. */
 const maxReserveShare = 0.1
 
 export interface DiskMonitorOptions {
@@ -32,7 +32,7 @@ export class DiskMonitor implements AsyncDisposable {
   readonly #scope: TaskScope
   readonly #space = new DiskSpace()
   #freeBytes = Number.POSITIVE_INFINITY
-  /** The store's `appendedBytes` at the last check. */
+  /** The store's `appendedBytes` at the last check of free disk space. */
   #appendedBytes = 0
   #volumeBytes = -1
   #expansions = 0
@@ -42,7 +42,7 @@ export class DiskMonitor implements AsyncDisposable {
     this.#scope = new TaskScope((_task, error) => options.onFailure(error))
   }
 
-  /** Runs the first check synchronously, then checks periodically. */
+  /** Checks free disk space once synchronously, and then periodically. */
   start(): void {
     this.check()
     this.#scope.spawn('watching the disk', signal => this.#run(signal))
@@ -58,7 +58,7 @@ export class DiskMonitor implements AsyncDisposable {
     return this.#options.store.queuedBytes >= maxBytesWaitingForDisk
   }
 
-  /** Bytes that may still be written, as of the last check. */
+  /** Bytes that may still be written, as of the last check of free disk space. */
   get freeBytes(): number {
     return this.#freeBytes
   }
@@ -117,7 +117,7 @@ export class DiskMonitor implements AsyncDisposable {
     const before = this.#volumeBytes
     this.#volumeBytes = volumeBytes()
     if (before >= 0 && this.#volumeBytes > before) this.#expansions += 1
-    // Only call `usage` for a size-limited volume: it has to stat every file.
+    // Call `usage` only if log.dir.max.bytes is set, because `usage` has to stat every file.
     const diskFreeBytes = engine.freeBytes()
     const freeBytes = this.#volumeBytes < 0 ? diskFreeBytes : this.usage().freeBytes
     // Count queued bytes as already written.

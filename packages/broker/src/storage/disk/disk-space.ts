@@ -2,13 +2,16 @@
 // space for the writes that keep the cluster running. Follower replication is rejected next, then
 // coordinator writes; deletions and metadata never are. No I/O: see disk-monitor.ts.
 
-/** Sources of appends, in the order in which they are rejected. */
+/**
+ * The kinds of writers that append to logs, in the order in which their appends are rejected as the
+ * disk fills up.
+ */
 const appenders = ['client', 'follower', 'coordinator'] as const
 
 export type Appender = (typeof appenders)[number]
 
 /**
- * For each source of appends, the fraction of the reserved space that must still be free for its
+ * For each kind of writer, the fraction of the reserved disk space that must still be free for its
  * appends to be accepted.
  */
 const reserveFractions: Readonly<Record<Appender, number>> = {
@@ -19,13 +22,13 @@ const reserveFractions: Readonly<Record<Appender, number>> = {
 
 /**
  * The disk must always have this much free space, even if the configured reserve is smaller,
- * because a commit that fails for lack of space stops the broker.
+ * because a storage commit that fails for lack of space stops the broker.
  */
 const minFreeBytes = 16 * 1024 * 1024
 
 /**
- * Hysteresis: a rejected source is accepted again once free space exceeds its threshold by this
- * fraction.
+ * Hysteresis: after appends were rejected for lack of disk space, they are accepted again only when
+ * free space exceeds the rejection threshold by this fraction.
  */
 const hysteresisFraction = 0.25
 const maxHysteresisBytes = 256 * 1024 * 1024
@@ -39,9 +42,10 @@ export class DiskSpace {
   readonly #refused = new Set<Appender>()
 
   /**
-   * Updates which sources of appends are rejected, and returns whether that changed. `freeBytes`
-   * and `reserveBytes` refer to the broker's volume, which log.dir.max.bytes may limit to part of
-   * the disk; `diskFreeBytes` refers to the whole disk.
+   * Updates whose appends (clients', followers', coordinators') are rejected for lack of disk
+   * space, and returns whether that changed. `freeBytes` and `reserveBytes` refer to the broker's
+   * volume, which log.dir.max.bytes may limit to part of the disk; `diskFreeBytes` refers to the
+   * whole disk.
    */
   update(freeBytes: number, reserveBytes: number, diskFreeBytes = freeBytes): boolean {
     let hasChanged = false

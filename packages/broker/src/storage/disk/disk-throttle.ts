@@ -1,5 +1,5 @@
-// Emulates a slow disk: a commit completes when a disk of the configured rate would have written
-// it, so the broker behaves as it would on such a disk.
+// Emulates a slow disk: a storage commit completes when a disk of the configured write rate would
+// have written it, so the broker behaves as it would on such a disk.
 
 import type { Clock } from '@klamm/base/env'
 
@@ -7,7 +7,7 @@ export class DiskThrottle {
   /** The current rate in bytes per second; 0 or less disables throttling. */
   rate: () => number = () => 0
   readonly #clock: Clock
-  /** The time at which the emulated disk finishes all commits so far. */
+  /** The time at which the emulated disk finishes all storage commits started so far. */
   #writtenMs = 0
   #waiting = 0
   #last: Promise<void> = Promise.resolve()

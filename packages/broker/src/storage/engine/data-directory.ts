@@ -45,7 +45,7 @@ export class DataDirectory {
   #flushedSegment = ''
   #marking: Promise<void> = Promise.resolve()
   #dropCount = 0
-  /** Environments being removed on the thread pool; their files may disappear at any time. */
+  /** LMDB environments being removed on the thread pool; their files may disappear at any time. */
   readonly #removing = new Set<string>()
   #dropping: Promise<void> = Promise.resolve()
 
@@ -67,11 +67,14 @@ export class DataDirectory {
     }
   }
 
-  /** Removes partly created and partly removed environments left by a crash. */
+  /**
+   * Removes the subdirectories of LMDB environments that a crash left partly created or partly
+   * removed.
+   */
   #removeLeftovers(): void {
     for (const entry of readdirSync(this.path)) {
       if (entry.startsWith('.') || !isIncomplete(join(this.path, entry))) continue
-      // Rename first: a partly removed environment could look complete.
+      // Rename first: a partly removed LMDB environment directory could look complete.
       renameSync(join(this.path, entry), join(this.path, `.dropped-${entry}-0`))
     }
     for (const entry of readdirSync(this.path)) {
@@ -111,7 +114,10 @@ export class DataDirectory {
     return { segment: '', edge: [] }
   }
 
-  /** The current end of a segment. No commit to it may be in flight. */
+  /**
+   * The current end of a segment file. No storage commit (LMDB write transaction) to the file may
+   * be in flight.
+   */
   endOf(segment: string): FlushPoint {
     using pages = new LmdbPages(this.#dataFile(segment))
     return { segment, edge: pages.rightEdge() }
@@ -127,7 +133,7 @@ export class DataDirectory {
     return written
   }
 
-  /** Names of the environments, sorted. */
+  /** Names of the LMDB environments in this directory, sorted. */
   names(): string[] {
     return environmentNames(this.path, this.#removing)
   }
@@ -140,16 +146,16 @@ export class DataDirectory {
     return existsSync(this.#dataFile(name))
   }
 
-  /** Whether `syncNew` has ever completed for this environment. */
+  /** Whether `syncNew` has ever completed for the LMDB environment `name`. */
   isCreationDurable(name: string): boolean {
     return existsSync(join(this.path, name, createdMarkerFile))
   }
 
   /**
-   * Makes the creation of an environment durable; no commit to the environment may be acknowledged
+   * Makes the creation of an LMDB environment durable; no storage commit to it may be acknowledged
    * before then. Flushes the directory entries, because otherwise a power cut can lose even a
-   * flushed file. Also writes the `born` marker, which distinguishes a corrupt file from a file
-   * that was never fully created.
+   * flushed file. Also writes the marker file `born`, which distinguishes a corrupt data file from
+   * one that was never fully created.
    */
   async syncNew(name: string): Promise<void> {
     await Promise.all([sync(this.#dataFile(name)), sync(this.path)])
@@ -160,32 +166,38 @@ export class DataDirectory {
     await sync(directory)
   }
 
-  /** Creates a new environment from the files of a dropped one. False if none is available. */
+  /**
+   * Creates a new LMDB environment by reusing the files of a deleted one. Returns false if no such
+   * files are available.
+   */
   createFromSpare(name: string): boolean {
     return this.#keepsSpares && this.#spares.take(this.environmentPath(name))
   }
 
-  /** Call after a new environment is opened for the first time. */
+  /** Call after a new LMDB environment is opened for the first time. */
   opened(name: string): void {
     this.#spares.opened(this.environmentPath(name))
   }
 
   /**
-   * Throws StorageError `corrupt` if the environment's data file is so damaged that LMDB must not
-   * open it; see `corruptionReasonOf`.
+   * Throws StorageError `corrupt` if an LMDB environment's data file is so damaged that LMDB must
+   * not open it; see `corruptionReasonOf`.
    */
   check(name: string, isAppendOnly: boolean): void {
     checkFile(name, this.#dataFile(name), isAppendOnly)
   }
 
-  /** Flushes the data file and the `born` marker of an environment that is not open. */
+  /**
+   * Flushes the data file of an LMDB environment that is not open. Also flushes the environment's
+   * directory, which holds the marker file (`born`) that flags it as fully created.
+   */
   syncData(name: string): void {
     syncFile(this.#dataFile(name))
     syncFile(join(this.path, name))
   }
 
   /**
-   * Removes a closed environment. `names` and `usage` omit it immediately, and the removal is
+   * Removes a closed LMDB environment. `names` and `usage` omit it immediately, and the removal is
    * durable once this resolves. Removals run one at a time, because deleting a large file occupies
    * a pool thread for up to a second. With `isReusable`, a new environment may reuse the files.
    */
@@ -199,8 +211,8 @@ export class DataDirectory {
   }
 
   /**
-   * Sets whether the files of dropped environments are kept for reuse. Passing false also removes
-   * the files already kept, in the background.
+   * Sets whether the files of deleted LMDB environments are kept for reuse. Passing false also
+   * removes the files already kept, in the background.
    */
   keepSpareFiles(keeps: boolean): void {
     this.#keepsSpares = keeps
@@ -223,8 +235,8 @@ export class DataDirectory {
   }
 
   /**
-   * Releases the lock. Pass `isClean` if all environments are flushed and closed: the `.unsynced`
-   * marker is then removed too.
+   * Releases the directory lock. Pass `isClean` if all LMDB environments are flushed and closed:
+   * the marker file `.unsynced`, which flags possibly unflushed writes, is then removed too.
    */
   async close(isClean: boolean): Promise<void> {
     await this.#dropping
@@ -251,7 +263,7 @@ export class DataDirectory {
   }
 }
 
-/** Sorted names of the environments in a directory, except those in `without`. */
+/** Sorted names of the LMDB environments in a directory, except those in `without`. */
 export function environmentNames(path: string, without?: ReadonlySet<string>): string[] {
   const names: string[] = []
   for (const entry of readdirSync(path)) {
@@ -263,7 +275,10 @@ export function environmentNames(path: string, without?: ReadonlySet<string>): s
   return names.sort()
 }
 
-/** Whether this environment's creation was interrupted, before any commit was acknowledged. */
+/**
+ * Whether the creation of the LMDB environment in `directory` was interrupted, before any storage
+ * commit to it was acknowledged.
+ */
 function isIncomplete(directory: string): boolean {
   const file = join(directory, 'data.mdb')
   if (existsSync(join(directory, spareFile))) return true
@@ -271,10 +286,16 @@ function isIncomplete(directory: string): boolean {
   return corruptionReasonOf(file, true) !== undefined
 }
 
-/** Cached used bytes per environment, valid while the file's mtime is unchanged. */
+/**
+ * Caches the bytes used by each LMDB environment. An entry is valid while the mtime of the
+ * environment's data file is unchanged.
+ */
 type UsageCache = Map<string, { readonly mtimeMs: number; readonly bytes: number }>
 
-/** Returns the free bytes on the device, and the bytes used by the named environments in `path`. */
+/**
+ * Returns the free bytes on the device, and the bytes used by the LMDB environments in `path` that
+ * are listed in `names`.
+ */
 export function usageOf(
   path: string,
   names: readonly string[],
