@@ -162,8 +162,9 @@ function startTicks(pid: number, threadId: number): string | undefined {
 }
 
 /**
- * Identifies the current boot of the operating system. If no boot id is available, every start
- * counts as a reboot, so unflushed environments are treated as possibly torn after every kill.
+ * Identifies the current boot of the operating system. If no boot id is available, every broker
+ * start counts as a reboot. So even if only the broker process was killed, LMDB files with
+ * unflushed writes are then treated as possibly half-written, as after a power cut.
  */
 export function currentBootId(): string {
   const unknown = `unknown-${process.pid}-${process.hrtime.bigint()}`

@@ -1,6 +1,6 @@
-// Finds the intact values in an LMDB file that had unflushed writes when the machine stopped. Any
-// unflushed sector may be old or new, so the B-trees are only hints to where values are: a value is
-// accepted only if its own checksum matches.
+// Finds the intact key-value entries in an LMDB file that had unflushed writes when the machine
+// stopped. Any unflushed sector may be old or new, so LMDB's B-trees are only hints to where the
+// entries are: an entry is accepted only if its own checksum matches.
 
 import { StorageError } from '@klamm/base/env'
 import { unseal } from '../sealed-value.ts'
@@ -16,9 +16,10 @@ export interface IntactValue {
 }
 
 /**
- * Yields a segment's commits from the start, up to the first incomplete one. Each commit is its
- * index record followed by its values. `flushedEdge`, if known, is the path of pages from the root
- * to the last leaf (`rightEdge`) at the time the file was last flushed.
+ * Yields the storage commits (write transactions) in a segment's LMDB file, from the start up to
+ * the first incomplete one. Each is a list of key-value entries: an `IndexRecord` that describes
+ * the commit, then the entries that hold its record batches. `flushedEdge`, if known, holds the
+ * B-tree pages from the root to the last leaf (`rightEdge`) as they were at the file's last flush.
  */
 export function* intactCommits(
   pages: LmdbPages,
@@ -47,7 +48,10 @@ export function* intactCommits(
   }
 }
 
-/** The values of a commit; undefined unless every batch matches its index row. */
+/**
+ * Returns the LMDB values that hold the record batches listed in `record`. Undefined if a value is
+ * missing, or if a batch does not match its description in `record`.
+ */
 function valuesOf(record: IndexRecord, candidates: Candidates): Uint8Array[] | undefined {
   const values: Uint8Array[] = []
   for (const batches of record.batchesByValue()) {
@@ -67,9 +71,9 @@ function valuesOf(record: IndexRecord, candidates: Candidates): Uint8Array[] | u
 }
 
 /**
- * All values of an environment whose values have checksums (sealed-value.ts). They are read from
- * the newer of LMDB's two B-trees, or from the older if only that one is complete. Undefined if
- * neither tree is complete.
+ * All key-value entries of an LMDB file whose values have checksums (sealed-value.ts). They are
+ * read from the newer of LMDB's two B-trees, or from the older if only that one is complete.
+ * Undefined if neither tree is complete.
  */
 export function intactSealedValues(pages: LmdbPages): IntactValue[] | undefined {
   for (const { root, entryCount } of pages.metas) {
@@ -102,22 +106,31 @@ interface Span {
   readonly page: number
   readonly first: number
   readonly last: number
-  /** How the leaf was found; a lower rank is more trustworthy. */
+  /**
+   * Where this B-tree leaf page was found, from most to least likely to be intact. 0: in the tree
+   * as of the last flush; 1: in a tree that an LMDB meta page points to; 2: by scanning the file.
+   */
   readonly rank: number
   entries?: ReadonlyMap<number, Entry>
 }
 
-/** Looks up a key in all leaves that may hold it. Keys must be requested in ascending order. */
+/**
+ * Looks up a key in all B-tree leaf pages that may hold it. Keys must be requested in ascending
+ * order.
+ */
 class Candidates {
-  /** The first key of every leaf, ascending. */
+  /** The first key of every B-tree leaf page, ascending. */
   readonly firstKeys: readonly number[]
   readonly #pages: LmdbPages
-  /** Leaves that the lookups have not reached yet, by descending first key. */
+  /**
+   * The B-tree leaf pages whose first key is above every key passed to `find` so far, sorted by
+   * descending first key.
+   */
   readonly #ahead: Span[] = []
   #current: Span[] = []
   /**
-   * Overflow pages that are known to hold values. These are not trusted as leaf pages, because a
-   * producer controls their bytes and can make them look like leaves.
+   * LMDB overflow pages that are known to hold values. These are not trusted as B-tree leaf pages,
+   * because a producer controls their bytes and can make them look like leaf pages.
    */
   readonly #valuePages = new Set<number>()
 
@@ -133,7 +146,8 @@ class Candidates {
       if (lastFlushed !== undefined) add(lastFlushed, 0)
       lastFlushed = leaf
     }
-    // Use the saved copy of the last flushed leaf: its page in the file may have been reused.
+    // For the B-tree leaf page that was rightmost at the last flush, use the copy in `flushedEdge`:
+    // LMDB may have overwritten that page in the file since then.
     if (lastFlushed !== undefined) {
       this.#ahead.push({ ...spanOf(lastFlushed, 0), entries: bySequence(lastFlushed) })
     }
@@ -143,7 +157,10 @@ class Candidates {
     this.firstKeys = [...new Set(this.#ahead.map(({ first }) => first))].reverse()
   }
 
-  /** The first value for which `check` neither returns undefined nor throws `corrupt`. */
+  /**
+   * Tries each value that a B-tree leaf page holds for the key `sequence`, and returns the first
+   * that `check` accepts. `check` rejects a value by returning undefined or throwing `corrupt`.
+   */
   find<T>(sequence: number, check: (value: Uint8Array) => T | undefined): Found<T> | undefined {
     this.#advanceTo(sequence)
     for (const span of this.#current) {

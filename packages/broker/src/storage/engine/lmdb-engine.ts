@@ -27,15 +27,15 @@ export interface LmdbEngineOptions {
   readonly log?: Logger
   /** Overrides the boot id of the operating system; for tests. */
   readonly bootId?: string
-  /** The maximum number of append-only environments with an open file at one time; for tests. */
+  /** The maximum number of append-only LMDB environments that are open at once; for tests. */
   readonly maxOpenFiles?: number
-  /** The clock used to measure how long commits take; for tests. */
+  /** The clock used to measure how long storage commits take; for tests. */
   readonly clock?: Pick<Clock, 'monotonicMs'>
 }
 
 /**
- * Free disk space is checked before every commit. A result of at least `ampleFreeBytes` is cached
- * for `freeBytesCacheMs`, since no disk is fast enough to fill that much space in that time.
+ * Free disk space is checked before every storage commit. A result of at least `ampleFreeBytes` is
+ * cached for `freeBytesCacheMs`, since no disk is fast enough to fill that much space in that time.
  */
 const ampleFreeBytes = 1024 ** 3
 const freeBytesCacheMs = 10
@@ -53,10 +53,11 @@ class Engine implements StorageEngine {
   readonly #files: OpenFiles
   readonly #open = new Map<string, LmdbEnvironment>()
   /**
-   * The names of closed environments whose files may be reused after the environment is dropped.
+   * The names of closed LMDB environments whose files may be reused for a new environment after
+   * `drop`.
    */
   readonly #reusable = new Set<string>()
-  /** True if an environment failed and was therefore closed without a final flush. */
+  /** True if an LMDB environment failed and was therefore closed without a final flush. */
   #hasFailed = false
   #isClosed = false
   readonly #clock: Pick<Clock, 'monotonicMs'>
@@ -107,8 +108,8 @@ class Engine implements StorageEngine {
       files,
       isFlushing,
       beforeFlush: this.durability === 'os' ? () => this.#beforeFlush(name) : undefined,
-      // Only append-only environments may commit synchronously on the event loop. A commit to any
-      // other environment could block while it reads pages that are not in the page cache.
+      // Only append-only LMDB environments may commit synchronously on the event loop. A commit to
+      // any other environment could block while it reads pages that are not in the page cache.
       direct: isAppendOnly ? this.#direct : undefined,
       log: this.#log,
       onClosed: () => {

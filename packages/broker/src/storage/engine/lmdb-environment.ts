@@ -25,7 +25,7 @@ import type { OpenFiles } from './open-files.ts'
 
 type Database = lmdb.RootDatabase<Uint8Array, Uint8Array>
 
-// On macOS each running commit holds a System V semaphore with SEM_UNDO, and a process may hold
+// On macOS each running LMDB commit holds a System V semaphore with SEM_UNDO; a process may hold
 // only ten of them. Commits run on libuv pool threads and on broker threads, so a process must have
 // at most ten such threads in total.
 
@@ -41,13 +41,13 @@ export function openDatabase(
     keyEncoding: 'binary',
     maxDbs: 1,
     safeRestore: true,
-    // With this option off, a commit resolves only after LMDB has called fdatasync, which it does
-    // before it writes the meta page.
+    // With this option off, a storage commit resolves only after LMDB has called fdatasync, which
+    // it does before it writes the meta page.
     overlappingSync: false,
     noSync: use === 'unflushed',
     readOnly: use === 'readOnly',
     // If this were on, lmdb-js would wrap all writes of an event loop iteration in another batch
-    // and discard that batch's promise, so a failed commit would cause an unhandled rejection.
+    // and discard that batch's promise, so a failed write would cause an unhandled rejection.
     eventTurnBatching: false,
     // Only the initial size: LMDB grows the map automatically, at the cost of remapping.
     mapSize: Math.ceil((expectedBytes ?? defaultMapBytes) * 1.6),
@@ -59,10 +59,10 @@ export function openDatabase(
   }
 }
 
-/** The size limit per transaction when filling a new environment; bounds LMDB's memory use. */
+/** The size limit per transaction when filling a new LMDB file; bounds LMDB's memory use. */
 const transactionBytes = 8 * 1024 * 1024
 
-/** Creates an environment with these values, and closes it. Nothing is flushed. */
+/** Creates an LMDB environment with these key-value entries, and closes it. Nothing is flushed. */
 export function writeDatabase(
   path: string,
   groups: Iterable<readonly { readonly key: Uint8Array; readonly value: Uint8Array }[]>,
@@ -97,7 +97,7 @@ export function isReserveKey(key: Uint8Array): boolean {
   return key.length === 4 && key[0] === 0xff && key[1] === 0xff
 }
 
-/** A value that fills a page of its own. */
+/** A value that fills an LMDB page of its own. */
 const pageValue = new Uint8Array(4_000)
 
 function readError(what: string, cause: unknown): StorageError {
@@ -109,21 +109,21 @@ export interface LmdbEnvironmentOptions {
   readonly name: string
   readonly path: string
   readonly database: Database
-  /** Opens the file again after `suspend`. */
+  /** Opens the LMDB file again after `suspend` has closed it. */
   readonly reopen: () => Database
-  /** Closes idle environments to limit open files. If undefined, this one is never suspended. */
+  /** Limits open files by closing idle LMDB environments. If undefined, the file stays open. */
   readonly files?: OpenFiles | undefined
-  /** Whether every commit is flushed. */
+  /** Whether every storage commit is flushed to disk. */
   readonly isFlushing: boolean
-  /** Runs small commits on the event loop. If undefined, all commits run on the thread pool. */
+  /** Runs small storage commits on the event loop. If undefined, they all use the thread pool. */
   readonly direct?: DirectCommits | undefined
   readonly log: Logger
   readonly onClosed: () => void
-  /** For a new environment: resolves when its creation is durable. Commits wait for it. */
+  /** For a new LMDB environment: resolves when its creation is durable. Writes wait for it. */
   readonly created?: Promise<void>
   /**
-   * Called before `sync` flushes, while no commit is in flight. The returned function is called
-   * after the flush, and `sync` waits for it.
+   * Called before `sync` flushes, while no storage commit is in flight. The returned function is
+   * called after the flush, and `sync` waits for it.
    */
   readonly beforeFlush?: (() => () => Promise<void>) | undefined
 }
@@ -131,17 +131,17 @@ export interface LmdbEnvironmentOptions {
 export class LmdbEnvironment implements Environment {
   readonly name: string
   readonly #options: LmdbEnvironmentOptions
-  /** The open database, or undefined while the environment is suspended (its file is closed). */
+  /** The open LMDB database, or undefined while its file is closed by `suspend`. */
   #opened: Database | undefined
   /** Resolves when every `close` call that `suspend` started has completed. */
   #suspended: Promise<unknown> | undefined
-  /** The number of commits and flushes in flight. */
+  /** The number of storage commits and flushes in flight. */
   #busyCount = 0
-  /** Resolves when all commits so far have settled. Never rejects. */
+  /** Resolves when all storage commits so far have settled. Never rejects. */
   #settled: Promise<void> = Promise.resolve()
   /** Resolves when all calls of `sync` so far have settled. Never rejects. */
   #synced: Promise<void> = Promise.resolve()
-  /** Callbacks that resume the commits paused for `beforeFlush`; undefined if not paused. */
+  /** Callbacks that resume the storage commits paused for `beforeFlush`; set only while paused. */
   #paused: (() => void)[] | undefined
   #commitCount = 0
   #flushedCount = 0
@@ -155,7 +155,7 @@ export class LmdbEnvironment implements Environment {
     options.files?.used(this)
     if (options.created === undefined) return
     options.direct?.suspendUntil(options.created)
-    // If `created` rejects, the commits report the error, since they all wait for it.
+    // If `created` rejects, the storage commits report the error, since they all wait for it.
     this.#settled = this.#busyUntil(options.created)
   }
 
@@ -197,7 +197,7 @@ export class LmdbEnvironment implements Environment {
     return this.#opened
   }
 
-  /** Marks the environment as busy until `work` settles. The returned promise never rejects. */
+  /** Marks this LMDB environment busy until `work` settles. The returned promise never rejects. */
   #busyUntil(work: Promise<void>): Promise<void> {
     this.#busyCount += 1
     const done = (): void => {
@@ -229,7 +229,7 @@ export class LmdbEnvironment implements Environment {
       return
     }
     if (this.#tryDirectCommit(puts, write)) return
-    // A batch is atomic; LMDB's writer may combine several batches into one transaction.
+    // An lmdb-js write batch is atomic; LMDB's writer may combine several into one transaction.
     await this.#awaitCommit(database.batch(write))
   }
 
@@ -249,7 +249,7 @@ export class LmdbEnvironment implements Environment {
 
   copy(key: Uint8Array, from: number, target: Uint8Array): boolean {
     this.#ensureOpen()
-    // Fast path: most reads cover a whole value.
+    // Fast path: most reads cover a whole LMDB value.
     if (from === 0 && this.#read(() => copyWhole(this.#use(), key, target))) return true
     return fillFrom(this.#peek(key), from, target)
   }
@@ -257,8 +257,8 @@ export class LmdbEnvironment implements Environment {
   #peek(key: Uint8Array): Uint8Array | undefined {
     this.#ensureOpen()
     const found = this.#read(() => this.#use().getBinaryFast(key))
-    // `found` is a buffer shared by all environments of the thread. Its `length` is that of the
-    // value, but its `byteLength` is not.
+    // `found` is a buffer shared by all LMDB environments of the thread. Its `length` is that of
+    // the value, but its `byteLength` is not.
     return found && new Uint8Array(found.buffer, found.byteOffset, found.length)
   }
 
@@ -313,7 +313,7 @@ export class LmdbEnvironment implements Environment {
     this.#ensureOpen()
     if (this.#options.isFlushing) await this.#whenSettled()
     else {
-      // Run one sync at a time: each pauses commits, and the flushed position must never decrease.
+      // Run one sync at a time: each pauses writes, and the flushed position must never decrease.
       const synced = this.#synced.then(() => this.#sync())
       this.#synced = this.#busyUntil(synced)
       await synced
@@ -352,7 +352,7 @@ export class LmdbEnvironment implements Environment {
 
   async #close(): Promise<void> {
     await this.#settled
-    // The environment must not be closed while a pool thread is flushing it.
+    // The LMDB environment must not be closed while a pool thread is flushing it.
     await this.#synced
     // After a failure LMDB may never release its writer lock, so the database is not closed.
     // Leaking the handle is harmless because the process is about to exit.
@@ -377,11 +377,11 @@ export class LmdbEnvironment implements Environment {
     } catch (error) {
       throw this.#fail(error)
     }
-    // If an earlier commit failed, reject this commit too, because it depends on the earlier one.
+    // If an earlier storage commit failed, reject this one too, because it depends on that commit.
     if (this.#failure !== undefined) throw this.#failure
   }
 
-  /** Fails the environment permanently: after a write or flush error the disk state is unknown. */
+  /** Fails all later operations, because the disk state is unknown after a write or flush error. */
   #fail(error: unknown): StorageError {
     const { path, name, log } = this.#options
     // lmdb-js rejects a second promise with LMDB's own error. Left unhandled, that rejection would
@@ -427,7 +427,7 @@ export class LmdbEnvironment implements Environment {
   }
 }
 
-/** If less space is free than the largest commit needs, a failure is attributed to a full disk. */
+/** A write failure counts as a full disk if less is free than the largest storage commit needs. */
 const fullBelowBytes = 16 * 1024 * 1024
 
 interface NativeEnvironment {
@@ -464,10 +464,10 @@ const addon = Reflect.get(lmdb, 'nativeAddon') as Addon
 const pinnedBuffers: Uint8Array[] = []
 
 /**
- * Reads a value into `target`, and returns true if the value is exactly as long as `target`. For
- * this one call `target` replaces lmdb-js's global read buffer, which saves a copy (decision 20);
- * the native code never writes past the end of `target`. Afterwards the original read buffer is
- * restored, or a replacement is allocated if the read did not return the original.
+ * Reads an LMDB value into `target`; returns true if the value is exactly as long as `target`. To
+ * save a copy, `target` replaces lmdb-js's global read buffer for this one call (decision 20 in the
+ * design docs); native code never writes past its end. `getBinaryFast` normally returns the
+ * original read buffer, which is then put back. Otherwise a new read buffer is allocated.
  */
 function copyWhole(database: Database, key: Uint8Array, target: Uint8Array): boolean {
   if (target.length > maxDirectBytes) return false

@@ -35,8 +35,8 @@ export function corruptionReasonOf(file: string, isAppendOnly: boolean): string 
 }
 
 /**
- * The number of bytes of a file that LMDB uses. A file reused from a dropped environment is larger
- * than that; LMDB overwrites the rest later.
+ * The number of bytes of a file that LMDB uses. A file reused from a deleted LMDB environment is
+ * larger than that; LMDB overwrites the rest later.
  */
 export function usedBytesOf(file: string): number {
   const allocatedBytes = statSync(file).blocks * 512
@@ -54,7 +54,7 @@ export function usedBytesOf(file: string): number {
 
 export interface MetaPage {
   readonly pageBytes: number
-  /** The root page of the tree; an out-of-range number if the tree is empty. */
+  /** The root page of LMDB's B-tree; an out-of-range number if the tree is empty. */
   readonly root: number
   readonly entryCount: number
   readonly lastPage: number

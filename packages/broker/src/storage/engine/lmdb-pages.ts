@@ -53,9 +53,9 @@ export class LmdbPages implements Disposable {
   }
 
   /**
-   * Returns the pages on the path from the root to the last leaf. The file must be intact, and must
-   * not be written to during the call. In an append-only environment, these are the only pages
-   * currently in use that later commits can free and reuse.
+   * Returns the B-tree pages on the path from the root to the last leaf. The file must be intact,
+   * and must not be written to during the call. In an append-only LMDB file, these are the only
+   * pages currently in use that later write transactions can free and reuse.
    */
   rightEdge(): Buffer[] {
     const pages: Buffer[] = []
@@ -70,8 +70,8 @@ export class LmdbPages implements Disposable {
   }
 
   /**
-   * Yields the readable leaves, in key order, of the tree as it was when `edge` was saved. `edge`
-   * is the result of `rightEdge`: the pages from the tree's root to its last leaf.
+   * Yields the readable leaf pages, in key order, of the B-tree as it was when `edge` was saved.
+   * `edge` is the result of `rightEdge`: the pages from the tree's root to its last leaf.
    */
   leavesOfSavedTree(edge: readonly Buffer[]): Generator<Leaf> {
     const saved = edge.filter(page => page.length === this.pageBytes)
@@ -80,8 +80,8 @@ export class LmdbPages implements Disposable {
   }
 
   /**
-   * Yields the readable leaves under `root`, in key order. A page in `saved` is used instead of the
-   * file's page with the same number.
+   * Yields the readable B-tree leaf pages under `root`, in key order. A page in `saved` is used
+   * instead of the file's page with the same number.
    */
   *leavesBelow(root: number, saved: ReadonlyMap<number, Buffer> = new Map()): Generator<Leaf> {
     const visited = new Set<number>()
@@ -97,10 +97,10 @@ export class LmdbPages implements Disposable {
     }
   }
 
-  /** Every page that looks like a leaf, whether or not it is reachable from a root. */
+  /** Every page that looks like a B-tree leaf, whether or not it is reachable from a root. */
   *allLeaves(): Generator<Leaf> {
     const lastInFile = Math.floor(this.#fileBytes / this.pageBytes) - 1
-    // In a reused file, pages after `lastPage` belong to an earlier environment.
+    // In a reused file, pages after `lastPage` are left over from a deleted LMDB environment.
     const lastPage = Math.min(this.metas[0]?.lastPage ?? lastInFile, lastInFile)
     for (let number = 2; number <= lastPage; number++) {
       const leaf = this.leaf(number)

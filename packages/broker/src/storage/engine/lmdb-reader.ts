@@ -1,6 +1,7 @@
-// A read-only engine for inspecting the data directory of a stopped broker. It repairs and removes
-// nothing, and writes only to LMDB's lock tables. Environments that a power cut may have torn are
-// read from a temporary copy, which holds the state that the next start would recover.
+// A read-only storage engine for inspecting the data directory of a stopped broker. It repairs and
+// removes nothing, and writes only to LMDB's lock tables. LMDB files that a power cut may have left
+// half-written are read from a temporary copy, which holds the state that the next start would
+// recover.
 
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -34,7 +35,7 @@ class LmdbReader implements StorageEngine {
   readonly #files = new OpenFiles()
   readonly #open = new Set<LmdbEnvironment>()
   readonly #salvaged = new Map<string, Salvaged['outcome']>()
-  /** The temporary directory that holds the recovered copies of possibly torn environments. */
+  /** The temporary directory for the recovered copies of LMDB files that may be half-written. */
   readonly #copies: string = ''
 
   constructor(directory: string) {
@@ -57,8 +58,8 @@ class LmdbReader implements StorageEngine {
   }
 
   /**
-   * Unlike the writable engine, this throws StorageError `corrupt` if the environment is missing,
-   * because a reader cannot create it.
+   * Unlike the writable engine, this throws StorageError `corrupt` if the LMDB environment is
+   * missing, because a read-only engine cannot create it.
    */
   open(name: string, options: EnvironmentOptions = {}): Environment {
     const path = join(this.#salvaged.has(name) ? this.#copies : this.#directory, name)

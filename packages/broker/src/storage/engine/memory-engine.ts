@@ -64,8 +64,8 @@ export class MemoryEngine implements StorageEngine {
 }
 
 /**
- * A commit with more puts than this is merged into the sorted arrays in one pass, because inserting
- * the puts one at a time could shift all entries for every put.
+ * A storage commit with more puts than this is merged into the sorted arrays in one pass, because
+ * inserting the puts one at a time could shift all entries for every put.
  */
 const maxSinglePuts = 16
 

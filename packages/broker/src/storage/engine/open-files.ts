@@ -1,5 +1,5 @@
-// Bounds the number of segment files that an engine has open. Each open file takes three file
-// descriptors and a memory map. An environment whose file was closed reopens the file on next use.
+// Bounds the number of segment files that a storage engine has open. Each is an LMDB environment,
+// which takes three file descriptors and a memory map. A closed file is reopened on its next use.
 
 /** Enough for 64 GiB of segments at the default size. Reopening a file takes about 1 ms. */
 const defaultMaxOpen = 256

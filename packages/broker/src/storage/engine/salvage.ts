@@ -1,7 +1,7 @@
 // Recovers a data directory that had unflushed writes when the machine stopped (decision 26). A
-// file that may be torn is never opened with LMDB; instead, its intact contents are copied to a new
-// file. The result is an earlier state of the segment store, as if only the process had been
-// killed.
+// file that may be torn (half-written) is never opened with LMDB; instead, its intact contents are
+// copied to a new file. The result is an earlier state of the segment store, as if only the process
+// had been killed.
 
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -29,14 +29,20 @@ const maxUnflushedSegments = 10
 export interface Salvaged {
   readonly name: string
   /**
-   * - `copied`: the intact contents were copied to a new environment;
-   * - `torn`: no complete version of this meta store or Raft store could be recovered;
-   * - `dropped`: a segment that follows lost commits, and so is part of the lost tail.
+   * What recovery after a power cut did with the LMDB environment `name`:
+   * - `copied`: its intact contents were copied to a new file;
+   * - `torn`: it is not a segment (for example, the Raft log), and no complete version of it could
+   *   be recovered;
+   * - `dropped`: it is a segment, and is discarded because its first write or an earlier write was
+   *   lost.
    */
   readonly outcome: 'copied' | 'torn' | 'dropped'
 }
 
-/** The environments among `names` that may have unflushed writes, in order. */
+/**
+ * Returns the LMDB environments among `names` that may have unflushed writes. Segments come last
+ * and keep their order in `names`.
+ */
 export function unflushedAmong(
   names: readonly string[],
   flushed: FlushPoint | undefined,
@@ -48,8 +54,8 @@ export function unflushedAmong(
 }
 
 /**
- * Replaces each environment that may be torn with a copy of its intact contents. It is safe to run
- * this again after an interruption at any point.
+ * Replaces each LMDB file that a power cut may have left half-written with a copy of its intact
+ * contents. It is safe to run this again after an interruption at any point.
  */
 export function salvage(
   directory: string,
@@ -76,8 +82,8 @@ export function salvage(
       syncFile(join(scratch, name, 'data.mdb'))
       renameSync(join(scratch, name, 'data.mdb'), join(path, copyFile))
       syncFile(path)
-      // The `.unsynced` marker file holds saved pages (`edge`) of the old data file. Clear them
-      // before the data file is replaced.
+      // The `.unsynced` marker file holds copies of some B-tree pages (`edge`), which locate the
+      // flushed data in the old data file. They are invalid for the new file, so clear them first.
       if (name === flushed?.segment) {
         writeMarkerSync(directory, { bootId: undefined, flushed: { segment: name, edge: [] } })
       }
@@ -85,22 +91,23 @@ export function salvage(
       syncFile(path)
     }
   }
-  // Remove the newest segment first, so that if this is interrupted, the next start still detects
-  // the lost commits that precede the remaining segments.
+  // These segments are removed because writes before them were lost in the machine shutdown. Remove
+  // the newest first: if this is interrupted, the oldest is still there, so the next start detects
+  // the same loss and removes the rest.
   for (const name of dropped) {
     renameSync(join(directory, name), join(scratch, `${name}-dropped`))
     syncFile(directory)
   }
   log.warn(
     "unclean machine shutdown with durability 'os': recovered the logs up to the last intact " +
-      'commit; records that were not flushed may be lost',
+      'write; records that were not flushed may be lost',
     Object.fromEntries(all.map(({ name, outcome }) => [name, outcome])),
   )
 }
 
 /**
- * Copies the intact contents of each environment that may be torn to `<target>/<name>`. Does not
- * modify `directory`.
+ * For each LMDB file that a power cut may have left half-written, copies its intact contents to
+ * `<target>/<name>`. Does not modify `directory`.
  */
 export function* copyIntact(
   directory: string,
@@ -125,8 +132,9 @@ export function* copyIntact(
     if (!isAfterGap) {
       const edge = name === flushed?.segment && !hasCopy ? flushed.edge : []
       const keys = copyCommits(intactCommits(pages, id, edge), join(target, name))
-      // Only segments with consecutive ids are checked for missing keys. A gap in the ids means
-      // that a segment was removed, and in that case all earlier segments were flushed.
+      // LMDB keys are consecutive numbers across segments, so a gap between two segments reveals
+      // lost writes. Skip this check if a segment between the two was deleted: a segment is deleted
+      // only after all earlier segments have been flushed.
       isAfterGap = previous?.id === id - 1 && !follows(keys, previous.keys)
       previous = { id, keys }
       // Recovery would treat an empty segment that is not the last one as corrupt.
@@ -138,18 +146,18 @@ export function* copyIntact(
 
 interface KeyRange {
   readonly first: number
-  /** The key after the last key of the range. */
+  /** The LMDB key (a number) that follows the last key of the range. */
   readonly end: number
 }
 
 function follows(keys: KeyRange | undefined, before: KeyRange | undefined): boolean {
   if (keys === undefined || before === undefined) return false
-  // The store deliberately skips `keysSkippedAfterLoss` keys when it finds the previous segment
-  // corrupt.
+  // LMDB keys are consecutive numbers, with one exception: after finding its newest writes lost or
+  // corrupt, the store skips `keysSkippedAfterLoss` keys to avoid reusing the lost writes' keys.
   return keys.first === before.end || keys.first >= before.first + keysSkippedAfterLoss
 }
 
-/** Returns the range of keys copied; undefined if there is no commit. */
+/** Returns the range of LMDB keys copied; undefined if there is no storage commit to copy. */
 function copyCommits(commits: Iterable<IntactValue[]>, path: string): KeyRange | undefined {
   let keys: KeyRange | undefined
   function* counted(): Generator<IntactValue[]> {

@@ -1,11 +1,11 @@
-// Reuses the files of dropped environments for new ones. Their pages are already cached and their
-// disk blocks allocated, and allocating those costs more than the write itself.
+// Reuses the files of deleted LMDB environments (segments) for new ones. Their pages are already
+// cached and their disk blocks allocated, and allocating those costs more than the write itself.
 //
-//   <directory>/.spare-1/data.mdb    stale contents
-//   <directory>/.spare-1/spare       marker in place of `born`: the contents are invalid
+//   <directory>/.spare-1/data.mdb    a data file kept for reuse; it still holds the deleted data
+//   <directory>/.spare-1/spare       a marker file that flags that data as invalid
 //
-// An environment created from a spare keeps the marker until its creation is durable. Until then a
-// power cut may bring back the stale contents, so startup removes any environment with the marker.
+// A new environment keeps the marker file until its creation is durable. Until then a power cut may
+// bring back the deleted data, so startup removes any environment that has the marker file.
 
 import {
   closeSync,
@@ -22,9 +22,12 @@ import {
 import { join } from 'node:path'
 import { freeBytes, sync } from '../disk/disk-files.ts'
 
-/** Marks an environment whose creation is durable. */
+/** The name of the marker file that flags the creation of an LMDB environment as durable. */
 export const createdMarkerFile = 'born'
-/** Marks an environment whose file may hold stale contents. */
+/**
+ * The name of the marker file that flags an LMDB data file as possibly still holding the data of
+ * the deleted LMDB environment that it came from.
+ */
 export const spareFile = 'spare'
 const dataFile = 'data.mdb'
 
@@ -33,7 +36,10 @@ const dataFile = 'data.mdb'
  * topic may free at the same time.
  */
 const maxSpares = 4
-/** A spare file is kept only while the free disk space is at least this multiple of its size. */
+/**
+ * A deleted segment's file is kept for reuse only while the free disk space is at least this
+ * multiple of its size.
+ */
 const minFreeSpaceFactor = 20
 /** An empty LMDB file consists of two meta pages. */
 const maxEmptyBytes = 2 * 65_536
@@ -46,7 +52,7 @@ export class SpareFiles {
   /** The contents of a newly created LMDB file. */
   #empty: Uint8Array | undefined
 
-  /** Adopts the spare files left by the previous run. */
+  /** Adopts the files that the previous run of the broker kept for reuse. */
   constructor(path: string, freeBytesNow = (): number => freeBytes(path)) {
     this.#path = path
     this.#freeBytes = freeBytesNow
@@ -59,13 +65,13 @@ export class SpareFiles {
     }
   }
 
-  /** Whether free disk space is too low to keep the spare files. */
+  /** Whether free disk space is too low to keep the files of deleted segments for reuse. */
   get isSpaceLow(): boolean {
     const [name] = this.#names
     return name !== undefined && !this.#hasSpaceToKeep(join(this.#path, name))
   }
 
-  /** Removes all spare files. */
+  /** Removes all files that are kept for reuse. */
   async removeAll(): Promise<void> {
     const names = this.#names.splice(0)
     // Ignore failures: the next startup finds any leftovers.
@@ -74,14 +80,18 @@ export class SpareFiles {
     )
   }
 
-  /** Keeps the files of a dropped environment as a spare. Returns false if they are not kept. */
+  /**
+   * Keeps the data file of a deleted LMDB environment, so that a new environment can reuse it.
+   * Returns false if the file is not kept.
+   */
   async keep(dropped: string): Promise<boolean> {
     const isKnown = existsSync(join(dropped, createdMarkerFile))
     const isEnough = this.#names.length >= maxSpares
     if (!isKnown || isEnough || !this.#hasSpaceToKeep(dropped)) return false
     await promises.rename(join(dropped, createdMarkerFile), join(dropped, spareFile))
     await promises.rm(join(dropped, 'lock.mdb'), { force: true })
-    // Make the marker durable before the directory is renamed.
+    // Make the `spare` marker file, which flags the data as stale, durable before the directory is
+    // renamed.
     await sync(dropped)
     this.#count += 1
     const name = `.spare-${this.#count}`
@@ -90,7 +100,10 @@ export class SpareFiles {
     return true
   }
 
-  /** Creates an empty environment from a spare file. Returns false if none is available. */
+  /**
+   * Creates an empty LMDB environment by reusing the data file of a deleted one. Returns false if
+   * no such file is available.
+   */
   take(environment: string): boolean {
     if (this.#empty === undefined || existsSync(environment)) return false
     const name = this.#names.pop()
@@ -106,8 +119,8 @@ export class SpareFiles {
   }
 
   /**
-   * Call while a new environment is still empty: its file is used as the template for resetting
-   * reused files.
+   * Call while a new LMDB environment is still empty, to save a copy of its data file. `take`
+   * empties the file of a deleted environment for reuse by writing that copy over its start.
    */
   opened(environment: string): void {
     if (this.#empty !== undefined) return

@@ -1,4 +1,4 @@
-// An engine in a temporary directory, for data that does not fit into memory.
+// A storage engine in a temporary directory, for data that does not fit into memory.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

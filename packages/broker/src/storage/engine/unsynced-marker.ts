@@ -1,5 +1,6 @@
-// The `.unsynced` file of a data directory. It exists while segments are written without a flush
-// per commit, and records the boot id of the operating system and the last flushed position.
+// The `.unsynced` marker file of a data directory. It exists while segments are written without a
+// flush per storage commit, and records the boot id of the operating system and the last flushed
+// position.
 
 import { existsSync, promises, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -22,13 +23,13 @@ export interface FlushPoint {
 
 export interface UnsyncedMarker {
   /**
-   * The boot id of the OS when the marker was written. If it is undefined, the machine is assumed
-   * to have rebooted since then.
+   * The boot id of the OS when the `.unsynced` marker file was written. If it is undefined, the
+   * machine is assumed to have rebooted since then.
    */
   readonly bootId: string | undefined
   /**
-   * The last flushed position. If it is undefined (Klamm 0.1.0 did not record it), any environment
-   * may have unflushed writes.
+   * How far the segment files were flushed to disk. If undefined (Klamm 0.1.0 did not record this),
+   * any LMDB file in the data directory may have unflushed writes.
    */
   readonly flushed: FlushPoint | undefined
 }
@@ -40,13 +41,13 @@ export function readMarker(directory: string): UnsyncedMarker | undefined {
   if (!existsSync(path)) return undefined
   const value = parse(readFileSync(path, 'utf8'))
   const { bootId, suspects, flushed } = isObject(value) ? value : {}
-  // After a reboot, Klamm 0.1.0 used the `suspects` field to list the environments that it refused
-  // to open. A non-empty list therefore means that the machine has rebooted.
+  // A non-empty `suspects` list means that the machine has rebooted: Klamm 0.1.0 filled it only
+  // after a reboot, with the LMDB environments that it then refused to open.
   const isEarlier = typeof bootId !== 'string' || (Array.isArray(suspects) && suspects.length > 0)
   return { bootId: isEarlier ? undefined : bootId, flushed: flushPointOf(flushed) }
 }
 
-/** Writes the marker atomically and durably. */
+/** Writes the `.unsynced` marker file atomically and durably. */
 export function writeMarkerSync(directory: string, marker: UnsyncedMarker): void {
   const path = join(directory, fileName)
   writeFileSync(`${path}.new`, textOf(marker), { flush: true })

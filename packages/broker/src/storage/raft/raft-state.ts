@@ -27,7 +27,7 @@ export interface RaftState {
   readonly state: PersistedState
 }
 
-/** Meta store keys: how often the Raft state was lost, and the current replica's directory id. */
+/** Keys in `MetaStore`: how often the Raft state was lost, and this replica's directory id. */
 const lossCountKey = 'raftLossCount'
 const replicaDirectoryIdKey = 'raftDirectoryId'
 
@@ -53,9 +53,9 @@ async function rejoinWithNewIdentity(
   log.error('Raft state is missing or corrupt: rejoining the metadata quorum with a new identity', {
     error,
   })
-  // Store the new identity before the new loss count. If the broker crashes between the two writes,
-  // then at worst the old state is used under the new identity, which is only an observer and
-  // cannot vote.
+  // Store the replica's new directory id first, then increment the count of lost Raft states, which
+  // switches to a new, empty Raft store. If the broker crashes between the two writes, at worst the
+  // old Raft state is used under the new id, which is only an observer and cannot vote.
   await meta.set(replicaDirectoryIdKey, uuidFrom(random))
   await meta.set(lossCountKey, lossesOf(meta) + 1)
   return await open(options)
@@ -68,7 +68,8 @@ async function open(options: RaftStateOptions): Promise<RaftState> {
   try {
     const state = store.load() ?? (await formatStore(options, store, losses))
     // Check the "formatted" flag on every open: the broker may have crashed after formatting but
-    // before setting the flag, and without the flag a later loss would go undetected.
+    // before setting the flag. Without the flag, a Raft store that later loses its contents would
+    // be mistaken for a new one.
     const isFormatted = formattedFlagKey(losses)
     if (meta.get(isFormatted) !== true) await meta.set(isFormatted, true)
     store.reserve()
@@ -106,12 +107,15 @@ async function formatStore(
   return fresh
 }
 
-/** The meta store key that records that the Raft state was formatted. */
+/** The `MetaStore` key that records that the Raft state was formatted. */
 function formattedFlagKey(losses: number): string {
   return losses === 0 ? 'raftFormatted' : `raftFormatted-${losses}`
 }
 
-/** The name of the environment with the current Raft state. `facts` are the meta store's values. */
+/**
+ * The name of the LMDB environment (database) that holds the current Raft state. The name changes
+ * each time that state is lost; `facts` provides the stored count of such losses.
+ */
 export function raftEnvironment(facts: Facts): string {
   const losses = lossesOf(facts)
   return losses === 0 ? 'raft' : `raft-${losses}`

@@ -1,8 +1,8 @@
-// This node's Raft log, term and vote, in one environment. Every value has a checksum over its key
-// and contents, and a head record specifies which entries must exist, so corruption and loss are
-// detected. A node that cannot read its state must not vote (RAFT-16).
+// This node's Raft log, term and vote, in one LMDB environment. Every value has a checksum over its
+// key and contents, and a header (`Head`) specifies which entries must exist, so corruption and
+// loss are detected. A node that cannot read its state must not vote (RAFT-16).
 //
-//   h                  head: term, vote, log start, last index, position of the snapshot
+//   h                  header: term, vote, log start, last index, position of the snapshot
 //   s                  snapshot
 //   e<index:8 bytes>   one entry
 
@@ -24,6 +24,8 @@ import { corruptionError, seal, unseal } from '../sealed-value.ts'
 const headKey = Uint8Array.of(0x68)
 const snapshotKey = Uint8Array.of(0x73)
 const entryPrefix = 0x65
+/** How error messages refer to the stored `Head`. */
+const headDescription = 'the header of the Raft store (term, vote and log bounds)'
 
 /** A summary of the stored state, cached in memory for the next write. */
 interface Head {
@@ -61,7 +63,7 @@ export class RaftStore {
       this.#ensureEmpty()
       return undefined
     }
-    const head = readHead(unseal(headKey, stored, 'the head record of the Raft log'))
+    const head = readHead(unseal(headKey, stored, headDescription))
     const snapshot = this.#loadSnapshot(head)
     const entries = this.#loadEntries(head)
     this.#head = head
@@ -101,7 +103,7 @@ export class RaftStore {
 
   #ensureEmpty(): void {
     this.#environment.visit(undefined, undefined, () => {
-      throw new StorageError('corrupt', 'the head record of the Raft log is missing')
+      throw new StorageError('corrupt', `${headDescription} is missing`)
     })
   }
 
@@ -130,7 +132,7 @@ export class RaftStore {
 
 /**
  * Converts a Raft `Write` to key-value puts and adds them to `puts`, in the order that `Write`
- * requires. Returns the new head record.
+ * requires. Returns the term, vote, snapshot position and log bounds that result from the write.
  */
 function apply(head: Head, write: Write, puts: Put[]): Head {
   const { truncateFrom, snapshot, entries } = write
