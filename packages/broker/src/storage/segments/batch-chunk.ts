@@ -1,7 +1,8 @@
-// A chunk holds the index rows of up to 1024 consecutive batches of a log, one row of numbers per
-// batch (see batch-row.ts). Rows before `first` have been removed but may still occupy space; the
-// live rows are contiguous. Once the rows are saved to disk as a page (see index-pages.ts), they
-// may be evicted: only a summary stays in memory, and reading a row loads the page again.
+// A chunk is the part of a log's batch index that covers up to 1024 consecutive batches, with one
+// row of numbers per batch (see batch-row.ts). Rows before `first` have been removed but may still
+// occupy space; the rows in use are contiguous. Once the rows are saved to disk as a batch index
+// page (see index-pages.ts), they may be evicted: only a summary stays in memory, and reading a row
+// loads the page again.
 
 import { assert } from '@klamm/base'
 import { isTransactionalBatch, lastSequenceOf } from '@klamm/protocol'
@@ -22,7 +23,10 @@ import type { BatchInfo, StoredBatchHeader } from './store-api.ts'
 export const chunkRows = 1024
 const firstCapacity = 4
 
-/** The summary of a chunk's live rows, which is available without loading its page. */
+/**
+ * A summary of the record batches that one chunk of the batch index currently lists. It stays in
+ * memory, so it can be used without loading the chunk from disk.
+ */
 export interface ChunkSummary {
   /** The last offset of the first batch. `lastOffset` is that of the last batch. */
   readonly firstLastOffset: number
@@ -33,7 +37,10 @@ export interface ChunkSummary {
   readonly fingerprint: number
 }
 
-/** Describes the on-disk copy of a chunk's rows, which includes rows that were removed later. */
+/**
+ * Describes a batch index page: the on-disk copy of one chunk of batch index rows. The page may
+ * still contain rows that were removed from the chunk after it was saved.
+ */
 export interface Page {
   readonly id: number
   readonly rowCount: number
@@ -59,7 +66,10 @@ export class BatchChunk {
   #doubles: Float64Array = noDoubles
   #words: Uint32Array = noWords
   #signed: Int32Array = noSigned
-  /** The batches whose bytes are still in memory, indexed by row; undefined if there are none. */
+  /**
+   * The batches whose bytes are still in memory, each at the array position given by its row number
+   * in this chunk of the batch index. Undefined if there are no such batches.
+   */
   #appended: (Appended | undefined)[] | undefined
   #appendedCount = 0
   #first = 0
@@ -67,10 +77,13 @@ export class BatchChunk {
   #summary: ChunkSummary | undefined
   #page: Page | undefined
   #isDirty = true
-  /** Set while the rows are evicted. */
+  /** Reloads this chunk's batch index rows from disk. Set only while they are evicted. */
   #source: PageSource | undefined
 
-  /** Restores a chunk from an index checkpoint. Its rows stay on disk until they are read. */
+  /**
+   * Restores a chunk of batch index rows from a checkpoint of the index. The rows stay on disk
+   * until they are first read.
+   */
   static restored({ page, first, end, summary }: SavedChunk, source: PageSource): BatchChunk {
     const chunk = new BatchChunk()
     chunk.#first = first
@@ -82,8 +95,8 @@ export class BatchChunk {
   }
 
   /**
-   * Returns a new chunk with the rows of the given chunks. The in-memory batches of those chunks
-   * are reattached to the new chunk.
+   * Concatenates chunks of batch index rows into a new chunk. Each batch whose bytes are still in
+   * memory is updated to point to its index row in the new chunk.
    */
   static merged(chunks: readonly BatchChunk[]): BatchChunk {
     const merged = new BatchChunk()
@@ -105,7 +118,7 @@ export class BatchChunk {
     return this.#first
   }
 
-  /** The row number after the last live row. */
+  /** The end (exclusive) of the range of batch index rows that are in use in this chunk. */
   get end(): number {
     return this.#end
   }
@@ -115,14 +128,14 @@ export class BatchChunk {
   }
 
   /**
-   * The page on disk, or undefined if the chunk was never saved. Rows can be added only before the
-   * chunk is saved.
+   * Describes the on-disk copy of this chunk of batch index rows; undefined if the chunk was never
+   * saved. Rows can be added only before the chunk is first saved.
    */
   get page(): Page | undefined {
     return this.#page
   }
 
-  /** Whether the rows differ from the page saved on disk. */
+  /** Whether this chunk's batch index rows are unsaved, or differ from their copy on disk. */
   get isDirty(): boolean {
     return this.#isDirty
   }
@@ -136,7 +149,7 @@ export class BatchChunk {
     return this.#summary
   }
 
-  /** A copy of the rows, to be saved as a page. */
+  /** Returns a copy of this chunk's batch index rows, to be written to the index database. */
   pageRows(): Float64Array {
     return this.#rows(0).slice()
   }
@@ -147,7 +160,7 @@ export class BatchChunk {
   }
 
   evict(source: PageSource): void {
-    assert(!this.#isDirty, 'unsaved rows must not be evicted')
+    assert(!this.#isDirty, 'batch index rows must be saved to disk before they are evicted')
     this.#summary = this.summary
     this.#doubles = noDoubles
     this.#words = noWords
@@ -155,7 +168,7 @@ export class BatchChunk {
     this.#source = source
   }
 
-  /** Adds the row of a batch that has no disk location yet. */
+  /** Adds the batch index row for a new batch, which has no disk location yet. */
   append(header: StoredBatchHeader): void {
     const row = this.#newRow()
     const d = row * rowDoubles
@@ -184,8 +197,8 @@ export class BatchChunk {
   }
 
   /**
-   * Sets or clears the aborted flag, and returns whether the flag changed. The row must belong to a
-   * transactional data batch.
+   * Sets or clears the aborted flag in a batch index row, and returns whether the flag changed. The
+   * row must describe a transactional data batch.
    */
   setAborted(row: number, isAborted: boolean): boolean {
     const attributes = this.#signedWord(row, rowWord.attributes)
@@ -195,7 +208,7 @@ export class BatchChunk {
     return true
   }
 
-  /** Adds a row read from disk, with the disk location of its batch. */
+  /** Adds a batch index row that was read from disk, and sets the batch's disk location in it. */
   appendStored(row: Uint8Array, segmentId: number, sequence: number): void {
     assert(row.length === rowBytes, 'a stored index row has the wrong length')
     const at = this.#newRow()
@@ -203,7 +216,10 @@ export class BatchChunk {
     this.setLocation(at, segmentId, sequence, this.offsetInValue(at))
   }
 
-  /** Copies rows from another chunk, without their in-memory batches. */
+  /**
+   * Appends copies of the batch index rows [from, to) of `other`. References to batch bytes that
+   * are still in memory are not copied.
+   */
   appendCopies(other: BatchChunk, from: number, to: number): void {
     for (let row = from; row < to; row++) {
       const at = this.#newRow()
@@ -211,14 +227,20 @@ export class BatchChunk {
     }
   }
 
-  /** Attaches the in-memory batch to a row that has none. */
+  /**
+   * Links a batch index row to the in-memory copy of the batch that it describes, so that reads can
+   * avoid the disk. The row must not have such a link yet.
+   */
   attachBatch(row: number, appended: Appended): void {
     this.#appended ??= []
     this.#appended[row] = appended
     this.#appendedCount += 1
   }
 
-  /** Detaches the in-memory batch, unless the row now belongs to another batch. */
+  /**
+   * Removes the link from a batch index row to the in-memory batch `appended`. Does nothing if the
+   * row has since been reused for another batch.
+   */
   detachBatch(row: number, appended: Appended): void {
     if (this.appended(row) === appended) this.#detach(row, row + 1)
   }
@@ -227,7 +249,7 @@ export class BatchChunk {
     return this.#appended?.[row]
   }
 
-  /** The in-memory batches of this row and all later ones. */
+  /** Returns the batches at batch index row `row` or later whose bytes are still in memory. */
   appendedFrom(row: number): Appended[] {
     return this.#appended?.slice(row).filter(each => each !== undefined) ?? []
   }
@@ -239,16 +261,16 @@ export class BatchChunk {
     this.#words[row * rowWords + rowWord.offsetInValue] = offsetInValue
   }
 
-  /** Copies a row to `target`, starting at element `at`. */
+  /** Copies a batch index row to `target`, starting at element `at`. */
   copyRow(row: number, target: Float64Array, at: number): void {
     this.#load()
     const from = row * rowDoubles
     for (let i = 0; i < rowDoubles; i++) target[at + i] = this.#doubles[from + i] ?? 0
   }
 
-  /** Removes row `end` and all later rows. */
+  /** Removes batch index row `end` and all later rows from this chunk. */
   removeFrom(end: number): void {
-    assert(end >= this.#first && end <= this.#end, 'row number is outside the index chunk')
+    assert(end >= this.#first && end <= this.#end, 'row number is outside the batch index chunk')
     if (end === this.#end) return
     this.#load()
     this.#detach(end, this.#end)
@@ -256,9 +278,12 @@ export class BatchChunk {
     this.#end = end
   }
 
-  /** Removes all rows before `first`. */
+  /** Removes all batch index rows before `first` from this chunk. */
   removeBefore(first: number): void {
-    assert(first >= this.#first && first <= this.#end, 'row number is outside the index chunk')
+    assert(
+      first >= this.#first && first <= this.#end,
+      'row number is outside the batch index chunk',
+    )
     if (first === this.#first) return
     this.#load()
     this.#detach(this.#first, first)
@@ -266,13 +291,16 @@ export class BatchChunk {
     this.#first = first
   }
 
-  /** Returns the first row whose batch ends at or after `offset`, or `end` if there is none. */
+  /**
+   * Returns the batch index row number of the first batch that ends at or after `offset`, or `end`
+   * if this chunk lists no such batch.
+   */
   findRow(offset: number): number {
     let low = this.#first
     let high = this.#end
     if (this.isEvicted && this.summary.firstLastOffset >= offset) return low
-    // Check the last rows first, because most reads are at the end of the log and each step of the
-    // binary search is a CPU cache miss.
+    // Check the last index rows first, because most reads are at the end of the log and each step
+    // of the binary search is a CPU cache miss.
     if (high - low > 2 && this.lastOffset(high - 3) < offset) low = high - 2
     while (low < high) {
       const middle = (low + high) >>> 1
@@ -286,7 +314,7 @@ export class BatchChunk {
     return this.#double(row, rowDouble.baseOffset)
   }
 
-  /** The offset of the last record in the row's batch. */
+  /** The offset of the last record in the batch that the given batch index row describes. */
   lastOffset(row: number): number {
     if (this.isEvicted && row === this.#end - 1) return this.summary.lastOffset
     return this.#double(row, rowDouble.baseOffset) + this.#signedWord(row, rowWord.lastOffsetDelta)
@@ -305,8 +333,8 @@ export class BatchChunk {
   }
 
   /**
-   * The key under which the batch is stored in its segment; -1 until the batch is added to a
-   * commit.
+   * The key under which the batch is stored in its segment file; -1 until the batch is added to a
+   * storage commit (an LMDB write transaction).
    */
   sequence(row: number): number {
     return this.#double(row, rowDouble.sequence)
@@ -357,7 +385,10 @@ export class BatchChunk {
 
   #newRow(): number {
     const row = this.#end
-    assert(row < chunkRows && this.#page === undefined, 'the index chunk is full or already saved')
+    assert(
+      row < chunkRows && this.#page === undefined,
+      'the batch index chunk is full or already saved',
+    )
     if (row * rowDoubles >= this.#doubles.length) {
       const capacity = Math.min(chunkRows, Math.max(firstCapacity, row * 4))
       const grown = new Float64Array(capacity * rowDoubles)
@@ -433,7 +464,10 @@ function flagsOf({ marker, isAborted }: StoredBatchHeader): number {
   return marker.isCommit ? rowFlag.commitMarker : rowFlag.abortMarker
 }
 
-/** Decodes the row of a transactional batch; see `rowFlag`. */
+/**
+ * Decodes the transaction state (aborted flag, or commit/abort marker) that the batch index stores
+ * in the upper bits of a transactional batch's `attributes`; see `rowFlag`.
+ */
 function withFlags(row: BatchInfo): BatchInfo {
   const flags = row.attributes
   const attributes = (flags << 16) >> 16

@@ -12,18 +12,22 @@ import type { BatchInfo, StoredBatchHeader } from './store-api.ts'
 
 const rowBits = 10
 const rowMask = chunkRows - 1
-/** A chunk with at most this many rows is merged with the next chunk, even a much smaller one. */
+/**
+ * A chunk of at most this many batch index rows may be merged with the next chunk, even if that
+ * chunk is much smaller.
+ */
 const smallChunkRows = 32
 
-/** Invariants: base offsets ascend, batches do not overlap, and no chunk is empty. */
+/** Invariants: base offsets ascend, batches do not overlap, and no chunk of index rows is empty. */
 export class BatchIndex {
   readonly logNumber: number
   readonly #pages: IndexPages | undefined
   #chunks: BatchChunk[] = []
 
   /**
-   * Without `pages` the rows stay in memory, and removing a row does not reduce its segment's count
-   * of live batches.
+   * `pages` saves the index to disk and reports removed batches to the segment files that store
+   * them, so that unused files can be deleted. Without `pages`, the index stays in memory and
+   * removals are not reported.
    */
   constructor(pages?: IndexPages, logNumber = 0) {
     this.#pages = pages
@@ -68,30 +72,33 @@ export class BatchIndex {
     return before === undefined ? undefined : (at - 1) * chunkRows + before.end - 1
   }
 
-  /** Adds the row of a batch that has no disk location yet. Returns the chunk that it went into. */
+  /**
+   * Adds the index row for a new batch, which has no disk location yet. Returns the chunk of index
+   * rows that now contains the row.
+   */
   append(header: StoredBatchHeader): BatchChunk {
     const chunk = this.#chunkForNext()
     chunk.append(header)
     return chunk
   }
 
-  /** Adds a row read from disk, with the disk location of its batch. */
+  /** Adds a batch index row that was read from disk, and sets the batch's disk location in it. */
   appendStored(row: Uint8Array, segmentId: number, sequence: number): void {
     this.#chunkForNext().appendStored(row, segmentId, sequence)
   }
 
-  /** Fills an empty index with the chunks of a checkpoint, given in any order. */
+  /** Fills an empty index with chunks of index rows loaded from a checkpoint, in any order. */
   restore(chunks: readonly BatchChunk[]): void {
     this.#chunks = chunks.toSorted((a, b) => a.summary.lastOffset - b.summary.lastOffset)
   }
 
-  /** Adds a copy of a row of another index. */
+  /** Appends a copy of the index row for the batch at position `n` of `other`. */
   appendCopy(other: BatchIndex, n: number): void {
     const row = n & rowMask
     this.#chunkForNext().appendCopies(other.#chunk(n), row, row + 1)
   }
 
-  /** Copies a row to `target`, starting at element `at`. */
+  /** Copies the index row for the batch at position `n` to `target`, starting at element `at`. */
   copyRow(n: number, target: Float64Array, at: number): void {
     this.#chunk(n).copyRow(n & rowMask, target, at)
   }
@@ -110,8 +117,8 @@ export class BatchIndex {
   }
 
   /**
-   * The key under which the batch is stored in its segment; -1 until the batch is added to a
-   * commit.
+   * The key under which the batch is stored in its segment file; -1 until the batch is added to a
+   * storage commit (an LMDB write transaction).
    */
   sequence(n: number): number {
     return this.#chunk(n).sequence(n & rowMask)
@@ -151,8 +158,8 @@ export class BatchIndex {
   }
 
   /**
-   * Sum of the fingerprints of the batches in [from, to); see `fingerprintOf`. If `isRecorded` is
-   * true, the sum includes only batches that have already been added to a commit.
+   * Sum of the fingerprints (hashes) of the batches in [from, to); see `fingerprintOf`. If
+   * `isRecorded` is true, batches that are still queued for writing to disk are skipped.
    */
   fingerprint(from: number, to: number, isRecorded = false): number {
     let sum = 0
@@ -185,7 +192,7 @@ export class BatchIndex {
   }
 
   /**
-   * The position of the first batch before position `to` that has not been added to a commit yet,
+   * The position of the first batch before position `to` that is still queued for writing to disk,
    * or `to` if there is none.
    */
   firstQueued(to: number): number {
@@ -252,9 +259,10 @@ export class BatchIndex {
   }
 
   /**
-   * Replaces the batches in [from, to) with those of `other`, which is left empty. Rows at or after
-   * `to` do not move, because entries in the commit queue refer to them. Rows before `from` may
-   * move, so they must be durable.
+   * Replaces the batches at positions [from, to) with those of `other`, which is left empty. A
+   * batch that is not yet durable holds a direct reference to its index row, so that row must not
+   * move. The index rows at or after `to` stay in place. Those before `from` may be copied
+   * elsewhere, so their batches must already be durable.
    */
   replace(from: number, to: number, other: BatchIndex): void {
     this.#release(from, to)
@@ -266,8 +274,8 @@ export class BatchIndex {
     if (first !== undefined && (from & rowMask) > first.first) {
       if (fromAt === toAt) {
         inserted.unshift(this.#copied(first, from & rowMask))
-        // Mark the chunk as changed even if the range is empty: recovery may insert batches without
-        // removing any.
+        // Mark this chunk of index rows as changed even if [from, to) is empty: recovery may insert
+        // batches without removing any.
         this.#pages?.changed(first, this)
       } else {
         first.removeFrom(from & rowMask)
@@ -281,11 +289,11 @@ export class BatchIndex {
   }
 
   /**
-   * Merges an unsaved chunk with the preceding chunks, continuing backwards as long as the
-   * preceding chunk has at most twice as many rows as have been merged so far. As a result, even in
-   * a log that grows by only a few rows per checkpoint, each row is rewritten only a few times.
-   * Must not be called while any row is still in the commit queue. Returns the number of rows
-   * copied.
+   * Merges a chunk of batch index rows that has never been saved to disk with the chunks before it.
+   * Working backwards, it absorbs each chunk that is at most twice as large as the result so far.
+   * This way each row is rewritten only a few times, even if the log grows by only a few batches
+   * between index checkpoints. Must not be called while any batch is still queued for writing to
+   * disk. Returns the number of rows copied.
    */
   mergeIntoPrevious(chunk: BatchChunk, pages: IndexPages): number {
     const chunks = this.#chunks
@@ -304,7 +312,10 @@ export class BatchIndex {
     return merged.size
   }
 
-  /** Calls `visit` for each chunk with rows in [from, to), with the range of those rows. */
+  /**
+   * Splits the batch index positions [from, to) by chunk (a group of consecutive index rows). Calls
+   * `visit` with each chunk and the range of row numbers within that chunk.
+   */
   #visit(
     from: number,
     to: number,
@@ -316,7 +327,10 @@ export class BatchIndex {
     }
   }
 
-  /** Marks the batches in [from, to) as no longer live. Call before their rows are removed. */
+  /**
+   * Reports the batches in [from, to) as removed to the segment files that store them, so that
+   * unused files can be deleted. Call before removing the batches' index rows.
+   */
   #release(from: number, to: number): void {
     const pages = this.#pages
     if (pages === undefined) return
@@ -345,7 +359,10 @@ export class BatchIndex {
   #copied(chunk: BatchChunk, to: number): BatchChunk {
     const copy = new BatchChunk()
     for (let row = chunk.first; row < to; row++) {
-      assert(chunk.appended(row)?.isDurable !== false, 'cannot move the row of a non-durable batch')
+      assert(
+        chunk.appended(row)?.isDurable !== false,
+        "cannot move a batch's index row to another index chunk before the batch is durable",
+      )
     }
     copy.appendCopies(chunk, chunk.first, to)
     return copy
@@ -379,8 +396,9 @@ export class BatchIndex {
 }
 
 /**
- * Whether the chunk's summary can be used for this range, which is the case if the range covers a
- * whole saved chunk. A saved chunk contains no batches that are still queued.
+ * Whether batch index rows [first, end) are the whole chunk and the chunk has been saved to disk.
+ * If so, the precomputed totals in `chunk.summary` can be used instead of reading each row. A saved
+ * chunk never lists a batch that is still queued for writing.
  */
 function isSummarized(chunk: BatchChunk, first: number, end: number): boolean {
   return chunk.page !== undefined && end - first === chunk.size

@@ -2,10 +2,12 @@
 // an index of millions of batches is a few typed arrays and can be rebuilt by copying.
 //
 //   bytes  0  baseOffset f64      8 maxTimestamp f64   16 producerId f64
-//         24  memory: sequence f64, the key of the value that holds the batch; -1 until assigned
-//             disk:   log number u32, kind u32
+//         24  memory: sequence f64, the key of the LMDB value holding the batch; -1 until assigned
+//             disk:   the log's numeric id u32, row type u32
 //         32  lastOffsetDelta i32  36 leaderEpoch i32    40 size u32        44 crc u32
-//         48  offsetInValue u32    52 memory: segment id u32; disk: value index in the commit u32
+//         48  offsetInValue u32, the byte position of the batch within that LMDB value
+//         52  memory: segment id u32
+//             disk:   valueIndex u32, which of the values in one LMDB transaction holds the batch
 //         56  baseSequence i32     60 producerEpoch i32  64 attributes i32  68 recordCount i32
 //
 // Numbers are in native byte order, like everything in an LMDB file. The crc is the batch's own: it
@@ -19,7 +21,7 @@ export const rowBytes = 72
 export const rowDoubles = rowBytes / 8
 export const rowWords = rowBytes / 4
 
-/** The indexes of a row's fields when the row is viewed as an array of doubles. */
+/** The position of each field in a batch index row, when the row is viewed as a Float64Array. */
 export const rowDouble = constants({
   baseOffset: 0,
   maxTimestamp: 1,
@@ -27,7 +29,7 @@ export const rowDouble = constants({
   sequence: 3,
 })
 
-/** The indexes of a row's fields when the row is viewed as an array of 32-bit words. */
+/** The position of each field in a batch index row, when the row is viewed as 32-bit words. */
 export const rowWord = constants({
   logNumber: 6,
   kind: 7,
@@ -45,9 +47,10 @@ export const rowWord = constants({
 })
 
 /**
- * Flags stored in the upper 16 bits of the `attributes` word of a transactional batch's row.
- * Earlier releases stored no transactional batches, so their rows are unaffected. A transaction
- * marker has no sequence number, so its row stores the coordinator epoch in `baseSequence`.
+ * Flags that a transactional batch's index entry stores in the upper 16 bits of `attributes`.
+ * Earlier releases stored no transactional batches, so their entries are unaffected. A transaction
+ * marker has no producer sequence number, so its entry stores the coordinator epoch in
+ * `baseSequence`.
  */
 export const rowFlag = constants({
   commitMarker: 1 << 16,
@@ -86,7 +89,7 @@ function finalizeHash(value: number): number {
   return hash ^ (hash >>> 16)
 }
 
-/** The header fields that a stored batch must have, according to its index row. */
+/** The header fields that a stored batch must have, according to its batch index row. */
 export interface ExpectedBatch {
   readonly baseOffset: number
   readonly leaderEpoch: number

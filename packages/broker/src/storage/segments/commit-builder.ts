@@ -1,6 +1,6 @@
-// Builds one storage commit from queued entries: packs the batches into key-value store values,
-// encodes the index record that describes the commit, and stores each batch's disk location in its
-// log's batch index. Does no I/O.
+// Builds one storage commit (an LMDB write transaction) from queued entries: packs the batches into
+// storage values, encodes the index record that lists the commit's changes to each log, and stores
+// each batch's disk location in its log's batch index. Does no I/O.
 
 import { assert } from '@klamm/base'
 import type { Put } from '@klamm/base/env'
@@ -13,13 +13,16 @@ import { layOut } from './value-layout.ts'
 
 export interface Commit {
   readonly puts: readonly Put[]
-  /** The encoded index record, which is also the value of the first element of `puts`. */
+  /**
+   * The encoded index record, which lists this storage commit's changes to each log. The first
+   * key-value write in `puts` stores it.
+   */
   readonly record: Uint8Array
-  /** Total size of all key-value writes in the commit. */
+  /** Total size of all key-value writes in this storage commit. */
   readonly bytes: number
-  /** The entries that this commit makes durable, in queue order. */
+  /** The queued batches and log changes that this storage commit makes durable, in order. */
   readonly queued: readonly Queued[]
-  /** Bytes of batches that this commit removes from the queue. */
+  /** Total size of the batches that this storage commit takes from the queue of pending writes. */
   readonly queuedBytes: number
   readonly isCheckpoint: boolean
 }
@@ -27,7 +30,10 @@ export interface Commit {
 export class CommitBuilder {
   readonly #table: LogTable
   readonly #segments: Segments
-  /** The key of the next commit's index record. */
+  /**
+   * The next unused storage key. The next storage commit writes its index record (the list of its
+   * changes to each log) under this key.
+   */
   #sequence: number
   #commitNumber: number
 
@@ -43,8 +49,8 @@ export class CommitBuilder {
   }
 
   /**
-   * Builds the commit that writes `queued` to `segment`. A segment's first commit starts with a
-   * checkpoint of all logs.
+   * Builds the storage commit that writes `queued` to `segment`. The first storage commit in a
+   * segment file starts with a checkpoint of the state of all logs.
    */
   build(queued: readonly Queued[], segment: Segment, isCheckpoint: boolean): Commit {
     const recordSequence = this.#sequence
@@ -62,7 +68,8 @@ export class CommitBuilder {
     let valueBytes = 0
     for (const value of values) valueBytes += value.length
 
-    // Assign the batch locations before encoding the index record, whose rows contain them.
+    // Assign each batch its disk location first. The index record built next (this storage commit's
+    // list of changes) includes the location of every batch.
     for (const item of batches) this.#place(item, segment.id, recordSequence)
     const record = this.#record(queued, isCheckpoint, {
       segmentId: segment.id,
@@ -116,7 +123,8 @@ export class CommitBuilder {
   }
 
   #writeBatch(writer: IndexRecordWriter, item: Appended): void {
-    // A batch that was truncated or deleted while it was queued gets no row in the index record.
+    // If the log was truncated or deleted while this batch was queued, the batch is never written,
+    // so leave it out of the index record (this storage commit's list of changes).
     if (item.isDead) return
     const { state, chunk, row, endOffset } = item
     const recorded = this.#recorded(state.number)
@@ -196,7 +204,7 @@ export class CommitBuilder {
 
   #recorded(number: number): RecordedLog {
     const recorded = this.#table.forUpdate(number)
-    assert(recorded !== undefined, 'a commit refers to a log that is not in the log table')
+    assert(recorded !== undefined, 'cannot write to a log that storage has no record of')
     return recorded
   }
 }

@@ -1,5 +1,5 @@
-// Group commit, with one queue for all logs. Entries that arrive while a commit is in flight wait
-// and go into the next commit together, so commits grow with the load.
+// Group commit, with one write queue for all logs. Items that arrive while a storage commit (an
+// LMDB write transaction) is in flight share the next one, so commits grow with the load.
 
 import { assert } from '@klamm/base'
 import type { Clock, Logger } from '@klamm/base/env'
@@ -14,14 +14,14 @@ import { SegmentFlusher } from './segment-flusher.ts'
 import { type Segment, type Segments, segmentName } from './segments.ts'
 
 /**
- * While one commit is in flight, a second one starts only if enough data is queued to fill it.
- * Otherwise the second commit waits and collects more entries.
+ * While one storage commit is in flight, a second one starts only if enough data is queued to fill
+ * it. Otherwise the second commit waits and collects more writes.
  */
 const maxCommitsInFlight = 2
 
 /**
- * The maximum number of queue entries in one commit, which limits the size of its index record. The
- * limit is lifted while a `whenEmpty` call is waiting for the queue to drain.
+ * The maximum number of queued writes in one storage commit; it bounds the commit's index record
+ * (its list of changes). The limit is lifted while `whenEmpty` is waiting for the queue to drain.
  */
 const maxCommitItems = 16_384
 
@@ -32,9 +32,8 @@ const maxCommitItems = 16_384
 const preopenThreshold = 0.75
 
 /**
- * A commit needs free disk space of twice its size (its pages may occupy that much), plus this
- * margin. Running out of space would fail the commit and stop the broker, so the commit waits
- * instead.
+ * A storage commit needs free disk space of twice its size (its LMDB pages may occupy that much),
+ * plus this margin. With less, it waits, because running out of space would stop the broker.
  */
 const spareBytes = 1024 * 1024
 
@@ -44,10 +43,7 @@ export interface CommitQueueOptions {
   readonly log: Logger
   readonly segmentBytes: number
   readonly commitBytes: number
-  /**
-   * Queuing more than this many bytes fails an assertion. The caller must apply backpressure well
-   * before this limit is reached.
-   */
+  /** Queuing more bytes than this fails an assertion, so apply backpressure well below it. */
   readonly maxQueuedBytes: number
   /** The recovered segment to continue writing to, if any. */
   readonly active: Segment | undefined
@@ -56,14 +52,14 @@ export interface CommitQueueOptions {
   readonly nextSegmentId: number
   /** Returns the free disk space in bytes. */
   readonly freeBytes: () => number
-  /** Called with each commit before it is written. Must not change any log. */
+  /** Called with each storage commit before it is written to disk. Must not change any log. */
   readonly onBuilt: (commit: Commit) => void
   /** Called when batches have become durable and may be evicted from memory. */
   readonly onCommitted: () => void
   readonly onFailure: (error: unknown) => void
-  /** Throttles commits. By default they run at the speed of the disk. */
+  /** Throttles storage commits. By default they run at the speed of the disk. */
   readonly pace?: DiskThrottle | undefined
-  /** Whether commits are acknowledged before they are flushed, and have to be flushed later. */
+  /** Whether storage commits complete before they are flushed, and must be flushed later. */
   readonly flushesLater: boolean
   readonly clock: Pick<Clock, 'setTimer'> | undefined
 }
@@ -74,13 +70,13 @@ export class CommitQueue {
   readonly #queue = new Fifo<Queued>()
   /** Bytes of batches in `#queue`. */
   #waitingBytes = 0
-  /** Bytes of batches in `#queue` and in commits in flight. */
+  /** Bytes of batches in `#queue` and in storage commits in flight. */
   #queuedBytes = 0
   /** Total bytes of batches queued since the store was opened. */
   #appendedBytes = 0
   #inFlight = 0
   #isScheduled = false
-  /** Whether the next commit must roll to a new segment, even if the queue is empty. */
+  /** Whether to roll to a new segment file at the next write to disk, even if nothing is queued. */
   #isSealing = false
   #lacksSpace = false
   #failure: StorageError | undefined
@@ -90,12 +86,12 @@ export class CommitQueue {
   #preopenedId: number | undefined
   /** The pending callback of `whenEmpty`. */
   #onEmpty: (() => void) | undefined
-  /** Resolves when the last commit is durable or has failed. */
+  /** Resolves when the latest storage commit is durable or has failed. */
   #written: Promise<void> = Promise.resolve()
   #nextSegmentId: number
   /**
-   * Queue items are numbered consecutively. These are the numbers of the last item queued, the last
-   * item added to a commit, and the last durable item.
+   * Queued writes (items) are numbered consecutively. These are the numbers of the last item
+   * queued, the last item added to a storage commit, and the last durable item.
    */
   #lastItem = 0
   #takenItem = 0
@@ -124,14 +120,14 @@ export class CommitQueue {
   }
 
   /**
-   * The number of the last item queued. A batch that has been removed from a log by now must stay
-   * on disk until that item is durable, because the removal itself may still be in the queue.
+   * The serial number of the most recently queued write. When a batch is removed from a log, it
+   * must stay on disk until this write is durable, because the removal may itself still be queued.
    */
   get lastItem(): number {
     return this.#lastItem
   }
 
-  /** The newest segment whose checkpoint is durable. Earlier segments are no longer written to. */
+  /** The id of the newest segment file with a durable write. Earlier files get no more writes. */
   get checkpointedSegment(): number {
     return this.#checkpointed
   }
@@ -166,7 +162,7 @@ export class CommitQueue {
     return done.promise
   }
 
-  /** Retries commits that are waiting for free disk space. */
+  /** Retries storage commits that are waiting for free disk space. */
   resume(): void {
     this.#pump()
   }
@@ -191,9 +187,10 @@ export class CommitQueue {
   }
 
   /**
-   * Calls `capture` as soon as every queued change has been added to a commit and no code that uses
-   * the store is on the call stack. Until then, each commit includes all queued items, regardless
-   * of the size limits. Rejects if the queue fails.
+   * Calls `capture` as soon as every queued write has been passed to the storage engine. The call
+   * comes from a microtask, so it never interrupts another operation on the store. To drain the
+   * queue, storage commits ignore `commitBytes` and `maxCommitItems` until then. Rejects if the
+   * queue fails.
    */
   whenEmpty<T>(capture: () => T): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>()
@@ -205,20 +202,20 @@ export class CommitQueue {
     return promise
   }
 
-  /** Resolves when the commits so far would survive a power cut. Rejects if the queue fails. */
+  /** Resolves when all storage commits so far would survive a power cut. Rejects on failure. */
   async whenFlushed(): Promise<void> {
     await this.#written
     await this.#flusher?.flush()
     if (this.#failure !== undefined) throw this.#failure
   }
 
-  /** Removes the segments whose last remaining batches were deleted since the last commit. */
+  /** Removes the segment files that have become unused since the last storage commit completed. */
   dropReleased(): void {
     if (this.#active === undefined || this.#failure !== undefined) return
     this.#dropWhenFlushed(false, this.#active)
   }
 
-  /** Waits for `idle`, then flushes all commits. */
+  /** Waits for `idle`, then flushes all storage commits to disk. */
   async close(): Promise<void> {
     await this.idle()
     await this.#flusher?.flush()
@@ -239,7 +236,7 @@ export class CommitQueue {
       this.#pump()
       return
     }
-    // Defer to a microtask, so that entries queued synchronously share one commit.
+    // Defer to a microtask, so that writes queued synchronously share one storage commit.
     this.#isScheduled = true
     Promise.resolve().then(() => {
       this.#isScheduled = false
@@ -267,13 +264,14 @@ export class CommitQueue {
   #commitWaiting(): void {
     const { segmentBytes, commitBytes } = this.#options
     while (this.#failure === undefined && (this.#queue.size > 0 || this.#isSealing)) {
-      // While `whenEmpty` is pending, run one commit at a time, so that its callback can run.
+      // While `whenEmpty` waits for the queue to drain, allow only one storage commit in flight, so
+      // that the next one can start as soon as it completes and take everything that is queued.
       const isFull = this.#waitingBytes >= commitBytes && this.#onEmpty === undefined
       if (this.#inFlight >= (isFull ? maxCommitsInFlight : 1)) return
       if (this.#mustWait()) return
       const active = this.#active
       if (active === undefined || active.bytes >= segmentBytes || this.#isSealing) {
-        // Commits must become durable in order, so finish this segment's commits before rolling.
+        // Writes must become durable in order, so finish those to this segment before rolling.
         if (this.#inFlight > 0) return
         this.#roll(active)
         this.#isSealing = false
@@ -282,12 +280,12 @@ export class CommitQueue {
     }
   }
 
-  /** Whether the disk lacks space for the next commit. */
+  /** Whether the disk lacks the free space to write the next group of queued batches. */
   #mustWait(): boolean {
     const { commitBytes, freeBytes, log } = this.#options
     const bytes = 2 * Math.min(this.#waitingBytes, commitBytes) + spareBytes
     const lacksSpace = freeBytes() < bytes
-    if (lacksSpace && !this.#lacksSpace) log.error('disk is full: commits are paused', { bytes })
+    if (lacksSpace && !this.#lacksSpace) log.error('disk is full: log writes are paused', { bytes })
     this.#lacksSpace = lacksSpace
     if (lacksSpace && this.#whenIdle !== undefined && this.#inFlight === 0) {
       this.fail(new StorageError('full', 'the disk is full: queued writes are lost'))
@@ -299,8 +297,8 @@ export class CommitQueue {
     const { segments, builder, log } = this.#options
     if (sealed !== undefined) {
       segments.sealed(sealed)
-      // Flush the sealed segment now. If commits are not flushed individually, this limits the
-      // amount of data that remains to be flushed at a clean shutdown.
+      // Flush the sealed segment now. If storage commits are not flushed individually, this limits
+      // the amount of data that remains to be flushed at a clean shutdown.
       if (this.#flusher === undefined) {
         segments
           .environment(sealed.id)
@@ -323,7 +321,7 @@ export class CommitQueue {
 
   #commit(): void {
     const segment = this.#active
-    assert(segment !== undefined, 'cannot commit: there is no active segment')
+    assert(segment !== undefined, 'cannot write to storage: there is no active segment')
     const isCheckpoint = segment.bytes === 0
     const commit = this.#options.builder.build(this.#dequeueForCommit(), segment, isCheckpoint)
     this.#inFlight += 1
@@ -339,11 +337,11 @@ export class CommitQueue {
     )
   }
 
-  /** Dequeues the items of the next commit, up to the commit size. */
+  /** Dequeues the batches and log changes for the next storage commit, up to `commitBytes`. */
   #dequeueForCommit(): Queued[] {
     const taken: Queued[] = []
     let bytes = 0
-    /** All items up to this item number must be included in this commit, even if it is full. */
+    /** Queued writes up to this serial number must be dequeued, even beyond the size limits. */
     let upTo = this.#takesAll() ? this.#lastItem : 0
     for (;;) {
       const next = this.#queue.peek()
@@ -368,7 +366,7 @@ export class CommitQueue {
 
   #committed(commit: Commit, segment: Segment): void {
     if (this.#failure !== undefined) {
-      // An earlier commit failed, so reject this commit, which depends on it.
+      // An earlier storage commit failed, so reject this one, which depends on it.
       rejectChanges(commit.queued, this.#failure)
       return
     }
@@ -395,7 +393,8 @@ export class CommitQueue {
     const [segmentId, item] = [this.#checkpointed, this.#durableItem]
     if (this.#flusher === undefined) segments.dropReleased(segmentId, item)
     else {
-      // Only a segment's first commit is a checkpoint, so the previous segment was just sealed.
+      // `isCheckpoint` is true only for the first write to a new segment file. The previous file
+      // has then just been completed, so flush without delay.
       const isUrgent = isCheckpoint || segments.hasReleased(segmentId, item)
       this.#flusher.committed(segments.environment(id), { segmentId, item }, isUrgent)
     }
@@ -448,8 +447,9 @@ function newDone(): PromiseWithResolvers<void> {
 }
 
 /**
- * Returns the number of the later item that removed queued batches on which `item` depends, or 0.
- * Those batches are never written, so `item` and the later item must be in the same commit.
+ * Truncating or deleting a log drops its queued batches. If `item` (say, a new high watermark)
+ * assumes that dropped batches are on disk, it must be written atomically with the operation that
+ * dropped them. Returns that operation's serial number in the write queue, or 0 if there is none.
  */
 function undoneBy(item: Queued): number {
   if (item.kind === 'batch' || item.kind === 'create' || item.kind === 'delete') return 0
@@ -458,7 +458,7 @@ function undoneBy(item: Queued): number {
   return number
 }
 
-/** Total size of the batches in an item. */
+/** Total size of the batches in a queued write. */
 function bytesIn(item: Queued): number {
   if (item.kind === 'batch') return item.bytes.length
   return item.kind === 'replace' ? bytesOf(item.batches) : 0
@@ -474,7 +474,7 @@ function rejectChanges(queued: readonly Queued[], error: unknown): void {
   for (const item of queued) if (item.kind !== 'batch') item.done.reject(error)
 }
 
-/** Marks items durable. Listeners are called last, so that they see every log up to date. */
+/** Marks queued writes as durable. Calls listeners last, so that they see every log up to date. */
 function notify(queued: readonly Queued[]): void {
   const grown = new Set<LogState>()
   for (const item of queued) {
@@ -490,7 +490,7 @@ function notify(queued: readonly Queued[]): void {
   for (const state of grown) state.notifyDurable()
 }
 
-/** Batches written by a replacement are unlikely to be read soon, so evict them immediately. */
+/** Batches rewritten by compaction or space reclamation are rarely read soon, so evict them now. */
 function replaced({ state, batches }: Replacement): void {
   for (const batch of batches) {
     batch.isDurable = true

@@ -1,7 +1,8 @@
-// Saves the changes of the batch indexes in the background, as checkpoints. Saved rows can be
-// evicted from memory, and startup replays only the index records after the last checkpoint.
+// Saves the changes to the logs' batch indexes in the background, as checkpoints. Once saved, index
+// entries can be evicted from memory. Startup loads the last checkpoint, and replays from the
+// segment files only the changes that were written after it.
 //
-//   drain the commit queue → collect the changes → wait for the segment flush → save the changes
+//   drain the write queue → collect the changes → wait for the segment flush → save the changes
 //
 // Writes and segment removals never wait for a checkpoint: see load-store.ts.
 
@@ -17,16 +18,16 @@ import { checkpointRowsOf, hasSpaceFor, type LoadedStore } from './load-store.ts
 import { lossOf } from './recovery.ts'
 import type { LogSnapshot, SegmentStoreOptions } from './store-api.ts'
 
-/** A checkpoint is due after this many bytes of batches, however few index rows they add. */
+/** An index checkpoint is due after this many bytes of batches, however few batches that is. */
 const checkpointBytes = 256 * 1024 * 1024
 /**
- * If there is no index on disk yet, closing the store creates one only if the unsaved rows reach
- * this fraction of the row count that triggers a checkpoint.
+ * If the batch index is not on disk yet, closing the store saves it only if it is large enough: it
+ * must have at least this fraction of the number of new entries that triggers an index checkpoint.
  */
 const minRowsFractionAtClose = 1 / 16
 /**
- * The number of index pages of deleted batches that one call of `#releaseStep` processes. Each call
- * blocks the event loop for a few ms.
+ * The number of batch index pages that one call of `#releaseStep` loads in order to mark their
+ * deleted batches as unused space. Each call blocks the event loop for a few ms.
  */
 const stepPages = 32
 
@@ -44,14 +45,15 @@ export class IndexCheckpointer implements PagesListener {
   readonly #store: LoadedStore
   readonly #options: IndexCheckpointerOptions
   /**
-   * Whether recovery found lost data. If so, the next start must read all index records again, to
-   * find out which data is still missing.
+   * Whether recovery found that data was lost. If so, the next start must replay all index records
+   * (each storage commit's list of changes) again, to find out which data is still missing.
    */
   readonly #hasLoss: boolean
   #lastRecord: Uint8Array | undefined
   /**
-   * The number of index rows written since the last checkpoint. Over the same period, `#bytes`
-   * counts the bytes committed, and `#snapshotRows` counts the batches covered by new snapshots.
+   * The number of batch index rows written since the last index checkpoint. Over the same period,
+   * `#bytes` counts the bytes written to segment files, and `#snapshotRows` counts the batches
+   * covered by new snapshots of producer state.
    */
   #rows: number
   #bytes = 0
@@ -110,8 +112,8 @@ export class IndexCheckpointer implements PagesListener {
   }
 
   /**
-   * Called when the index on disk cannot be read. The change in progress may be only half applied,
-   * so the store is stopped before it commits anything else.
+   * Called when the batch index on disk cannot be read. The change in progress may be only half
+   * applied, so the store is stopped before it writes anything else.
    */
   onUnreadable(error: unknown): void {
     const { queue, log } = this.#options
@@ -125,7 +127,7 @@ export class IndexCheckpointer implements PagesListener {
     queue.fail(error)
   }
 
-  /** Waits until the commit queue is idle, and writes a last checkpoint. */
+  /** Waits until all queued writes are done, and writes a last checkpoint of the batch index. */
   async close(): Promise<void> {
     const { file, pages, recovered } = this.#store
     this.#isClosed = true
@@ -172,8 +174,8 @@ export class IndexCheckpointer implements PagesListener {
     if (this.#isClosed) return
     void this.#unlessFailed(() => {
       pages.releaseDiscarded(stepPages)
-      // Count these pages toward the next checkpoint. Until a checkpoint is written, a restart
-      // would have to load them again.
+      // Bring the next index checkpoint forward by counting this work as new index rows. Until that
+      // checkpoint, a restart would have to load the deleted batches' index pages again.
       this.#rows += pages.pageRows
       this.#options.queue.dropReleased()
       if (pages.hasDiscarded) this.onDiscarded()
@@ -189,8 +191,8 @@ export class IndexCheckpointer implements PagesListener {
     try {
       await this.#store.file.commit(captured.puts)
     } catch (error) {
-      // The file may be corrupt in a part that startup does not read. Unless it is marked corrupt,
-      // the next run would fail in the same way.
+      // The index file may be corrupt in a part that startup does not read. Unless it is marked
+      // corrupt, the next run would fail in the same way.
       if (!(error instanceof StorageError && error.code === 'full')) this.onUnreadable(error)
       throw error
     }
@@ -198,8 +200,8 @@ export class IndexCheckpointer implements PagesListener {
   }
 
   /**
-   * Collects the writes of a checkpoint. Returns undefined if the index pages of deleted batches
-   * have to be released first, or if the disk is too full.
+   * Collects the writes of an index checkpoint. Returns undefined if some deleted batches have yet
+   * to be marked as unused space in their segment files, or if the disk is too full.
    */
   #capture(): Captured | undefined {
     const { pages, recovered, file } = this.#store

@@ -1,11 +1,13 @@
-// The database `index` holds the pages of all batch indexes and the checkpoint loaded at start-up
-// (decision 53). It is rebuilt from the segments if it is missing or does not match them. Every
-// commit leaves it consistent. A key consists of an entry type and a number:
+// The database `index` holds the batch indexes of all logs and the checkpoint loaded at start-up
+// (docs/decisions/0053-the-batch-index-on-disk.md). It is rebuilt from the segment files if it is
+// missing or does not match them. Every storage commit leaves it consistent. Indexes are stored in
+// pages of up to 1024 rows, one row per batch. A key consists of an entry type and a number:
 //
-//   header      0           the last index record covered, and each segment's live batch count
-//   log         log number  the log's offsets, headers of deleted batches, and producer snapshot
-//   chunk       page id     the offsets, size and greatest timestamp of a page, and its checksum
-//   page        page id     rows as in memory: see batch-row.ts
+//   header  0             how far into the segment files the checkpoint reaches, and how many
+//                         batches in each file are still in use
+//   log     log's number  the log's offsets, headers of deleted batches, and producer snapshot
+//   chunk   page id       a summary of the page: its offsets, size, greatest timestamp and checksum
+//   page    page id       the rows themselves, in their in-memory layout: see batch-row.ts
 
 import { present } from '@klamm/base'
 import { type Environment, type Put, type StorageEngine, StorageError } from '@klamm/base/env'
@@ -34,7 +36,7 @@ export interface SavedHeader {
   readonly position: RecordPosition
   readonly nextLogNumber: number
   readonly nextPageId: number
-  /** The numbers of logs and pages, stored so that a missing key can be detected. */
+  /** The numbers of logs and batch index pages, stored so that a missing key can be detected. */
   readonly logCount: number
   readonly pageCount: number
   readonly segments: readonly SavedSegment[]
@@ -50,7 +52,10 @@ type SavedSegment = readonly [
 
 export interface SavedLog extends RecordedState {
   readonly id: string
-  /** The batch headers that are retained below the log start offset, encoded as index rows. */
+  /**
+   * The headers of deleted batches (below the log start offset) that are still needed to rebuild
+   * producer state. They are encoded like batch index entries: see batch-row.ts.
+   */
   readonly retainedHeaders: Uint8Array
   readonly snapshot: LogSnapshot | undefined
 }
@@ -64,12 +69,15 @@ export class IndexFile {
     this.#engine = engine
   }
 
-  /** Whether the index has been read or written since the start, or since it was dropped. */
+  /** Whether this object has opened the index database. `drop` resets this to false. */
   get isInUse(): boolean {
     return this.#open.has(indexName)
   }
 
-  /** Reads the header; undefined if there is no index. Throws StorageError if it is unusable. */
+  /**
+   * Reads the header of the index checkpoint; undefined if there is no index on disk. Throws
+   * StorageError if the index is unusable.
+   */
   readHeader(names: readonly string[]): SavedHeader | undefined {
     if (names.includes(corruptMarkerName)) throw unusable('was previously marked as corrupt')
     if (!names.includes(indexName)) return undefined
@@ -81,7 +89,7 @@ export class IndexFile {
     throw unusable(`has version ${header.version}, not ${indexVersion}`)
   }
 
-  /** Calls `visit` for each saved log. A log's retained headers are valid only during that call. */
+  /** Calls `visit` for each saved log. Its `retainedHeaders` bytes are valid only in that call. */
   readLogs(visit: (number: number, log: SavedLog) => void): void {
     this.#visit('log', (number, value) => visit(number, value as SavedLog))
   }
@@ -96,8 +104,8 @@ export class IndexFile {
   }
 
   /**
-   * Reads the rows of an index page. If the page is corrupt, this throws a StorageError with the
-   * code `io` rather than `corrupt`, because `corrupt` would take the replica offline.
+   * Reads the rows of a batch index page. If the page is corrupt, this throws a StorageError with
+   * the code `io` rather than `corrupt`, because `corrupt` would take the replica offline.
    */
   readPage({ id, rowCount, crc }: Page): Float64Array {
     const rows = new Float64Array(rowCount * rowDoubles)
@@ -132,7 +140,7 @@ export class IndexFile {
     this.#environment(corruptMarkerName)
   }
 
-  /** Removes the index. The next commit creates a new one. */
+  /** Deletes the index database from disk. The next call of `commit()` creates a new one. */
   async drop(): Promise<void> {
     await this.close()
     this.#open.clear()
@@ -162,14 +170,17 @@ export class IndexFile {
 }
 
 /**
- * Returns the write operation that stores the header, or that deletes the header if `header` is
- * undefined. An index without a header is ignored at startup.
+ * Returns the write operation that stores the header of the index checkpoint, or that deletes it if
+ * `header` is undefined. An index without a header is ignored at startup.
  */
 export function headerPut(header: SavedHeader | undefined): Put {
   return sealedPut(keyOf('header', 0), header)
 }
 
-/** Returns the write that stores a log's entry, or deletes the entry if `log` is undefined. */
+/**
+ * Returns the write operation that saves one log's state (offsets, producer snapshot and so on) in
+ * the index database, or that deletes the saved state if `log` is undefined.
+ */
 export function logPut(number: number, log: SavedLog | undefined): Put {
   return sealedPut(keyOf('log', number), log)
 }
@@ -184,7 +195,10 @@ export function chunkPut(logNumber: number, { page, first, end, summary }: Saved
   return sealedPut(keyOf('chunk', page.id), numbers)
 }
 
-/** Adds to `puts` the write that stores `rows` as page `id`. */
+/**
+ * Prepares to save batch index rows as one page, under the key `id`: appends the write operation to
+ * `puts`, and returns the page's id, row count and checksum.
+ */
 export function pagePut(id: number, rows: Float64Array, puts: Put[]): Page {
   const value = new Uint8Array(rows.buffer)
   puts.push({ key: keyOf('page', id), value })
