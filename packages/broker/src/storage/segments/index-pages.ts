@@ -1,6 +1,7 @@
-// Stores the chunks of all batch indexes on disk, one page per chunk, and caches a bounded number
-// of pages in memory. Tracks the chunks that changed since they were saved, and reports to
-// `Segments` which batches are no longer live (no longer part of any log).
+// A log's batch index has one row per record batch, and groups the rows into chunks. This file
+// stores the chunks of all logs on disk, one page per chunk, and caches a bounded number of pages
+// in memory. It tracks the chunks that changed since they were saved, and reports to `Segments`
+// which batches are no longer live (no longer part of any log).
 
 import { present } from '@klamm/base'
 import type { Put } from '@klamm/base/env'
@@ -14,26 +15,35 @@ import type { StoreSizes } from './store-api.ts'
 
 const defaultCacheBytes = 16 * 1024 * 1024
 /**
- * The memory that a cached page uses in addition to its rows, for an ArrayBuffer and three views.
+ * The bytes of memory that a cached batch index page uses in addition to its rows, for an
+ * ArrayBuffer and three views.
  */
 const pageOverheadBytes = 512
 /**
- * Limits the number of rows that one checkpoint copies in order to merge chunks. Without a limit,
- * logs that grow at the same rate would all do their large merges in the same checkpoint. Merges
- * beyond the limit are left to a later checkpoint.
+ * Before a checkpoint saves the batch index to disk, it merges small chunks of index rows into
+ * larger ones. This limits the number of rows that one checkpoint copies for such merges; the
+ * remaining merges are left to a later checkpoint. Without a limit, logs that grow at the same rate
+ * would all do their large merges in the same checkpoint.
  */
 const mergeRowLimit = { least: 262_144, perUnsavedRow: 6 }
 
 /** The callbacks through which `IndexPages` communicates with the running segment store. */
 export interface PagesListener {
   /**
-   * Returns the number of the last item in the commit queue. A segment whose batches stop being
-   * live now is not removed until that item is durable.
+   * Returns the number of the newest item (an append or other log change) in the storage commit
+   * queue. When a batch is removed from its log, its segment file must be kept until the item that
+   * was newest at that time is durable.
    */
   lastItem(): number
-  /** Called when removed chunks are waiting for a call of `releaseDiscarded`. */
+  /**
+   * Called when a chunk was removed from a batch index while its rows were not in memory. The
+   * listener must call `releaseDiscarded` later.
+   */
   onDiscarded(): void
-  /** Called when rows were modified or copied; they stay in memory until the next checkpoint. */
+  /**
+   * Called when batch index rows were modified, or copied into a new chunk. These rows stay in
+   * memory until the next index checkpoint saves them.
+   */
   onRewritten(rowCount: number): void
   onUnreadable(error: unknown): void
 }
@@ -48,19 +58,31 @@ const duringRecovery: PagesListener = {
 export class IndexPages implements PageSource {
   readonly pageRows: number
   listener = duringRecovery
-  /** The id of the next new page, and the number of saved pages. Checkpoints record both. */
+  /**
+   * The id of the next new batch index page, and the number of saved pages. Each index checkpoint
+   * records both.
+   */
   nextId = 1
   count = 0
   readonly #file: IndexFile
   readonly #segments: Segments
   readonly #maxCachedBytes: number
-  /** Saved chunks whose rows are in memory, oldest first, with their sizes. */
+  /**
+   * The page cache: chunks of batch index rows that are both saved on disk and held in memory,
+   * oldest first, with their sizes in bytes.
+   */
   readonly #cached = new Map<BatchChunk, number>()
   #cachedBytes = 0
   #loadCount = 0
-  /** Chunks whose rows, or whose range of rows in use, have changed since they were saved. */
+  /**
+   * The chunks of batch index rows that the next save must write, because rows were added, modified
+   * or removed. Each maps to the index that it belongs to.
+   */
   readonly #changed = new Map<BatchChunk, BatchIndex>()
-  /** Removed chunks whose segments still count their batches as live. */
+  /**
+   * Chunks that were removed from a batch index while their rows were not in memory. `Segments`
+   * still counts the batches listed in these chunks as part of a log.
+   */
   readonly #discarded = new Fifo<BatchChunk>()
   #freedIds: number[] = []
 
@@ -71,7 +93,7 @@ export class IndexPages implements PageSource {
     this.#maxCachedBytes = sizes.indexCacheBytes ?? defaultCacheBytes
   }
 
-  /** The number of pages read from disk so far. */
+  /** The number of batch index pages read from disk so far. */
   get loadCount(): number {
     return this.#loadCount
   }
@@ -81,8 +103,9 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Reads a chunk's rows from disk. If the page is corrupt, this throws a StorageError with the
-   * code `io` rather than `corrupt`, since the log's batches may still be intact.
+   * Reads a chunk of batch index rows from its page on disk. If the page is corrupt, this throws a
+   * StorageError with the code `io` rather than `corrupt`, since the log's batches may still be
+   * intact.
    */
   load(chunk: BatchChunk): Float64Array {
     const page = present(chunk.page, 'cannot load an index chunk that was never saved')
@@ -97,19 +120,28 @@ export class IndexPages implements PageSource {
     }
   }
 
-  /** Marks a chunk as changed. Call for a new chunk, and when rows are removed from a chunk. */
+  /**
+   * Marks a chunk of batch index rows as needing to be saved. Call this for a new chunk, and when
+   * rows are removed from a chunk.
+   */
   changed(chunk: BatchChunk, index: BatchIndex): void {
     this.#changed.set(chunk, index)
   }
 
-  /** Marks a chunk as changed. Call this when the chunk's rows were modified or copied. */
+  /**
+   * Marks a chunk of batch index rows as needing to be saved, and keeps it in memory until then.
+   * Call this after modifying its rows, or after building it from copies of other chunks' rows.
+   */
   rewritten(chunk: BatchChunk, index: BatchIndex): void {
     this.#uncache(chunk)
     this.#changed.set(chunk, index)
     this.listener.onRewritten(chunk.size)
   }
 
-  /** Reports to `Segments` that the batches of these rows are no longer live. */
+  /**
+   * Reports to `Segments` that the batches described by the chunk's index rows [first, end) are no
+   * longer part of any log.
+   */
   release(chunk: BatchChunk, first: number, end: number): void {
     const change = this.listener.lastItem()
     for (let row = first; row < end; row++) {
@@ -119,8 +151,9 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Reports the batches of a removed chunk as no longer live. This happens immediately if the
-   * chunk's rows are in memory, and otherwise later, in `releaseDiscarded`.
+   * Call this when a chunk of rows is removed from a batch index. Reports to `Segments` that the
+   * batches listed in the chunk are no longer part of any log: immediately if the rows are in
+   * memory, and otherwise later, in `releaseDiscarded`.
    */
   discard(chunk: BatchChunk): void {
     if (chunk.isEvicted) {
@@ -133,7 +166,11 @@ export class IndexPages implements PageSource {
     this.free(chunk)
   }
 
-  /** Loads up to `maxPages` removed chunks, and reports their batches as no longer live. */
+  /**
+   * Processes up to `maxPages` chunks that were removed from a batch index while not in memory.
+   * Reads each from disk to learn which batches it listed, and reports to `Segments` that those
+   * batches are no longer part of any log.
+   */
   releaseDiscarded(maxPages = Number.POSITIVE_INFINITY): void {
     for (let i = 0; i < maxPages; i++) {
       const chunk = this.#discarded.shift()
@@ -143,14 +180,20 @@ export class IndexPages implements PageSource {
     }
   }
 
-  /** Stops tracking a chunk that was removed from its index. The next save deletes its page. */
+  /**
+   * Stops tracking a chunk of rows that was removed from its batch index. The next save deletes the
+   * chunk's page from disk.
+   */
   free(chunk: BatchChunk): void {
     this.#uncache(chunk)
     this.#changed.delete(chunk)
     if (chunk.page !== undefined) this.#freedIds.push(chunk.page.id)
   }
 
-  /** Merges small unsaved chunks. Returns about how many bytes `save` will write. */
+  /**
+   * Merges small unsaved chunks of batch index rows. Returns about how many bytes `save` will
+   * write.
+   */
   prepare(): number {
     const unsaved = [...this.#changed].filter(([chunk]) => chunk.page === undefined)
     const unsavedRows = unsaved.reduce((sum, [chunk]) => sum + chunk.size, 0)
@@ -164,9 +207,10 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Adds the writes for all changed chunks to `puts`. Must not be called while any indexed batch is
-   * still in the commit queue. Call the returned function after the writes are committed and before
-   * the next save: it allows the saved rows to be evicted from memory.
+   * Adds to `puts` the writes that save every changed chunk of batch index rows. Must not be called
+   * while any batch in an index is still in the storage commit queue. After committing `puts`, and
+   * before the next save, call the returned function: it allows the saved chunks to be evicted from
+   * memory.
    */
   save(puts: Put[]): () => void {
     for (const id of this.#freedIds) puts.push(...pageDeletes(id))
@@ -198,8 +242,8 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Adds a page to the cache, and evicts the pages that were loaded first (FIFO, not LRU). Even a
-   * page in constant use is therefore read again once each time the cache turns over.
+   * Adds a batch index page to the cache, and evicts the pages that were loaded first (FIFO, not
+   * LRU). Even a page in constant use is therefore read again once each time the cache turns over.
    */
   #cache(chunk: BatchChunk, { rowCount }: Page): void {
     const bytes = rowCount * rowBytes + pageOverheadBytes

@@ -1,29 +1,32 @@
-// The index record starts every commit and lists, in order, the commit's changes to each log. The
-// store's index is rebuilt from these records alone, never from the batches.
+// Each storage commit (storage engine transaction) starts with an index record that lists, in
+// order, its changes to the logs. The batch index is rebuilt from these records, not from batches.
 //
-//   key s      index record: header, then rows of 72 bytes
-//   key s+1 …  the values of the commit: one batch each, or a block of several
-//   key s+1+n  the index record of the next commit
+//   key s      index record: a header, then one 72-byte row per batch or other change
+//   key s+1 …  n storage values, each holding one or more record batches
+//   key s+1+n  the index record of the next storage commit
 //
 //   header  0 magic u32   4 crc u32 of all that follows   8 segment id u32   12 flags u32
-//          16 commit number f64   24 own key s f64   32 value count u32   36 row count u32
-//          40 bytes of the values u32   44 rows of the checkpoint u32
+//          16 storage commit number f64   24 this record's key (s) f64   32 value count (n) u32
+//          36 row count u32   40 total size of the n values u32   44 checkpoint row count u32
 //
-// Keys and commit numbers are consecutive across segments, so missing records are detected as well
-// as corrupt ones (STO-2).
+// Keys and storage commit numbers are consecutive across segments, so missing index records are
+// detected as well as corrupt ones (invariant STO-2).
 //
-// Batch rows are described in batch-row.ts. Other rows store these fields as doubles:
+// Rows that describe batches are defined in batch-row.ts. Other rows store their fields as doubles:
 //
-//   log         start           creates the log; its id is at byte 32
-//   truncate    to, sum         sets the log end offset
-//   start       start, sum      sets the log start offset; `retainedHeader` rows follow
-//   replace     from, to, sum   the `replacement` rows that follow replace all batches in the range
-//   watermark   high watermark, clean end   how far the log is committed and compacted
-//   damage                      marks the log as corrupt: it must no longer be served
-//   delete                      permanently deletes the log with this number
+//   row kind    fields            meaning
+//   log         start offset      creates the log; its id is at byte 32
+//   state       `RecordedState`   restates the log's offsets, `sum` and corruption flag
+//   truncate    end offset, sum   sets the log end offset
+//   start       offset, sum       sets the log start offset; `retainedHeader` rows follow
+//   replace     from, to, sum     the following `replacement` rows replace the batches in the range
+//   watermark   two offsets       sets the high watermark, and how far the log is compacted
+//   damage      none              marks the log as corrupt: it must no longer be served
+//   delete      none              permanently deletes the log
 //
-// `sum` is the sum of the fingerprints of all batches in the log after the change. The first record
-// of a segment starts with a checkpoint: the `log`, `state` and `retainedHeader` rows of every log.
+// `sum` is the sum of the log's batch fingerprints (hashes of offset and CRC) after the change.
+// A segment's first index record starts with a checkpoint: the `log`, `state` and `retainedHeader`
+// rows of every log. A segment thus needs no earlier one, and segments can be removed in any order.
 // A segment therefore needs no earlier segment, and whole segments can be removed in any order.
 
 import { constants } from '@klamm/base'
@@ -51,7 +54,7 @@ const checkpointFlag = 1
 export const rowKind = constants({
   batch: 1,
   replacement: 2,
-  /** The retained header of a deleted batch below the log start offset. */
+  /** The header of a deleted batch below the log start offset, retained without its records. */
   retainedHeader: 3,
   log: 4,
   state: 5,
@@ -63,30 +66,34 @@ export const rowKind = constants({
   delete: 11,
 })
 
-/** The kinds of row whose batch is stored in the commit. */
+/** The kinds of index record row that describe a batch written together with that index record. */
 type BatchKind = 'batch' | 'replacement'
 
-/** The contents of a `state` row. */
+/** The state of one log, as stored in an index record's row of kind `state`. */
 export interface RecordedState {
   readonly startOffset: number
   readonly endOffset: number
-  /** The last checkpointed value; may be outside [startOffset, endOffset]. */
+  /** The high watermark as last saved to disk; may be outside [startOffset, endOffset]. */
   readonly highWatermark: number
   /** The log is compacted up to this offset; 0 if it never was. */
   readonly cleanEndOffset: number
-  /** Sum of the fingerprints of the log's batches. */
+  /** The sum of the fingerprints (hashes of base offset and CRC) of the log's batches. */
   readonly fingerprint: number
   readonly isDamaged: boolean
 }
 
-/** The longest log id that fits in a row, after its length byte. */
+/**
+ * The maximum length of a log id. The id and its length byte must fit into the fixed-size row that
+ * creates the log in an index record.
+ */
 export const maxLogIdBytes = 39
 
 const idAt = 32
 
 /**
- * When a non-batch row is viewed as an array of 64-bit floats, these are the indexes available for
- * its numeric fields. Index 3 is omitted, because it holds the log number and row kind.
+ * An index record's row that describes a log change, such as a truncation, is read as an array of
+ * 64-bit floats. These are the array indexes of its numeric fields. Index 3 is skipped, because
+ * those bytes identify the log and the kind of change.
  */
 const numberAt = [0, 1, 2, 4, 5, 6] as const
 
@@ -100,18 +107,24 @@ export interface IndexRecordHeader {
   readonly sequence: number
   readonly valueCount: number
   readonly valueBytes: number
-  /** The number of leading rows that form the checkpoint. */
+  /**
+   * The number of rows at the start of the index record that restate the state of all logs (the
+   * checkpoint). 0 except in a segment's first index record.
+   */
   readonly checkpointRows: number
 }
 
-/** Identifies an index record, and with it the history of the store up to that commit. */
+/**
+ * Identifies an index record, which describes one storage commit. It thereby also identifies the
+ * history of the store up to that storage commit.
+ */
 export interface RecordPosition {
   readonly segmentId: number
   readonly sequence: number
   readonly crc: number
 }
 
-/** The position of an encoded record, which must be 8-byte aligned. */
+/** Returns the position of an encoded index record, whose bytes must be 8-byte aligned. */
 export function positionOf({ buffer, byteOffset }: Uint8Array): RecordPosition {
   const [, crc = 0, segmentId = 0] = new Uint32Array(buffer, byteOffset, 3)
   return { segmentId, sequence: new Float64Array(buffer, byteOffset, 4)[3] ?? 0, crc }
@@ -188,7 +201,7 @@ export class IndexRecordWriter {
     this.#numbers('delete', logNumber, [])
   }
 
-  /** Returns the encoded record. The writer must not be used afterwards. */
+  /** Returns the encoded index record. The writer must not be used afterwards. */
   finish(header: IndexRecordHeader): Uint8Array {
     if (this.#row !== this.#rowCount)
       throw new RangeError(`index record must have ${this.#rowCount} rows, got ${this.#row}`)
@@ -271,7 +284,10 @@ export class IndexRecord {
     return this.#word(row, rowWord.logNumber)
   }
 
-  /** Returns one of the six numeric fields of a row that does not describe a batch. */
+  /**
+   * Returns a numeric field, such as an offset, of an index record row that describes a log change
+   * (a truncation, for example). The table at the top of this file lists each kind's fields.
+   */
   number(row: number, which: 0 | 1 | 2 | 3 | 4 | 5): number {
     return this.#doubles[headerDoubles + row * rowDoubles + numberAt[which]] ?? Number.NaN
   }
@@ -297,7 +313,9 @@ export class IndexRecord {
     return this.number(row, rowDouble.baseOffset)
   }
 
-  /** Returns the offset after the last record of the batch that the row describes. */
+  /**
+   * Returns the offset after the last record of the batch that this index record lists in `row`.
+   */
   endOffset(row: number): number {
     return this.baseOffset(row) + (this.#word(row, rowWord.lastOffsetDelta) | 0) + 1
   }
@@ -310,12 +328,18 @@ export class IndexRecord {
     return fingerprintOf(this.baseOffset(row), this.#word(row, rowWord.crc))
   }
 
-  /** Returns the key under which the segment stores the batch that the row describes. */
+  /**
+   * For the batch that this index record lists in `row`, returns the key of the storage value that
+   * holds the batch. (A segment is a key-value database.)
+   */
   valueSequence(row: number): number {
     return this.header.sequence + 1 + this.#word(row, rowWord.valueIndex)
   }
 
-  /** Returns the batches of the commit, grouped by the key-value store value that holds them. */
+  /**
+   * Returns the batches that this index record lists, grouped by the storage value (key-value
+   * entry) that holds them.
+   */
   batchesByValue(): PlacedBatch[][] {
     const values = Array.from({ length: this.header.valueCount }, (): PlacedBatch[] => [])
     for (let row = 0; row < this.rowCount; row++) {
@@ -331,7 +355,10 @@ export class IndexRecord {
     return values
   }
 
-  /** The bytes of a batch row, for `BatchIndex.appendStored`. */
+  /**
+   * Returns the raw bytes of the index entry at `row`, which must describe a batch. They can be
+   * passed to `BatchIndex.appendStored`.
+   */
   batchRow(row: number): Uint8Array {
     const at = headerBytes + row * rowBytes
     return this.#bytes.subarray(at, at + rowBytes)

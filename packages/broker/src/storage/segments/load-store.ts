@@ -1,7 +1,8 @@
-// Loads the logs of a store. If the index checkpoint matches the segments exactly, it is loaded and
-// only the later index records are replayed; otherwise all index records are replayed. Only a full
-// replay may conclude that data is lost, so the checkpoint affects how long startup takes, but
-// never its result.
+// Loads the logs of a store. Each storage commit has written an index record, which lists its
+// changes, to a segment. If the index checkpoint (the saved batch index) matches the segments
+// exactly, it is loaded and only the later index records are replayed; otherwise all index records
+// are replayed. Only a full replay may conclude that data is lost, so the checkpoint affects how
+// long startup takes, but never its result.
 
 import { type Put, type StorageEngine, StorageError } from '@klamm/base/env'
 import { BatchChunk } from './batch-chunk.ts'
@@ -16,23 +17,24 @@ import { Segments, segmentIds, segmentName } from './segments.ts'
 import type { SegmentStoreOptions, StoreSizes } from './store-api.ts'
 
 /**
- * The minimum number of index rows between two checkpoints. These rows take 4.5 MiB of memory, and
- * must be replayed after a crash.
+ * The minimum number of new batch index rows (one per batch) between two checkpoints of the index.
+ * This many rows take 4.5 MiB of memory, and must be replayed after a crash.
  */
 const minCheckpointRows = 65_536
 /**
- * The cost of a checkpoint grows with the number of changed logs, so a checkpoint is delayed until
- * there are this many new index rows per log.
+ * The cost of an index checkpoint grows with the number of changed logs, so a checkpoint is delayed
+ * until there are this many new batch index rows per log.
  */
 const checkpointRowsPerLog = 16
 /**
- * During a replay, the index rows are saved to disk each time their number reaches this multiple of
- * the checkpoint threshold (`checkpointRowsOf`).
+ * While startup rebuilds the batch index from the segments, it limits memory use by saving the
+ * index rows to disk at intervals. The interval is this many times the number of rows that normally
+ * triggers an index checkpoint (`checkpointRowsOf`).
  */
 const spillFactor = 4
 /**
- * The disk space that must remain free for the logs after an index write. `hasSpaceFor` adds this
- * margin to its allowance for the write itself and for page padding.
+ * The disk space that must remain free for the logs after a write of the batch index. `hasSpaceFor`
+ * adds this margin to its allowance for the write itself and for LMDB page padding.
  */
 const spareBytes = 4 * 1024 * 1024
 
@@ -50,7 +52,7 @@ interface Parts {
 
 export interface LoadedStore extends Parts {
   readonly recovered: Recovered
-  /** Whether the index has no usable checkpoint. */
+  /** Whether the batch index has no usable checkpoint on disk. */
   readonly isRebuilt: boolean
 }
 
@@ -58,7 +60,7 @@ export function checkpointRowsOf({ checkpointRows }: StoreSizes, logCount: numbe
   return checkpointRows ?? Math.max(minCheckpointRows, checkpointRowsPerLog * logCount)
 }
 
-/** Whether the index may grow by `bytes`. A write to a full disk would stop the broker. */
+/** Whether the batch index may grow by `bytes`. A write to a full disk would stop the broker. */
 export function hasSpaceFor(bytes: number, freeBytes: number): boolean {
   return freeBytes >= 3 * bytes + spareBytes
 }
@@ -79,9 +81,9 @@ export async function loadStore(engine: StorageEngine, options: LoadOptions): Pr
 }
 
 /**
- * Loads the logs by replaying all index records of a read-only engine, as an index rebuild does.
- * Index pages are written to the engine that `scratch` returns; `scratch` is called only if the
- * store is large.
+ * Loads the logs without writing to `engine`, by rebuilding the batch index from all segments. If
+ * the store is large, parts of the rebuilt index are moved out of memory into the storage engine
+ * that `scratch` returns; otherwise `scratch` is never called.
  */
 export function inspectStore(
   engine: StorageEngine,
@@ -124,8 +126,8 @@ async function load(
 }
 
 /**
- * Saves the index rows replayed so far. If the disk is full, returns false and keeps the rows in
- * memory.
+ * Saves to disk the part of the batch index that has been rebuilt from the segments so far, so that
+ * it can be evicted from memory. If the disk is full, saves nothing and returns false.
  */
 async function spill({ pages, file }: Parts): Promise<boolean> {
   pages.releaseDiscarded()
@@ -184,7 +186,7 @@ function indexFromRows(rows: Uint8Array): BatchIndex {
   return index
 }
 
-/** Throws unless every log is intact, and every live batch is in a segment that exists. */
+/** Throws unless every log is intact, and every batch of every log is in a segment that exists. */
 function verify(recovered: Recovered, ids: readonly number[], segments: Segments): void {
   const error = recovered.damagedSegments[0]?.error ?? lossOf(recovered)
   if (error !== undefined) throw error
@@ -201,6 +203,7 @@ function verify(recovered: Recovered, ids: readonly number[], segments: Segments
     count -= state.index.size
     bytes -= state.sizeBytes
   }
-  // These counts decide when a segment is removed, so a wrong count must not survive a restart.
+  // A segment is removed when its count of batches still in a log reaches zero, so a wrong count
+  // must not survive a restart.
   if (count !== 0 || bytes !== 0) throw unusable('has live batch counts that do not match its logs')
 }

@@ -1,7 +1,7 @@
 // The in-memory state of one incarnation of a log: its offsets, its batch index, and the callers
 // waiting for offsets to become durable. An incarnation ends when the log is deleted or is
-// restarted empty at a new offset. The next incarnation gets a new log number, so index records
-// about the old incarnation are never applied to the new one.
+// restarted empty at a new offset. The next incarnation gets a new log number (the log's numeric id
+// on disk), so recovery never applies the old incarnation's changes to the new one.
 
 import { assert } from '@klamm/base'
 import { BatchIndex } from './batch-index.ts'
@@ -20,7 +20,7 @@ interface Waiter {
   readonly reject: (error: Error) => void
 }
 
-/** The state of a log recovered from index records, apart from its batches. */
+/** The state of a log, apart from its batches, as recovered from disk at startup. */
 export interface RecoveredState {
   readonly startOffset: number
   readonly endOffset: number
@@ -29,7 +29,7 @@ export interface RecoveredState {
   readonly retainedHeaders: BatchIndex
 }
 
-/** A range of consecutive positions in an index. */
+/** A range of consecutive positions in a log's batch index. */
 export interface Range {
   readonly from: number
   /** The position after the last one in the range. */
@@ -37,8 +37,9 @@ export interface Range {
 }
 
 /**
- * Invariants: `startOffset <= endOffset`, and no batch ends after `endOffset`. Batches below the
- * log start offset stay in the index until they are part of a commit.
+ * Invariants: `startOffset <= endOffset`, and no batch ends after `endOffset`. If the log start
+ * offset passes a batch that is still queued to be written to disk, the batch is written anyway,
+ * and stays in the batch index until it has left that queue.
  */
 export class LogState {
   readonly number: number
@@ -84,7 +85,10 @@ export class LogState {
     return this.#durableEndOffset
   }
 
-  /** The last checkpointed high watermark. It may be stale, but lies within the durable log. */
+  /**
+   * The high watermark as last checkpointed to disk. It may be stale, but lies within the durable
+   * log.
+   */
   get highWatermark(): number {
     return Math.max(this.#startOffset, this.#highWatermark)
   }
@@ -101,7 +105,7 @@ export class LogState {
     return this.index.findPosition(this.#startOffset)
   }
 
-  /** Retained headers of batches below the log start offset. */
+  /** The headers that are retained for some of the deleted batches below the log start offset. */
   get retainedHeaders(): BatchIndex {
     return this.#retainedHeaders
   }
@@ -110,12 +114,15 @@ export class LogState {
     return this.#sizeBytes
   }
 
-  /** The number of the commit queue item that deleted this log, or 0 if it was not deleted. */
+  /**
+   * The position of this log's deletion in the queue of storage writes, whose items are numbered
+   * consecutively. 0 if the log was not deleted.
+   */
   get deletedBy(): number {
     return this.#deletedBy
   }
 
-  /** Sets the recovered state, all of which is durable. The index must already be filled. */
+  /** Sets the recovered state, all of which is durable. `index` must already be filled. */
   recovered(found: RecoveredState): void {
     const { startOffset, endOffset, highWatermark, cleanEndOffset, retainedHeaders } = found
     this.#startOffset = startOffset
@@ -138,8 +145,8 @@ export class LogState {
   }
 
   /**
-   * Removes the batches from position `n` on and sets the log end offset. `change` is the number of
-   * this change in the commit queue.
+   * Removes the batches from index position `n` on and sets the log end offset. `change` is the
+   * position of this truncation in the queue of storage writes.
    */
   truncate(n: number, endOffset: number, change: number): void {
     assert(endOffset >= this.#startOffset, 'truncation must not go below the log start offset')
@@ -153,7 +160,9 @@ export class LogState {
     this.#rejectWaiters(endOffset)
   }
 
-  /** Drops the snapshot if it covers records at or after `endOffset`. */
+  /**
+   * Drops the snapshot of state derived from the log if it covers records at or after `endOffset`.
+   */
   dropSnapshotAfter(endOffset: number): void {
     if (this.snapshot !== undefined && this.snapshot.offset > endOffset) this.snapshot = undefined
   }
@@ -182,8 +191,8 @@ export class LogState {
       if (to === index.end) return undefined
       const found = index.expected(to)
       if (found.baseOffset !== baseOffset || found.crc !== crc) return undefined
-      // A matching batch is not necessarily durable: the log may have been truncated, and an
-      // identical batch appended again.
+      // The indexed batch has the expected offset and CRC, but it may not be durable yet: the log
+      // may have been truncated, and an identical batch appended again.
       if (index.lastOffset(to) >= this.#durableEndOffset) return undefined
       to = index.next(to)
     }
@@ -197,7 +206,7 @@ export class LogState {
     this.#sizeBytes -= index.bytesIn(from, to)
     for (let n = from; n < to; n = index.next(n)) {
       assert(index.lastOffset(n) < this.#durableEndOffset, 'replaced batches must be durable')
-      assert(index.sequence(n) >= 0, 'cannot replace a batch that is still in the commit queue')
+      assert(index.sequence(n) >= 0, 'cannot replace a batch that is still queued for writing')
     }
     index.replace(from, to, replacement)
   }
@@ -237,8 +246,8 @@ export class LogState {
   }
 
   /**
-   * Removes from the index the batches below the log start offset, except those that are still in
-   * the commit queue.
+   * Removes the batches below the log start offset from the batch index, except those that are
+   * still queued to be written to disk.
    */
   trim(): void {
     const { index, first } = this
@@ -247,7 +256,8 @@ export class LogState {
 
   delete(change: number): void {
     this.#deletedBy = change
-    // Commits still in flight must not notify the listener, which may now belong to a new log.
+    // Storage writes still in flight must not call `onDurable`: if the log is restarted at a new
+    // offset, the same callback serves the `LogState` that replaces this one.
     this.onDurable = undefined
     this.#removeBatchesFrom(this.index.first, change)
     this.#sizeBytes = 0
@@ -278,7 +288,10 @@ export class LogState {
     return promise
   }
 
-  /** Notifies waiters and the listener after the durable end or start offset advanced. */
+  /**
+   * Resolves the `whenDurable` promises that are due and calls `onDurable`, after the durable end
+   * or start offset advanced.
+   */
   notifyDurable(): void {
     this.trim()
     this.#resolveWaiters()
@@ -292,7 +305,7 @@ export class LogState {
     for (const { resolve } of due) resolve()
   }
 
-  /** Rejects all waiters because the store has failed. */
+  /** Rejects all pending `whenDurable` promises because the store has failed. */
   fail(error: Error): void {
     for (const { reject } of this.#waiters.splice(0)) reject(error)
   }

@@ -1,5 +1,6 @@
-// The state of all logs as recorded by the commits so far, excluding changes that are still queued.
-// Checkpoints are written from this table, and recovery rebuilds it.
+// The state of all logs as recorded by the storage commits (storage engine transactions) so far,
+// excluding changes that are still queued for writing. Checkpoints of the logs' state are written
+// from this table, and recovery rebuilds it.
 
 import { assert } from '@klamm/base'
 import { BatchIndex } from './batch-index.ts'
@@ -15,14 +16,17 @@ export interface RecordedLog extends RecordedState {
   cleanEndOffset: number
   fingerprint: number
   isDamaged: boolean
-  /** Retained headers of batches below the log start offset. */
+  /** The headers that are retained for some of the deleted batches below the log start offset. */
   retainedHeaders: BatchIndex
 }
 
 export class LogTable {
-  /** Numbers of the logs that were created, changed or deleted since the last index checkpoint. */
+  /**
+   * The numeric ids of the logs that were created, changed or deleted since the last checkpoint of
+   * the batch index.
+   */
   readonly changed = new Set<number>()
-  /** The next log number to assign; greater than every log number recorded so far. */
+  /** The numeric id for the next new log; greater than every such id recorded so far. */
   nextNumber = 1
   readonly #logs = new Map<number, RecordedLog>()
 
@@ -69,7 +73,7 @@ export class LogTable {
     return this.#logs.values()
   }
 
-  /** The number of rows that `writeCheckpoint` will write. */
+  /** The number of rows that `writeCheckpoint` will add to the index record. */
   get checkpointRows(): number {
     let rows = this.#logs.size * 2
     for (const { retainedHeaders } of this.#logs.values()) rows += retainedHeaders.size

@@ -1,4 +1,5 @@
-// Entries of the commit queue: a batch, a replacement of batches, or another change to a log.
+// The entries that wait in the queue for a storage commit (a storage engine transaction): an
+// appended batch, batches that replace existing ones (as in compaction), or another log change.
 
 import type { BatchChunk } from './batch-chunk.ts'
 import type { BatchIndex } from './batch-index.ts'
@@ -11,30 +12,36 @@ import type { LogState } from './log-state.ts'
 export class Appended {
   readonly kind = 'batch'
   readonly state: LogState
-  /** Location of the batch's row in the log's index. Changes when chunks are merged. */
+  /**
+   * The location of this batch's entry in the log's batch index: a chunk (a group of entries) and
+   * the row within it. Changes when small chunks are merged.
+   */
   chunk: BatchChunk
   row: number
   /** The offset after the batch's last record. */
   readonly endOffset: number
   /**
    * The batch's bytes: a view of the request buffer in which the batch arrived (the view keeps that
-   * buffer alive), or of the block into which it was packed with other batches. Empty after
-   * eviction.
+   * buffer alive), or of the storage value into which it was packed with other batches. Empty after
+   * the batch is evicted from memory.
    */
   bytes: Uint8Array
   readonly sizeInBytes: number
   isDurable = false
   /**
-   * The number of the commit queue item that removed this batch, by truncating or deleting its log,
-   * or 0 while the batch is in the log. After the removal, `row` is unused or belongs to another
-   * batch.
+   * 0 while the batch is in its log. Once a truncation or deletion of the log removes the batch,
+   * this is the position of that change in the queue of storage writes, and the batch's index entry
+   * (`row`) is unused or belongs to another batch.
    */
   undoneBy = 0
-  /** Which of the commit's values holds this batch; set while the commit is built. */
+  /**
+   * A storage commit packs its batches into one or more key-value entries. This is the index of the
+   * entry that holds this batch; it is set while the storage commit is built.
+   */
   valueIndex = 0
   offsetInValue = 0
 
-  /** The batch's row must be the last row of `chunk`. */
+  /** The batch's index entry must already have been added, as the last row of `chunk`. */
   constructor(state: LogState, chunk: BatchChunk, bytes: Uint8Array) {
     this.state = state
     this.chunk = chunk
@@ -63,13 +70,16 @@ export class Appended {
 
 const noBytes = new Uint8Array(0)
 
-/** Batches that replace those in [fromOffset, toOffset), in one commit. */
+/** Batches that replace those in [fromOffset, toOffset), atomically in one storage commit. */
 export interface Replacement {
   readonly kind: 'replace'
   readonly state: LogState
   readonly fromOffset: number
   readonly toOffset: number
-  /** Sum of the fingerprints of the replaced batches. */
+  /**
+   * The sum of the fingerprints (hashes of base offset and CRC) of the old batches in the range,
+   * which `batches` replace. It is subtracted from the log's checksum.
+   */
   readonly removed: number
   readonly batches: readonly Appended[]
   readonly done: PromiseWithResolvers<void>
@@ -80,20 +90,30 @@ export interface Change {
   readonly kind: 'create' | 'truncate' | 'start' | 'watermark' | 'damage' | 'delete'
   readonly state: LogState
   /**
-   * The new log start offset (`create`, `start`), log end offset (`truncate`) or high watermark
-   * (`watermark`).
+   * Depends on `kind`: the new log start offset (`create`, `start`), log end offset (`truncate`) or
+   * high watermark (`watermark`).
    */
   readonly offset: number
   /**
-   * For `truncate` and `start`: the sum of the fingerprints of the removed batches, counting only
-   * those that were already added to a commit.
+   * If `kind` is `truncate` or `start` (a new log start offset): the amount to subtract from the
+   * log's checksum, which is the sum of a hash (fingerprint) of each batch. The amount covers the
+   * removed batches. A truncation excludes those still queued, because they are never written.
    */
   readonly removed: number
-  /** For `watermark`: the offset up to which the log is compacted. */
+  /**
+   * If `kind` is `watermark`: the offset up to which the log is compacted, which is saved together
+   * with the high watermark.
+   */
   readonly cleanEndOffset: number
-  /** For `start`: retained headers of batches below the log start offset. */
+  /**
+   * If `kind` is `start` (a new log start offset): the headers of deleted batches that the caller
+   * of `setLogStartOffset` wants to keep.
+   */
   readonly retainedHeaders: BatchIndex
-  /** For `create`: the previous log with the same id, which is deleted in the same commit. */
+  /**
+   * If `kind` is `create`: the previous log with the same id, which is deleted in the same storage
+   * transaction that creates the new log.
+   */
   readonly replaced: LogState | undefined
   /** Resolved when the change is durable. */
   readonly done: PromiseWithResolvers<void>

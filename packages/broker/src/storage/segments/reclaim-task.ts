@@ -1,5 +1,5 @@
-// A throttled background task that reclaims disk space, so that the store uses little more than its
-// live data: see reclaimer.ts.
+// A throttled background task that reclaims the disk space of deleted batches, so that the store
+// uses little more space than the batches still in its logs: see reclaimer.ts.
 
 import type { Random } from '@klamm/base'
 import { type Clock, TaskScope } from '@klamm/base/env'
@@ -25,23 +25,27 @@ const quietBytesPerMs = 100
 /** The shortest time, in ms, over which the append rate is measured. */
 const minSampleMs = 1_000
 /**
- * The pause between reclaim steps, in ms. Each step moves about 1 MiB, so this pause leaves disk
- * bandwidth for other writes.
+ * The pause, in ms, between the steps that empty a segment file. Each step copies about 1 MiB of
+ * batches out of the segment, so this pause leaves disk bandwidth for other writes.
  */
 const stepPauseMs = 10
 
 /**
- * When the disk is nearly full, these are the bounds on the fraction of the remaining space that
- * one broker may use to move batches. Even at the upper bound, two brokers on one disk have enough
- * space. Each broker picks a new random fraction every time, because with a fixed fraction, three
- * or more brokers on one disk would all start and stop together without emptying a segment.
+ * To remove a segment file, a broker must first copy its remaining batches, which needs free space.
+ * When the disk is nearly full, the broker may use a fraction of the free space for that, within
+ * these bounds. Even at the upper bound, two brokers on one disk have enough space. The fraction is
+ * chosen at random every time. With a fixed fraction, three or more brokers on one disk would all
+ * start copying together, and all stop for lack of space before any had emptied a segment.
  */
 const usableFraction = { least: 0.25, most: 0.45 }
 
 export class ReclaimTask implements AsyncDisposable {
   readonly #options: ReclaimOptions
   readonly #scope: TaskScope
-  /** The total pause time since the last `setQuiet`, and the bytes appended during those pauses. */
+  /**
+   * The current measurement of the append rate: how long this task has slept since it last reported
+   * to the store whether the rate is low, and the bytes appended while it slept.
+   */
   #sample = { ms: 0, bytes: 0 }
 
   private constructor(options: ReclaimOptions) {
@@ -71,8 +75,8 @@ export class ReclaimTask implements AsyncDisposable {
   }
 
   /**
-   * Sleeps, and measures the append rate meanwhile. The rate is measured only during pauses,
-   * because reclaiming itself appends the batches that it moves.
+   * Sleeps, and measures the store's append rate meanwhile. The rate is measured only while this
+   * task sleeps, because the task itself appends the batches that it moves out of old segments.
    */
   async #pause(ms: number, signal: AbortSignal): Promise<void> {
     const { clock, store } = this.#options

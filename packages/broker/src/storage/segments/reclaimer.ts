@@ -1,6 +1,6 @@
-// Reclaims the space of segments that hold mostly deleted ("dead") batches: their live batches move
-// to the newest segment, and the old segments are removed. Otherwise one log with long retention
-// would pin every segment it wrote to.
+// Reclaims the disk space of segments that hold mostly deleted ("dead") batches: the batches that
+// are still part of a log ("live") move to the newest segment, and the old segments are removed.
+// Otherwise one log with long retention would pin every segment it wrote to.
 
 import { type Logger, StorageError } from '@klamm/base/env'
 import type { IndexPages } from './index-pages.ts'
@@ -9,26 +9,33 @@ import { type Segment, type Segments, segmentName, sequenceKey } from './segment
 import type { BatchInfo } from './store-api.ts'
 import type { StoredLog } from './stored-log.ts'
 
-/** The number of bytes moved per reclaim step. They are read from disk synchronously. */
+/**
+ * A segment file is emptied in steps, so that it can be removed. Each step moves this many bytes of
+ * batches to the newest segment, and reads them from disk synchronously.
+ */
 const stepBytes = 1024 * 1024
 /**
- * The maximum number of index records scanned per reclaim step. Scanning this many blocks the event
- * loop for a few ms.
+ * The maximum number of index records (one per storage commit) that one step scans for batches to
+ * move out of a segment. A scan of this length occupies the event loop for a few ms.
  */
 const stepRecords = 1_000
 /**
- * The maximum number of index pages loaded per reclaim step. With many logs, each row of an index
- * record may require a different page to be loaded.
+ * The maximum number of batch index pages that one step of emptying a segment loads from disk. The
+ * step looks up each of the segment's batches in its log's index, so with many logs, every batch
+ * may require a different page.
  */
 const stepPages = 64
 
 /** A segment that is being emptied. */
 interface Victim {
   readonly segment: Segment
-  /** The key of the next index record to scan, and the next row in it. */
+  /**
+   * Where the search for batches to move continues. Each storage commit lists its batches as the
+   * rows of an index record; these are the key of the next such record, and the next row in it.
+   */
   sequence: number
   row: number
-  /** Whether the current scan has found any batch to move. */
+  /** Whether the current scan of the segment has found any batch to move. */
   hasMoved: boolean
 }
 
@@ -36,13 +43,16 @@ export interface ReclaimerOptions {
   readonly log: Logger
   readonly segments: Segments
   readonly pages: IndexPages
-  /** Returns the log with this number, unless it is deleted or corrupt. */
+  /** Returns the log with this numeric id, unless it is deleted or corrupt. */
   readonly logOf: (number: number) => StoredLog | undefined
 }
 
 type Moves = Map<StoredLog, readonly BatchInfo[]>
 
-/** The minimum size of a segment's deleted batches for a full disk to justify emptying it. */
+/**
+ * When the disk is full, a segment is worth emptying if its deleted batches total at least this
+ * many bytes, and at least `wastefulShare` of its size.
+ */
 const wastefulBytes = 4 * 1024 * 1024
 const wastefulShare = 0.1
 
@@ -53,12 +63,14 @@ const wastefulShare = 0.1
 const mostlyDeadBytes = 8 * 1024 * 1024
 
 /**
- * Selects the next segment to empty, if any. The total size of deleted ("dead") batches must exceed
- * that of the live batches, so that more is freed than moved. It must also exceed the size of one
- * segment, because retention normally leaves that much dead data in the segment that is removed
- * next. `availableBytes` is set when the disk is full. In that case a segment also qualifies if
- * `isWasteful` is true for it, but only segments whose live bytes fit into `availableBytes` are
- * considered.
+ * Selects the next segment to empty, if any: the one with the smallest share of live (not deleted)
+ * batches. Over all segments, the size of the deleted batches must exceed:
+ * - the size of the live batches, so that more is freed than moved;
+ * - the size of one segment, because the segment that retention removes next normally fills up with
+ *   deleted batches first.
+ *
+ * `availableBytes` is set when the disk is full. Then only segments whose live batches fit into
+ * that space are considered, and a smaller amount of deleted data suffices (see `isWasteful`).
  */
 export function worstSegment(
   segments: readonly Segment[],
@@ -76,7 +88,10 @@ export function worstSegment(
   return availableBytes !== undefined && isWasteful(worst) ? worst : undefined
 }
 
-/** Whether a segment holds enough bytes of deleted batches to be emptied when the disk is full. */
+/**
+ * Whether deleted batches waste so much of this segment that, on a full disk, it is worth moving
+ * the other batches out and removing the segment file.
+ */
 export function isWasteful({ bytes, liveBytes }: Segment): boolean {
   const wasted = bytes - liveBytes
   return wasted >= wastefulBytes && wasted >= bytes * wastefulShare
@@ -110,14 +125,16 @@ export class Reclaimer {
    * mostly of deleted batches qualifies too. Resolves to true if there may be more to do.
    */
   async step(segments: readonly Segment[], availableBytes: number | undefined, isQuiet: boolean) {
-    // Wait until the index pages of deleted batches are released. Until then, segments still count
-    // those batches as live, but a scan would not find any of them to move.
+    // Some batches were deleted, but are not yet subtracted from their segments' counts of
+    // remaining batches. Wait until they are. Otherwise a segment could be chosen for emptying
+    // although it has no batch left to move to the newest segment.
     if (this.#options.pages.hasDiscarded) return false
     const victim = this.#victimOf(segments, availableBytes, isQuiet && availableBytes === undefined)
     if (victim === undefined) return false
-    // Pause if the segment's live batches no longer fit into the free disk space. That space may
-    // shrink, for example because other brokers on this disk are reclaiming too. Pausing leaves
-    // those brokers enough space to finish, which frees more space for this broker.
+    // Pause if copies of the segment's remaining batches no longer fit into the free disk space.
+    // That space may shrink, for example because other brokers on this disk are emptying segments
+    // too. Pausing leaves those brokers enough space to finish, which frees more space for this
+    // broker.
     if (victim.segment.liveBytes > (availableBytes ?? Number.POSITIVE_INFINITY)) return false
     try {
       const moves = findMoves(victim, this.#options)
@@ -142,8 +159,9 @@ export class Reclaimer {
   }
 
   /**
-   * Called when a scan reaches the end of the segment. Restarts the scan, because logs may have
-   * changed meanwhile and live batches may remain. Abandons the segment if the scan moved nothing.
+   * Called when the scan for batches to move reaches the end of the segment. Restarts the scan,
+   * because logs may have changed meanwhile and the segment may still hold some of their batches.
+   * Abandons the segment if the scan moved nothing.
    */
   #restartScan(victim: Victim): void {
     if (!victim.hasMoved) this.#skipSegment(victim, undefined)
@@ -162,8 +180,8 @@ export class Reclaimer {
 }
 
 /**
- * The next batches to move: at most one range of consecutive batches per log. Undefined at the end
- * of the segment.
+ * Returns the next batches to move out of the segment: at most one range of consecutive batches per
+ * log. Returns undefined at the end of the segment.
  */
 function findMoves(victim: Victim, options: ReclaimerOptions): Moves | undefined {
   const { id } = victim.segment
@@ -184,7 +202,11 @@ function findMoves(victim: Victim, options: ReclaimerOptions): Moves | undefined
   return moves
 }
 
-/** Scans an index record from `firstRow` on. Returns the row at which the next step continues. */
+/**
+ * `record` lists the batches of one storage commit, one per row. From `firstRow` on, adds to
+ * `moves` those that a log still stores in this segment. May stop early to limit the work done at
+ * once; returns the row at which the next call should continue.
+ */
 function addMoves(
   moves: Moves,
   record: IndexRecord,

@@ -1,10 +1,11 @@
-// Replays the segments' index records in order (all, or only those after an index checkpoint) and
-// checks that none is missing. Reports individual logs as corrupt if they lack batches, and a lost
-// tail if the newest commits are missing, since any log may then have lost its end.
+// Each storage commit (storage engine transaction) writes an index record that lists its changes to
+// the logs. Recovery replays these records in order (all, or only those after an index checkpoint)
+// and checks that none is missing. A log that lacks batches is reported as corrupt. If the newest
+// storage commits are missing, recovery sets `lostTail`, since any log may then have lost its end.
 //
-// Commits are atomic and become durable in order, so a crash leaves a prefix of them and no torn
-// tail: a record is either complete or corrupt. After a corrupt record the rest of its segment is
-// skipped; the next segment starts with a checkpoint of all logs, which reveals the affected logs.
+// Storage commits are atomic and become durable in order, so a crash leaves a prefix of them and no
+// torn write: an index record is either complete or corrupt. After a corrupt one, the rest of its
+// segment is skipped. The next segment starts with every log's state, which reveals affected logs.
 
 import { type Environment, StorageError } from '@klamm/base/env'
 import { BatchIndex } from './batch-index.ts'
@@ -32,10 +33,13 @@ export interface Recovered {
   readonly logs: readonly RecoveredLog[]
   readonly damagedSegments: readonly DamagedSegment[]
   /**
-   * Set if the newest commits are missing: logs are consistent, but may lack their latest records.
+   * Set if the newest storage commits are missing: logs are consistent, but may lack their latest
+   * records.
    */
   readonly lostTail: StorageError | undefined
-  /** The newest non-empty segment, or undefined if its last commits are corrupt or missing. */
+  /**
+   * The newest non-empty segment, or undefined if its last storage commits are corrupt or missing.
+   */
   readonly active: Segment | undefined
   /** The id of the next segment, if it was opened in advance. */
   readonly ahead: number | undefined
@@ -50,25 +54,28 @@ export interface Recovered {
 }
 
 /**
- * A number greater than the count of keys or commits in any one segment. After losing its newest
- * commits, the store skips this many keys and commit numbers, because it cannot know which ones the
- * lost commits used.
+ * The store numbers its storage commits, and the keys of the key-value entries that they write,
+ * consecutively. After losing its newest storage commits, it cannot know which numbers they used,
+ * so it advances both counters by this amount, which is more than any one segment uses.
  */
 export const keysSkippedAfterLoss = 2 ** 32
 
 /**
- * Returns an error if the store has lost data: the error for its missing newest commits, or that of
- * the first corrupt log.
+ * Returns an error if the store has lost data: the error for its missing newest storage commits, or
+ * that of the first corrupt log.
  */
 export function lossOf({ lostTail, logs }: Recovered): StorageError | undefined {
   return lostTail ?? logs.find(({ error }) => error !== undefined)?.error
 }
 
-/** The logs as of the commit at `position`. Their segments are already added to `Segments`. */
+/**
+ * The logs as of the storage commit at `position`, loaded from the saved batch index. Their
+ * segments are already added to `Segments`.
+ */
 export interface RestoredLogs {
   readonly position: RecordPosition
   readonly table: LogTable
-  /** The state of each log, keyed by log number. */
+  /** The state of each log, keyed by the log's numeric id. */
   readonly states: Map<number, LogState>
 }
 
@@ -76,18 +83,18 @@ export interface RecoveryOptions {
   readonly segments: Segments
   readonly pages: IndexPages
   /**
-   * A key that the store is known to have reached before. If recovery ends at a lower key, commits
-   * were lost.
+   * The store writes its key-value entries under consecutive numeric keys. This is a number that
+   * the key counter is known to have reached. If recovery ends below it, storage commits were lost.
    */
   readonly minEndSequence: number
   /**
-   * The state loaded from an index checkpoint. If set, only later index records are replayed, and a
-   * gap among them counts as corruption.
+   * The state loaded from an index checkpoint (the saved batch index). If set, only later index
+   * records are replayed, and a missing one among them counts as corruption.
    */
   readonly restored?: RestoredLogs | undefined
   /**
-   * Called each time another `spillBytes` of index records have been replayed, to move index rows
-   * from memory to disk.
+   * Moves the batch index that has been rebuilt so far from memory to disk. Called each time
+   * recovery has read another `spillBytes` of index records from the segments.
    */
   readonly spill?: (() => Promise<void>) | undefined
   readonly spillBytes?: number | undefined
@@ -118,7 +125,7 @@ class Recovery {
   #nextSequence = 0
   #nextCommitNumber = 0
   readonly #damaged: DamagedSegment[] = []
-  /** Set when corruption is found, and cleared by a valid record in a later segment. */
+  /** Set when corruption is found, and cleared by a valid index record in a later segment. */
   #lostTail: StorageError | undefined
 
   constructor(options: RecoveryOptions) {
@@ -149,9 +156,9 @@ class Recovery {
     }
     const segment = this.#segments.add(id, first ?? 0)
     const mayJump = first !== this.#nextSequence
-    // When resuming from an index checkpoint, a gap is an error: a missing index record may have
-    // truncated a log below the offset of its saved snapshot, which would make the snapshot
-    // invalid.
+    // When recovery starts from the saved batch index, missing storage commits are an error. One of
+    // them may have truncated a log, which would invalidate the snapshot of that log's producer
+    // state that was saved with the index.
     const isGap = mayJump && this.#options.restored !== undefined
     if (first === undefined || first < this.#nextSequence || isGap) {
       throw corruptSegmentError(id, `does not start at the expected key ${this.#nextSequence}`)
@@ -161,14 +168,17 @@ class Recovery {
     this.#active = segment
   }
 
-  /** Reads the rest of the segment in which the index checkpoint ends. */
+  /**
+   * Replays the rest of a segment, starting after the last storage commit that the saved batch
+   * index already includes.
+   */
   async #resume({ segmentId, sequence, crc }: RecordPosition): Promise<void> {
     const stored = this.#segments.environment(segmentId).get(sequenceKey(sequence))
     const record = stored && new IndexRecord(stored, segmentName(segmentId))
     if (record?.position.crc !== crc) {
       throw corruptSegmentError(
         segmentId,
-        `lacks the index record at which the index checkpoint ends (key ${sequence})`,
+        `lacks the last storage commit that the saved batch index includes (at key ${sequence})`,
       )
     }
     this.#advancePast(record)
@@ -187,7 +197,7 @@ class Recovery {
   finish(minEndSequence: number): Recovered {
     const logs = this.#finishedLogs()
     if (this.#lostTail === undefined && this.#nextSequence < minEndSequence) {
-      this.#lostTail = new StorageError('corrupt', 'the newest commits of the store are missing')
+      this.#lostTail = new StorageError('corrupt', 'the newest storage commits are missing')
       this.#active = undefined
     }
     if (this.#lostTail !== undefined) {
@@ -221,7 +231,10 @@ class Recovery {
     return logs
   }
 
-  /** Pass `mayJump` if segments before this one are missing: commit numbers may then have a gap. */
+  /**
+   * Pass `mayJump` if segments before this one are missing: the numbering of storage commits may
+   * then have a gap.
+   */
   async #readRecords(segment: Segment, mayJump: boolean): Promise<void> {
     const { spill, spillBytes = Number.POSITIVE_INFINITY } = this.#options
     const { id } = segment
@@ -309,8 +322,9 @@ class Recovery {
   }
 
   /**
-   * Returns the known log with the row's log number. Returns undefined if there is none, or if that
-   * number now belongs to another log because commits were lost.
+   * Returns the log that recovery has already found under the number given in this row of the index
+   * record, if any. Lost storage commits can cause a number to be reused for a different log; in
+   * that case, deletes the old log and returns undefined.
    */
   #findKnownLog(record: IndexRecord, row: number): RecordedLog | undefined {
     const number = record.logNumber(row)
@@ -343,10 +357,11 @@ class Recovery {
 }
 
 /**
- * Applies one row of an index record to a log. Index records are applied in order, and a later one
- * replaces any batches that older segments still have at the same offsets. Segments can therefore
- * be removed in any order, even segments whose index records truncated or replaced batches in other
- * segments. The result is verified against the log's sum of fingerprints.
+ * Replays one change to a log, such as an append or a truncation, which `record` stores in `row`.
+ * Changes are replayed in order, and a later one replaces any batches that older segments still
+ * have at the same offsets. Segments can therefore be removed in any order, even a segment that
+ * recorded the truncation or replacement of batches stored in other segments. At the end, recovery
+ * verifies each log's batches against the log's stored checksum (`fingerprint`).
  */
 function applyRow(
   record: IndexRecord,
@@ -401,13 +416,17 @@ function applyRow(
       recorded.isDamaged = true
       break
     default:
-      throw corruptSegmentError(segmentId, `has a row of unknown kind ${record.kind(row)}`)
+      throw corruptSegmentError(
+        segmentId,
+        `has an index record with a row of unknown kind ${record.kind(row)}`,
+      )
   }
 }
 
 /**
- * Applies a `replace` row: the `replacement` rows after it replace all batches found so far between
- * its two offsets. Returns the number of the next row.
+ * Replays a replacement of batches, as done by compaction. In the index record, the entry at `row`
+ * gives the offset range whose batches are removed, and the entries that follow list the new
+ * batches. Returns the row number after the last of these entries.
  */
 function replace(
   record: IndexRecord,
@@ -431,7 +450,10 @@ function replace(
   return next
 }
 
-/** Returns an error if the log is marked corrupt or does not have exactly the recorded batches. */
+/**
+ * Returns an error if the log is marked corrupt, or if the recovered batches do not match the
+ * checksum (`fingerprint`) that was stored for the log.
+ */
 function problemWith(
   { id, isDamaged, fingerprint }: RecordedLog,
   index: BatchIndex,
@@ -441,7 +463,7 @@ function problemWith(
   return new StorageError('corrupt', `batches of log ${id} are missing`)
 }
 
-/** The first key at or after `from`. */
+/** Returns the segment's first storage key at or after `from`, decoded as a number. */
 function firstSequence(environment: Environment, from: Uint8Array | undefined): number | undefined {
   let first: number | undefined
   environment.visit(from, undefined, key => {
