@@ -32,7 +32,10 @@ export function addAliases(command: Command, aliases: readonly Alias[]): void {
   if (ofArguments.length > 0) aliasArguments(command, ofArguments)
 }
 
-/** Registers the flag; `onValue` receives the flag's name and the translated value. */
+/**
+ * Registers an alias flag. `onValue` receives the flag's name and its value, which the alias's
+ * `map` has converted to the form that the target option or argument expects.
+ */
 function addFlag(
   command: Command,
   { flags, for: target, value, map = String }: Alias,

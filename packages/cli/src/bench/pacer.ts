@@ -33,8 +33,9 @@ const earlyMs = 1
 /** Limits for one `send` call. Larger calls would not reduce the time per record any further. */
 const maxSend = { records: 1_000, bytes: 256 * 1_024 }
 /**
- * When latencies are recorded for a range of more records than this, the range is split into this
- * many groups, and one latency is computed per group instead of per record.
+ * Limits the work of recording latencies for many consecutive records at once, such as all those
+ * still unsent when the run ends. They are split into at most this many groups, and one latency is
+ * computed per group instead of per record.
  */
 const maxGroups = 10_000
 

@@ -26,7 +26,7 @@ export interface ConsumeSettings {
 
 const lineFeed = Buffer.from('\n')
 
-/** The cluster is checked after this long without a record, and then at this interval, in ms. */
+/** While no records arrive, the command checks at this interval that the cluster responds. */
 const checkIntervalMs = 1_000
 
 export class ConsumeRun {

@@ -11,8 +11,9 @@ export interface SenderOptions {
   /** Records up to this size are known to be within the topic's size limit. */
   readonly safeBytes: number
   /**
-   * When a record larger than `safeBytes` is acknowledged, the sender treats that record's size as
-   * safe from then on, but only up to this limit.
+   * When a record larger than `safeBytes` is acknowledged, the sender assumes that records of that
+   * size are within the topic's size limit too. The size learned in this way is capped at this
+   * value.
    */
   readonly maxSafeBytes: number
   /** Records up to this size are probably within the topic's size limit; see `maxSoloSends`. */
@@ -30,10 +31,11 @@ const maxPendingRecords = 10_000
 const maxPendingBytes = 8 * 1024 * 1024
 
 /**
- * A record that is larger than any acknowledged so far is sent alone, which costs a round trip. If
- * the lines keep growing, that happens for every line. So after this many records were sent alone,
- * records of up to twice the largest acknowledged size (at most `presumedBytes`) are pipelined too.
- * Lines with sizes in random order rarely reach this count.
+ * A record that is larger than any acknowledged so far may exceed the topic's size limit, so it is
+ * sent alone, which costs a round trip. If each input line is longer than the previous one, that
+ * happens for every line. So once `maxSoloSends` records have been sent alone, records of up to
+ * twice the largest acknowledged size (at most `presumedBytes`) are pipelined too. Input with line
+ * lengths in random order rarely reaches this count.
  */
 const maxSoloSends = 32
 
@@ -77,7 +79,7 @@ export class LineSender {
     ]
     if (this.#lastStoredLine > line) {
       parts.push(`including later lines that were already sent, up to line ${this.#lastStoredLine}`)
-    } else if (this.#unconfirmed === 0) parts.push('none from that line on')
+    } else if (this.#unconfirmed === 0) parts.push('and nothing was stored from that line on')
     if (this.#unconfirmed > 0) parts.push(`and ${this.#unconfirmed} more may have been stored`)
     return `stopped at line ${line}: ${parts.join(', ')}`
   }

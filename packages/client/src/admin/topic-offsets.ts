@@ -143,7 +143,7 @@ export interface PartitionOffsetAtTime {
   readonly partition: number
   /** Offset of the first record at or after the time; the end offset if there is none. */
   readonly offset: number
-  /** That record's timestamp in ms since the epoch; -1 if there is none. */
+  /** The timestamp of the record at `offset`, in ms since the epoch; -1 if there is none. */
   readonly timestamp: number
 }
 

@@ -1,18 +1,27 @@
-// With durability 'os', a commit is acknowledged once it is in the page cache. This class flushes
-// segments in the background, in write order, so that a power cut loses only the newest commits. It
-// reports flush progress, because an obsolete segment may be removed only after the commits that
-// made it obsolete are flushed.
+// With durability 'os', a storage commit (one transaction of the storage engine) is acknowledged
+// once it is in the page cache. This class flushes segment files in the background, in write order,
+// so that a power cut loses only the newest storage commits. It reports flush progress, because an
+// obsolete segment may be removed only after the storage commits that made it obsolete are flushed.
 
 import type { Clock, Environment, Timer } from '@klamm/base/env'
 
-/** Delay from a commit to the start of its flush; longer if the previous flush is still running. */
+/**
+ * The delay from a storage commit to the start of its flush. The flush starts later if the previous
+ * flush is still running.
+ */
 const flushDelayMs = 1_000
 
-/** A position in the store's sequence of commits. */
+/** How far the store had written when a storage commit completed. */
 export interface CommitPosition {
-  /** The newest segment whose checkpoint has been written. */
+  /**
+   * The newest segment whose first storage commit, which records the state of every log, has been
+   * written.
+   */
   readonly segmentId: number
-  /** The number of the last commit queue item that has been written up to this position. */
+  /**
+   * The number of queued writes (appends and other log changes) that have been written since the
+   * store was opened. They are written in order, so this also identifies the last of them.
+   */
   readonly item: number
 }
 
@@ -26,8 +35,8 @@ export interface SegmentFlusherOptions {
 export class SegmentFlusher {
   readonly #options: SegmentFlusherOptions
   /**
-   * The LMDB environments (segments) that have commits not yet covered by any started flush, oldest
-   * first.
+   * The LMDB environments (segment files) that have been written to since their last flush started,
+   * oldest first.
    */
   readonly #dirty = new Set<Environment>()
   #progress: CommitPosition = { segmentId: -1, item: 0 }
@@ -41,7 +50,10 @@ export class SegmentFlusher {
     this.#options = options
   }
 
-  /** Called when a commit is in the page cache. `isUrgent` flushes it without the usual delay. */
+  /**
+   * Called when a storage commit is in the page cache. With `isUrgent`, the flush starts without
+   * the usual delay.
+   */
   committed(environment: Environment, progress: CommitPosition, isUrgent: boolean): void {
     this.#dirty.add(environment)
     this.#progress = progress
@@ -49,7 +61,7 @@ export class SegmentFlusher {
     else this.#timer ??= this.#options.clock?.setTimer(flushDelayMs, () => this.#start())
   }
 
-  /** Resolves when all commits so far are flushed, or a flush has failed. */
+  /** Resolves when all storage commits so far are flushed, or a flush has failed. */
   async flush(): Promise<void> {
     this.#start()
     this.#nextRound ??= Promise.withResolvers()

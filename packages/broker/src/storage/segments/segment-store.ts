@@ -1,11 +1,11 @@
-// Stores a broker's logs in shared, append-only segments (LMDB environments), using group commit.
+// Stores a broker's logs in shared, append-only segment files (LMDB environments).
 //
-//   append → index row, tail cache, queue → commit (values + index record) → durable
-//   read   → index row → tail cache, or segment: verified on every read
-//
-// Data in a segment is never modified or deleted. Truncations, new start offsets and log deletions
-// are appended as index rows. A segment is removed whole once no log uses any of its batches: see
-// reclaimer.ts.
+// An appended batch is added to its log's batch index, cached, and queued for writing. One storage
+// commit (an LMDB transaction) then makes queued batches of all logs durable, with their index
+// entries. A read looks batches up in the index and takes them from the cache or from a segment;
+// every read from a segment is verified. Data in a segment is never modified or deleted:
+// truncations, new start offsets and log deletions are appended as index entries. A segment is
+// removed whole once no log uses any of its batches: see reclaimer.ts.
 
 import { assert } from '@klamm/base'
 import { type Durability, type Logger, type StorageEngine, StorageError } from '@klamm/base/env'
@@ -37,15 +37,15 @@ export {
 const mebibyte = 1024 * 1024
 const defaultSegmentBytes = 256 * mebibyte
 /**
- * The default size of the tail cache, chosen to exceed a follower's normal lag. Evicted batches
- * that are not yet garbage collected can take up to twice this much memory.
+ * The default size of the cache of recently appended batches, chosen to exceed a follower's normal
+ * lag. Evicted batches that are not yet garbage collected can take up to twice this much memory.
  */
 const defaultCacheBytes = 16 * mebibyte
 const defaultMaxQueuedBytes = 512 * mebibyte
 
 /**
- * Opens the store on an engine and loads its index. Corruption does not prevent opening: see
- * `corruptLogs` and `lostTail`.
+ * Opens the store on a storage engine and loads the index of its batches. Corruption does not
+ * prevent opening: see `corruptLogs` and `lostTail`.
  */
 export async function openSegmentStore(
   engine: StorageEngine,
@@ -67,7 +67,7 @@ function logCorruption({ damagedSegments, logs, lostTail }: Recovered, log: Logg
       log.error('a partition log is corrupt and has been taken offline', { id: state.id, error })
   }
   if (lostTail === undefined) return
-  log.error('the newest commits are lost: any partition may be missing its latest records', {
+  log.error('the newest writes are lost: any partition may be missing its latest records', {
     error: lostTail,
   })
 }
@@ -211,7 +211,7 @@ class Store implements SegmentStore {
 
   async reclaim(availableBytes?: number): Promise<boolean> {
     this.#ensureOpen()
-    // The active segment cannot be reclaimed, so roll it first.
+    // Disk space cannot be reclaimed from the active segment, so roll that segment first.
     if (availableBytes !== undefined && this.#queue.sealIf(isWasteful)) return true
     if (this.#isQuiet && this.#queue.sealIf(isMostlyDead)) return true
     const segments = this.#segments.liveBefore(this.#queue.checkpointedSegment)
@@ -236,8 +236,8 @@ class Store implements SegmentStore {
   }
 
   /**
-   * Returns the log with this number. Returns undefined if the log is corrupt, or has a new number
-   * because it was fully truncated or recreated.
+   * Returns the log with this id, unless it is corrupt or `number` is out of date. A log's number
+   * identifies one incarnation of the log: it changes when the log is fully truncated or recreated.
    */
   #intactLog(id: string | undefined, number: number): StoredLog | undefined {
     const log = id === undefined || this.#corrupt.has(id) ? undefined : this.#logs.get(id)
@@ -263,8 +263,8 @@ class Store implements SegmentStore {
 }
 
 /**
- * Returns the default commit size. With fsync, each commit pays the fixed cost of a flush, so
- * commits are large. Otherwise they are smaller, which lowers latency.
+ * Returns the default size limit of a storage commit. With fsync, each commit pays the fixed cost
+ * of a flush, so commits are large. Otherwise they are smaller, which lowers latency.
  */
 function defaultCommitBytes(durability: Durability): number {
   return durability === 'fsync' ? 4 * mebibyte : mebibyte

@@ -1,7 +1,7 @@
-// Manages the segments, which are the storage environments that hold the batches. Segments are
-// created in order, written to one at a time, and removed whole when they have no live batch (one
-// that is still part of a log). A segment that is covered by the index checkpoint is not opened
-// until it is first read.
+// Manages the segments. Each is one database file (an LMDB environment) that holds batches of many
+// logs. Segments are created in order, written to one at a time, and removed whole when they have
+// no live batch (one that is still part of a log). If the batch index saved on disk already covers
+// a segment, that segment is not opened until it is first read.
 
 import { assert } from '@klamm/base'
 import { type Environment, type Logger, type StorageEngine, StorageError } from '@klamm/base/env'
@@ -14,18 +14,27 @@ export function segmentName(id: number): string {
   return `${prefix}${`${id}`.padStart(10, '0')}`
 }
 
-/** Parses the segment id from an environment's name. Returns undefined if it is not a segment. */
+/**
+ * Parses the segment id from the name of a storage environment (database file). Returns undefined
+ * if the name is not that of a segment.
+ */
 export function segmentIdOf(name: string): number | undefined {
   return /^segment-\d{10}$/.test(name) ? Number(name.slice(prefix.length)) : undefined
 }
 
-/** Returns the ids of the segments among the given environment names, in ascending order. */
+/**
+ * Returns the ids of the segments among these names of storage environments (database files), in
+ * ascending order. Other names are ignored.
+ */
 export function segmentIds(names: readonly string[]): number[] {
   const ids = names.map(name => segmentIdOf(name))
   return ids.filter(id => id !== undefined).sort((a, b) => a - b)
 }
 
-/** Encodes a sequence number as a key: 8 bytes, big-endian, so that keys sort numerically. */
+/**
+ * Encodes the sequence number of a key-value entry as the entry's key: 8 bytes, big-endian, so that
+ * keys sort numerically.
+ */
 export function sequenceKey(sequence: number, key: Uint8Array = new Uint8Array(8)): Uint8Array {
   const high = Math.floor(sequence / 0x1_0000_0000)
   key[0] = high >>> 24
@@ -47,16 +56,23 @@ export function sequenceOfKey(key: Uint8Array): number {
 
 export interface Segment {
   readonly id: number
-  /** The key of the segment's first index record. */
+  /**
+   * The sequence number (key) of the segment's first key-value entry, which is the index record
+   * that lists the contents of the segment's first storage commit.
+   */
   readonly firstSequence: number
-  /** The total size of all values stored in the segment: batches and index records. */
+  /** The total size of the segment's storage values: batches and the records that index them. */
   bytes: number
-  /** The number and size (including index rows) of the segment's live batches, over all logs. */
+  /**
+   * The number and total size of the segment's batches that are still part of any of the logs that
+   * share the segment. The size includes each batch's index entry.
+   */
   liveCount: number
   liveBytes: number
   /**
-   * The number of the commit queue item that last removed a live batch from the segment. The
-   * segment is not removed until that item is durable.
+   * Identifies the last log change (such as a truncation) that removed one of this segment's
+   * batches from a log, by the change's sequence number in the store's write queue. The segment is
+   * not removed until that change is durable.
    */
   releasedBy: number
 }
@@ -67,7 +83,7 @@ export class Segments {
   readonly #segments = new Map<number, Segment>()
   readonly #open = new Map<number, Environment>()
   readonly #expectedBytes: number
-  /** Segments without live batches. */
+  /** Segments none of whose batches is still part of a log. */
   readonly #released = new Set<Segment>()
   readonly #key = new Uint8Array(8)
   #dropping: Promise<void> = Promise.resolve()
@@ -79,8 +95,8 @@ export class Segments {
   }
 
   /**
-   * A segment's environment, opened or created on first use. It stays open until `close` is called
-   * or the segment is dropped.
+   * Returns a segment's storage environment (database file), which is opened or created on first
+   * use. It stays open until `close` is called or the segment is dropped.
    */
   environment(id: number): Environment {
     const open = this.#open.get(id)
@@ -98,7 +114,10 @@ export class Segments {
     return segment
   }
 
-  /** Removes the entry of a segment that was dropped after the index checkpoint listed it. */
+  /**
+   * Stops tracking a segment that the batch index saved on disk still lists, but whose file has
+   * since been removed.
+   */
   forget(segment: Segment): void {
     this.#segments.delete(segment.id)
     this.#released.delete(segment)
@@ -108,7 +127,7 @@ export class Segments {
     return [...this.#segments.values()]
   }
 
-  /** Returns the segments that have live batches and an id below `beforeId`. */
+  /** Returns the segments with an id below `beforeId` that hold batches still used by a log. */
   liveBefore(beforeId: number): Segment[] {
     return this.all.filter(({ id, liveCount }) => id < beforeId && liveCount > 0)
   }
@@ -119,29 +138,30 @@ export class Segments {
     return segment
   }
 
-  /** Counts a new live batch in a segment. */
+  /** Records that a segment holds one more live batch, that is, a batch that is part of a log. */
   retain(id: number, sizeInBytes: number): void {
     const segment = this.get(id)
     segment.liveCount += 1
     segment.liveBytes += sizeInBytes + rowBytes
-    // The active segment is in `#released` if it had no live batch until now.
+    // The active segment is in `#released` if none of its batches was part of a log until now.
     this.#released.delete(segment)
   }
 
   /**
-   * Records that a batch is no longer live. `change` is the number of the commit queue item that
-   * removed the batch from its log.
+   * Records that a batch of this segment is no longer part of its log. `change` identifies the log
+   * change that removed the batch (such as a truncation), by its sequence number in the store's
+   * write queue.
    */
   release(id: number, sizeInBytes: number, change: number): void {
     const segment = this.get(id)
     segment.liveCount -= 1
     segment.liveBytes -= sizeInBytes + rowBytes
     segment.releasedBy = change
-    assert(segment.liveCount >= 0, 'a segment has a negative count of live batches')
+    assert(segment.liveCount >= 0, 'a segment has a negative count of batches in use')
     if (segment.liveCount === 0) this.#released.add(segment)
   }
 
-  /** Keeps a segment until the next startup, even if it has no live batches. */
+  /** Keeps a segment until the next startup, even if no log uses any of its batches. */
   keep(id: number): void {
     if (this.#segments.has(id)) this.retain(id, 0)
   }
@@ -158,7 +178,8 @@ export class Segments {
   }
 
   /**
-   * Called after recovery. Removes the segments with no live batches and an id below `beforeId`.
+   * Called after recovery. Removes the segments with an id below `beforeId` whose batches are no
+   * longer used by any log.
    */
   dropDead(beforeId: number): void {
     for (const segment of this.#segments.values()) {
@@ -173,17 +194,18 @@ export class Segments {
   }
 
   /**
-   * Removes segments without live batches, in the background. A segment qualifies if its id is
-   * below `beforeId` and the change that removed its last batch is durable, that is, numbered at
-   * most `durableChange`.
+   * Removes, in the background, segments whose batches are no longer used by any log. Log changes
+   * are numbered in write order, and those up to `durableChange` are durable. A segment is removed
+   * only if the change that removed its last batch is durable and the segment's id is below
+   * `beforeId`.
    */
   dropReleased(beforeId: number, durableChange: number): void {
     if (this.#released.size === 0) return
     for (const segment of this.#released) {
       if (segment.id >= beforeId || segment.releasedBy > durableChange) continue
       this.#released.delete(segment)
-      // The segment stays in `#segments` until its removal has finished, because an index
-      // checkpoint must list every segment that still exists on disk.
+      // The segment stays in `#segments` until its removal has finished, because a checkpoint of
+      // the batch index must list every segment that still exists on disk.
       this.#dropping = this.#dropping.then(() => this.#drop(segment))
     }
   }
@@ -197,14 +219,14 @@ export class Segments {
   }
 
   /**
-   * Like `Environment.copy`, but throws StorageError `corrupt` on failure, because a value that the
-   * index refers to must exist.
+   * Copies part of a storage value into `target`, like `Environment.copy`, but throws StorageError
+   * `corrupt` on failure, because a value that the batch index refers to must exist.
    */
   copy(id: number, sequence: number, from: number, target: Uint8Array, where: string): void {
     if (this.environment(id).copy(sequenceKey(sequence, this.#key), from, target)) return
     const message =
       `cannot read ${where}: ` +
-      `the value at key ${sequence} of ${segmentName(id)} is missing or truncated`
+      `the storage value at key ${sequence} of ${segmentName(id)} is missing or truncated`
     throw new StorageError('corrupt', message)
   }
 

@@ -44,7 +44,7 @@ export interface BatchInfo extends StoredBatchHeader {
 
 export interface ReadResult {
   /**
-   * Whole batches in offset order, exactly as they were appended. Each chunk holds one or more
+   * Whole batches in offset order, exactly as they were appended. Each buffer holds one or more
    * batches. The caller must not modify the bytes.
    */
   readonly chunks: readonly Uint8Array[]
@@ -75,33 +75,41 @@ export interface StoreSizes {
   readonly segmentBytes?: number
   /** Size of the cache of recently appended batches, over all logs. 16 MiB by default. */
   readonly cacheBytes?: number
-  /** Size of the cache of index pages, over all logs. 16 MiB by default. */
+  /** Size of the cache of batch index pages, over all logs. 16 MiB by default. */
   readonly indexCacheBytes?: number
   /**
-   * The maximum number of batches in an index page. Defaults to 1024, the highest allowed value.
+   * The maximum number of batches that one page of the batch index describes. Defaults to 1024, the
+   * highest allowed value.
    */
   readonly pageRows?: number
-  /** Index rows written between two index checkpoints. By default 65,536, more with many logs. */
+  /**
+   * The batch index is saved to disk after this many index entries (about one per batch) have been
+   * written. The default is 65,536, or higher if the store has many logs.
+   */
   readonly checkpointRows?: number
 }
 
 export interface SegmentStoreOptions extends StoreSizes {
   readonly log: Logger
   /**
-   * Called once, when a commit fails or an index page cannot be read. All later operations fail,
-   * and appends that were not yet durable may be lost: the broker must shut down.
+   * Called once, when a storage commit (one transaction of the storage engine) fails or a page of
+   * the batch index cannot be read. All later operations fail, and appends that were not yet
+   * durable may be lost: the broker must shut down.
    */
   readonly onFailure: (error: unknown) => void
   /**
-   * With durability 'os', the clock schedules the flush that follows a commit. Without a clock,
-   * segments are flushed only when one is sealed or removed, at an index checkpoint, and when the
-   * store is closed. The clock also spreads the work of a large deletion over event loop
-   * iterations.
+   * With durability 'os', the clock schedules the flush that follows a storage commit. Without a
+   * clock, segments are flushed only when one is rolled or removed, when the batch index is saved,
+   * and when the store is closed. The clock also spreads the work of a large deletion over event
+   * loop iterations.
    */
   readonly clock?: Pick<Clock, 'setTimer'>
-  /** Throttles commits to emulate a slow disk. */
+  /** Throttles disk writes to emulate a slow disk. */
   readonly pace?: DiskThrottle
-  /** Approximate size limit of a commit. By default 4 MiB with durability 'fsync', else 1 MiB. */
+  /**
+   * The approximate size limit of a storage commit (one transaction of the storage engine). By
+   * default 4 MiB with durability 'fsync', otherwise 1 MiB.
+   */
   readonly commitBytes?: number
   /**
    * Queuing more than this many bytes fails an assertion. The caller must apply backpressure, based
@@ -109,8 +117,9 @@ export interface SegmentStoreOptions extends StoreSizes {
    */
   readonly maxQueuedBytes?: number
   /**
-   * The `endSequence` at the last clean shutdown. If recovery ends before this position, recovery
-   * sets `lostTail`; there is no other way to detect that the last commits are missing.
+   * The store's write position (`endSequence`) at the last clean shutdown. If the recovered data
+   * ends before this position, recovery sets `lostTail`; there is no other way to detect that the
+   * last writes are missing.
    */
   readonly minEndSequence?: number
 }
@@ -131,7 +140,7 @@ export interface SegmentStore {
    */
   readonly corruptLogs: ReadonlyMap<string, Error>
   /**
-   * Set if recovery found that the newest acknowledged commits are missing. The store is then in a
+   * Set if recovery found that the newest acknowledged writes are missing. The store is then in a
    * consistent earlier state: a log may lack its latest records, a deleted log may exist again, and
    * a new log may be missing. The loss can no longer be detected once the store has been written
    * to.
@@ -145,10 +154,10 @@ export interface SegmentStore {
    */
   deleteLog(id: string): Promise<void>
   /**
-   * Reclaims disk space by moving a few live batches out of a segment that holds mostly deleted
-   * batches. Resolves to true if there may be more to do. Pass `availableBytes` when the disk is
-   * full: segments with less reclaimable space are then emptied too, provided that the batches to
-   * move fit into `availableBytes`.
+   * Reclaims disk space by moving a few of the remaining batches out of a segment that holds mostly
+   * deleted batches, so that the segment can eventually be removed. Resolves to true if there may
+   * be more to do. Pass `availableBytes` when the disk is full: segments with less reclaimable
+   * space are then emptied too, provided that the batches to move fit into `availableBytes`.
    */
   reclaim(availableBytes?: number): Promise<boolean>
   /**
@@ -158,8 +167,8 @@ export interface SegmentStore {
    */
   setQuiet(isQuiet: boolean): void
   /**
-   * Retries commits that are waiting for free disk space. Commits wait instead of failing because a
-   * failed commit would lose its data. The caller must call this periodically.
+   * Retries disk writes that are waiting for free space. Writes wait instead of failing because a
+   * failed write would lose its data. The caller must call this periodically.
    */
   resume(): void
   /** Bytes appended and not yet durable. The caller uses this for backpressure. */
@@ -167,8 +176,9 @@ export interface SegmentStore {
   /** Bytes appended since the store was opened, durable or not. */
   readonly appendedBytes: number
   /**
-   * The key that the next commit will use; it grows with every commit. After `close` it marks the
-   * end of the store: see `minEndSequence`.
+   * The store's write position: the sequence number that the next key-value entry written to a
+   * segment will get as its key. After `close` the position is final, and can be passed as
+   * `minEndSequence` when the store is opened again.
    */
   readonly endSequence: number
   /** Waits until everything appended is durable, then closes. */
@@ -209,7 +219,7 @@ export interface PartitionLog {
    * After a restart it may be an earlier one, or none.
    */
   readonly snapshot: LogSnapshot | undefined
-  /** Called after each commit that made `durableEndOffset` or `durableStartOffset` grow. */
+  /** Called after each disk write that advanced `durableEndOffset` or `durableStartOffset`. */
   onDurable: ((durableEndOffset: number) => void) | undefined
   /**
    * Appends one whole batch (format v2). Its base offset and leader epoch must already be set, and
@@ -242,41 +252,47 @@ export interface PartitionLog {
   restart(offset: number): Promise<void>
   /**
    * Advances the log start offset; it never moves back. `offset` must not exceed `logEndOffset`.
-   * Takes effect immediately for readers; resolves when durable. Space is freed once a segment has
-   * no live batches. `remember` lists the base offsets of batches whose headers are retained; each
-   * must be below `offset` or already retained.
+   * Takes effect immediately for readers; resolves when durable. Space is freed once no log uses
+   * any batch of a segment. `remember` lists the base offsets of deleted batches whose headers the
+   * log must keep (see `retainedHeaders`); each must be below `offset`, or have been kept by an
+   * earlier call.
    */
   setLogStartOffset(offset: number, remember?: readonly number[]): Promise<void>
-  /** The retained headers of batches below the log start offset, in order. */
+  /**
+   * The headers of deleted batches (below the log start offset) that `setLogStartOffset` kept, in
+   * offset order. Producer state is rebuilt from them.
+   */
   retainedHeaders(): Iterable<BatchInfo>
   /**
    * Replaces consecutive durable batches, obtained from `batches()`. The new batches must lie
-   * within the same offsets, and the last must end where the last replaced one did. Passing the
-   * same batches moves them to the newest segment. Resolves to true when durable, or to false if
-   * the log no longer contains `replaced`. Replacements on one log run one at a time. A
-   * transactional batch keeps the `marker` and `isAborted` of the batch at its base offset.
+   * within the offset range of the old ones and end at the same offset. Replacing batches with
+   * identical copies moves them to the newest segment. Resolves to true when durable, or to false
+   * if the log no longer contains `replaced`. Replacements on one log run one at a time. A new
+   * transactional batch inherits the header fields `marker` and `isAborted` from the old batch that
+   * contained its base offset.
    */
   replace(replaced: readonly BatchInfo[], batches: readonly StoredBatch[]): Promise<boolean>
   /**
-   * Records the high watermark (at most `durableEndOffset`) with the next commit. Call this
-   * periodically, not on every change.
+   * Persists the high watermark (at most `durableEndOffset`) with the store's next disk write. Call
+   * this periodically, not on every change.
    */
   checkpointHighWatermark(highWatermark: number): void
   /**
-   * Records, with the next commit, the offset up to which the log is compacted. It must not exceed
-   * `durableEndOffset`.
+   * Persists, with the store's next disk write, the offset up to which the log is compacted. The
+   * offset must not exceed `durableEndOffset`.
    */
   compactedTo(cleanEndOffset: number): void
   /**
-   * Stores a snapshot, whose offset is at most `durableEndOffset`, with the next index checkpoint.
-   * `batchCount` is the number of batches that a restart need not replay because of the snapshot.
+   * Stores a snapshot the next time the batch index is saved to disk. The snapshot's offset must
+   * not exceed `durableEndOffset`. `batchCount` is the number of batches that a restart need not
+   * replay because of the snapshot.
    */
   saveSnapshot(snapshot: LogSnapshot, batchCount: number): void
   /**
-   * Sets `isAborted` of the transactional batch at this base offset. The change becomes durable
-   * only when a later snapshot is stored. After a restart, the caller must therefore derive the
-   * flag again for transactions that had not been committed or aborted before the offset of
-   * `snapshot`.
+   * Sets `isAborted` of the transactional batch at this base offset. The flag is durable only once
+   * a snapshot from a later `saveSnapshot` call has been stored. After a restart, the caller must
+   * therefore derive the flag again for every transaction that had not yet ended at the offset of
+   * the recovered snapshot.
    */
   setAborted(baseOffset: number, isAborted: boolean): void
   /**

@@ -1,4 +1,4 @@
-// Reads batches from their segments and verifies them against the index.
+// Reads batches from their segment files and verifies them against the batch index.
 
 import { crcSeries } from '@klamm/protocol'
 import { uninitialized } from '../uninitialized.ts'
@@ -7,10 +7,10 @@ import { checkedPart, verifyBatch } from './batch-row.ts'
 import type { Segments } from './segments.ts'
 
 /**
- * Returns the batches at these index positions, as buffers ("chunks") of whole batches. Each cached
- * batch is its own chunk. Consecutive batches from disk share one chunk, so that even small ones
- * can be written to a socket without another copy. Throws StorageError `corrupt` if verification
- * fails; `where` names the log in the error message.
+ * Returns the batches at these positions of the batch index, as buffers of whole batches. Each
+ * cached batch has its own buffer. Consecutive batches from disk share one buffer, so that even
+ * small ones can be written to a socket without another copy. Throws StorageError `corrupt` if
+ * verification fails; `where` names the log in the error message.
  */
 export function storedBatches(
   segments: Segments,
@@ -67,8 +67,10 @@ function fromSegments(
 }
 
 /**
- * Starting at `rows[first]`, finds the batches that are adjacent within one stored value, and
- * returns the byte position in that value at which the last of them ends.
+ * Finds how many bytes can be read with one copy. `rows` lists batches by their position in the
+ * batch index. Starting at `rows[first]`, follows the batches that are stored back to back in the
+ * same key-value entry, and returns the byte position in that entry's value at which the last of
+ * them ends.
  */
 function endOfRun(index: BatchIndex, rows: readonly number[], first: number): number {
   const sequence = index.sequence(rows[first] as number)

@@ -1,5 +1,6 @@
 // A PartitionLog on the segment store. Holds the log's current in-memory state and forwards changes
-// to the commit queue. Batches that are not cached are read from the segments and verified.
+// to the store's write queue (`CommitQueue`). Batches that are not cached are read from the
+// segments and verified.
 
 import { assert } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
@@ -28,7 +29,10 @@ export interface StoredLogContext {
   /** Throws when the store is closed or has failed. */
   readonly ensureStoreOpen: () => void
   readonly onSnapshot: (logNumber: number, batchCount: number) => void
-  /** Creates the state of a new, empty log with this id, which gets a new log number. */
+  /**
+   * Creates the state of a new, empty log with this id. The state gets a unique number, which
+   * distinguishes it on disk from earlier logs with the same id.
+   */
   readonly create: (id: string, startOffset: number) => LogState
 }
 
@@ -50,7 +54,10 @@ export class StoredLog implements PartitionLog {
     this.#changed = created
   }
 
-  /** The number that identifies this log in index records. It changes when `restart` is called. */
+  /**
+   * The number that identifies this incarnation of the log on disk. Unlike `id`, it changes when
+   * the log is fully truncated by `restart`.
+   */
   get number(): number {
     return this.#state.number
   }
@@ -201,7 +208,10 @@ export class StoredLog implements PartitionLog {
     return true
   }
 
-  /** Whether the batch with this base offset is stored in this segment under this key. */
+  /**
+   * Whether the batch with this base offset is stored in this segment, in the key-value entry whose
+   * key is `sequence`.
+   */
   isStoredAt(baseOffset: number, segmentId: number, sequence: number): boolean {
     const { index, first } = this.#state
     const n = index.findPosition(baseOffset)
@@ -369,8 +379,8 @@ function checkBatch(batch: Uint8Array, header: StoredBatchHeader): void {
 }
 
 /**
- * Copies the transaction flags from the index, because a transaction marker may have arrived since
- * the caller read the header.
+ * Copies `marker` and `isAborted` from the batch index, because a transaction marker may have
+ * arrived since the caller read the header.
  */
 function withTransactionFlags(header: StoredBatchHeader, index: BatchIndex): StoredBatchHeader {
   if (!isTransactionalBatch(header)) return header
@@ -384,14 +394,16 @@ function checkWithin(batches: readonly Appended[], fromOffset: number, toOffset:
     assert(chunk.baseOffset(row) >= offset, 'replacement batches must be in offset order')
     offset = endOffset
   }
-  // If the replacement ended earlier, replaced batches after its last batch could reappear in
-  // recovery, because no later index record would cover their offsets.
+  // Recovery discards an old batch when it finds a newer write at the same offsets. If the new
+  // batches ended at a lower offset than the old ones, the old batches beyond that offset could
+  // therefore reappear after a restart.
   assert(offset === toOffset, 'a replacement must end where the replaced batches end')
 }
 
 /**
- * Copies the headers of the batches with these base offsets. Each batch is looked up in the log's
- * index, and then among the headers that are already retained.
+ * Copies the headers of the batches with these base offsets, so that the headers can be kept after
+ * the batches are deleted. Each batch is looked up in the log's index, and then among the headers
+ * kept from batches that were deleted earlier.
  */
 function headersOf(
   { index, retainedHeaders }: LogState,
@@ -403,7 +415,11 @@ function headersOf(
       const n = rows.findPosition(offset)
       return n < rows.end && rows.baseOffset(n) === offset
     })
-    assert(source !== undefined, 'cannot retain a header: batch not found', () => `${offset}`)
+    assert(
+      source !== undefined,
+      'cannot keep the header of a deleted batch: no batch has this base offset',
+      () => `${offset}`,
+    )
     headers.appendCopy(source, source.findPosition(offset))
   }
   return headers

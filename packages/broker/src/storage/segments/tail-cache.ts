@@ -6,9 +6,10 @@ import type { Appended } from './queue-entries.ts'
 
 /**
  * Invariant: the cache holds every batch that is not yet durable, regardless of size. It holds a
- * durable batch only if the batch is among the last `maxBytes` appended. Batches that were evicted
- * early still count toward that limit; otherwise the remaining batches would stay cached longer and
- * reach V8's old generation, which is costly to collect.
+ * durable batch only if the batch is among the last `maxBytes` appended. Batches that a log has
+ * already evicted (see `PartitionLog.uncache`) still count toward `maxBytes`. If they did not, the
+ * cache would fill more slowly, and the other batches would stay long enough to reach V8's old
+ * generation, which is costly to collect.
  */
 export class TailCache {
   readonly #maxBytes: number

@@ -1,5 +1,6 @@
 // Handles all offset commits of a consumer with a `groupId`: explicit commits, periodic commits,
-// commits of start offsets, and commits before partitions are revoked.
+// commits of the initial position in a partition that has no committed offset, and commits before
+// partitions are revoked.
 
 import { zeroUuid } from '@klamm/base'
 import type { ClientCore } from '../../core.ts'
@@ -80,8 +81,8 @@ export class OffsetCommitter<K, V> {
   }
 
   /**
-   * Before partitions are revoked: commits their positions, including start offsets that have not
-   * been committed yet. This method has no overall timeout; the caller must limit how long it
+   * Before partitions are revoked: commits their positions, including initial positions that have
+   * not been committed yet. This method has no overall timeout; the caller must limit how long it
    * waits.
    */
   async beforeRevoke(partitions: readonly OwnedPartition<K, V>[]): Promise<void> {

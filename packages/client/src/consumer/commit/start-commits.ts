@@ -9,8 +9,8 @@ import type { Waiters } from '../waiters.ts'
 import type { AutoCommit, PartitionProgress } from './auto-commit.ts'
 
 /**
- * How long a rebalance waits for the lookup of start offsets, in ms. The wait is limited because a
- * partition without a leader cannot be looked up.
+ * How long a rebalance waits for the lookup of the consumer's initial positions, in ms. The wait is
+ * limited because a partition without a leader cannot be looked up.
  */
 const revokeWaitMs = 1_000
 
@@ -27,7 +27,7 @@ export class StartCommits {
     this.#clock = clock
   }
 
-  /** Whether every start offset has been committed, or its commit has failed. */
+  /** Whether each partition's initial position has been committed, or its commit has failed. */
   get isSettled(): boolean {
     return this.#waiting.size === 0 && this.#inFlight === 0
   }
@@ -37,9 +37,9 @@ export class StartCommits {
   }
 
   /**
-   * Sends a single commit once all start offsets are known. With separate commits, some partitions
-   * of a topic could have committed offsets while the rest have none, and the rest would then look
-   * like newly added partitions; see `NewPartitions.infer`.
+   * Sends a single commit once the initial positions in all partitions are known. With separate
+   * commits, some partitions of a topic could have committed offsets while the rest have none, and
+   * the rest would then look like newly added partitions; see `NewPartitions.infer`.
    */
   check(): void {
     if (this.#waiting.size === 0) return
@@ -54,7 +54,10 @@ export class StartCommits {
     })
   }
 
-  /** Before partitions are revoked: waits briefly for their start offsets. Never rejects. */
+  /**
+   * Called before partitions are revoked. Waits briefly until the consumer's initial position in
+   * each has been looked up, so that the position can be committed. Never rejects.
+   */
   async whenPositioned(
     partitions: readonly PartitionProgress[],
     signal: AbortSignal,

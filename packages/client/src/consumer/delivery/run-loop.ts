@@ -161,10 +161,10 @@ export class RunLoop<K, V> {
       }
       if (fetch.version === version) fetch.done(message.offset + 1, message.leaderEpoch)
       if (yielder.isDue()) await yielder.yieldNow()
-      // Enter a new async context, so that the callback of a timer set by an earlier handler call
-      // is not mistaken for code of the next handler call. Doing this for each message would reduce
-      // throughput, so it is done only when `yielder` has just read the clock, which happens at
-      // most about once per millisecond.
+      // `stop` uses the async context to detect whether the running handler called it. Enter a new
+      // context, so that a timer set by an earlier handler call does not count as part of the next
+      // call. Doing this for each message would reduce throughput, so it is done at most about once
+      // per millisecond, which is how often `hasReadClock` is true.
       if (yielder.hasReadClock) task.enter()
     }
   }

@@ -83,7 +83,8 @@ export class RunningHandlers {
 
   /**
    * Returns the handlers from which the current code was called, and records that they have called
-   * `stop`. There may be several, because loops can be nested.
+   * `stop`. There may be several, because one handler can run inside another, as with nested
+   * `for await` loops over messages.
    */
   noteStopCallers(): Caller[] {
     const callers: Caller[] = []

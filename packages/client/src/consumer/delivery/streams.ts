@@ -85,8 +85,9 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
       )
     }
     this.#source.finish()
-    // Enter a new async context, as `RunLoop` does, so that the callback of a timer set by an
-    // earlier iteration of the application's loop is not mistaken for code of the next iteration.
+    // The consumer's `stop` uses the async context to detect whether the body of the application's
+    // `for await` loop called it. Enter a new context, as `RunLoop` does, so that a timer set by an
+    // earlier iteration does not count as part of the next iteration.
     if (this.#yielder.hasReadClock) this.#enterAgain()
     if (!this.#abort.signal.aborted && !this.#isEnded && !this.#yielder.isDue()) {
       try {
@@ -123,10 +124,11 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
   }
 
   /**
-   * Returns an iterator result with a `value` getter. The getter associates this stream's
-   * `TrackedTask` with the async context of the code that reads the value, which is the body of the
-   * application's loop. Doing this in the first `next` call instead would be wrong: code that
-   * started the loop without awaiting it would then appear to be part of the loop body.
+   * Returns an iterator result whose `value` getter marks the async context of the code that reads
+   * the value: the body of the application's `for await` loop. The consumer's `stop` uses the mark
+   * to avoid waiting for its own caller. Setting the mark in the first `next` call would be wrong:
+   * that call runs before the loop's first await, so it would also mark code that started the loop
+   * without awaiting it.
    */
   #trackedResult(value: T): IteratorYieldResult<T> {
     const read = (): T => {

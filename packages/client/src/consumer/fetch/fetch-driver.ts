@@ -107,8 +107,8 @@ export class FetchDriver {
     try {
       const response = await core.brokers.request(plan.brokerId, Fetch, this.#request(plan), {
         signal,
-        // An express fetch (see `FetchPlan.isExpress`) uses another connection, so that it does not
-        // queue behind the fetch session's long-polling request.
+        // An express fetch is an extra fetch that does not wait for data. It uses another
+        // connection, so that it does not queue behind the fetch session's long-polling request.
         lane: plan.isExpress ? 'main' : 'fetch',
         timeoutMs: core.options.requestTimeoutMs + maxWaitMs,
         maxVersion: plan.request.usesTopicIds ? undefined : lastVersionByName,

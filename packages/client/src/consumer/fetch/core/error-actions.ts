@@ -23,7 +23,10 @@ export const maxMalformedResponses = 5
 
 type Table = ReadonlyMap<ErrorName, FetchAction>
 
-/** Errors common to all three APIs, mostly from brokers that are not the current leader. */
+/**
+ * Errors common to Fetch, ListOffsets and OffsetForLeaderEpoch, mostly from brokers that are not
+ * the current leader.
+ */
 const leadership: readonly (readonly [ErrorName, FetchAction])[] = [
   ['NONE', 'succeed'],
   ['NOT_LEADER_OR_FOLLOWER', 'refresh'],

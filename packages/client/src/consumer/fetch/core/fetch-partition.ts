@@ -66,9 +66,10 @@ export class FetchPartition {
   /** The id of the in-flight fetch that includes this partition, if any. */
   inFlightFetchId: number | undefined
   /**
-   * The id of the fetch session's long-polling request that was in flight when an express fetch
-   * (see `FetchPlan.isExpress`) found no new records for this partition. The partition is omitted
-   * from express fetches until that long-polling request completes.
+   * While a long-polling fetch is in flight, partitions that it omits are read with extra,
+   * non-waiting fetches (`FetchPlan.isExpress`). If one finds no new records for this partition,
+   * this field is set to the id of the long-polling fetch. The partition is then omitted from the
+   * extra fetches until that fetch completes.
    */
   caughtUpDuring: number | undefined
   /** The size of the next batch, if it did not fit in the last fetch. */

@@ -294,8 +294,9 @@ export class Fetcher {
       const { partition } = planned
       if (partition.inFlightFetchId !== plan.id) continue
       partition.inFlightFetchId = undefined
-      // If an express fetch (see `FetchPlan.isExpress`) found no records, omit this partition from
-      // further express fetches until the fetch session's in-flight request completes.
+      // An express fetch is an extra, non-waiting fetch, sent while the fetch session's
+      // long-polling request is in flight. If it found no records, omit this partition from further
+      // express fetches until the long-polling request completes.
       const isCaughtUp = plan.isExpress && partition.fetchOffset === planned.fetchOffset
       partition.caughtUpDuring = isCaughtUp ? sessionFetchId : undefined
     }
