@@ -87,8 +87,8 @@ export interface CheckedSpec {
   readonly zones: readonly string[]
   readonly brokersPerZone: number
   /**
-   * The first broker's listeners. The other brokers have the same listeners on the following ports
-   * or, if subnets are configured, on the same ports at their own addresses.
+   * The first broker's listeners. The other brokers have the same listeners with the next higher
+   * port numbers or, if subnets are configured, with the same ports at their own addresses.
    */
   readonly listeners: readonly ListenerPlan[]
   /** Subnets by zone; undefined if all brokers share one address. */

@@ -160,8 +160,9 @@ export class FrameReader {
     this.#usesDirectReads = true
     let block = this.#coalescingBuffer
     let neededBytes = this.#frameBytes < 0 ? smallChunkBytes : Math.max(1, this.#missingBytes)
-    // A buffer of this size may be smaller than the frame, because allocations are limited by the
-    // number of bytes received so far. Fill it completely before allocating a larger one.
+    // A buffer of `maxPreallocatedBytes` or more may still be smaller than the frame, because
+    // allocations are limited by the number of bytes received so far. Fill such a buffer completely
+    // before allocating a larger one.
     if (block !== undefined && block.length >= maxPreallocatedBytes) neededBytes = 1
     if (block === undefined || block.length - this.#coalescedBytes < neededBytes) {
       block = this.#moveToNewBuffer()

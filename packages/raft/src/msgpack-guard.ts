@@ -3,7 +3,8 @@
 // input thus cannot set a property, select a type, force a large allocation or overflow the stack.
 
 /**
- * Returns why the bytes are invalid, or undefined if they are exactly one well-formed plain value.
+ * Returns why the bytes are invalid, or undefined if they are exactly one well-formed MessagePack
+ * value that consists only of arrays, byte strings, numbers, booleans and nil.
  */
 export function messagePackProblem(bytes: Uint8Array, depthMax: number): string | undefined {
   /** The number of values remaining in each open array. */

@@ -1,7 +1,7 @@
 // The simulated disk of one machine, which outlives the machine's processes. Each key-value
 // database (`Environment`) has two copies of its data: the data that is visible to reads, and the
-// data that is durable. In a crash, a random prefix of the unflushed commits survives. The storage
-// engine that a process uses is in storage.ts.
+// data that is durable. In a crash, a random prefix of the unflushed storage commits (transactions
+// of the storage engine) survives. The storage engine that a process uses is in storage.ts.
 
 import { assert, type Random } from '@klamm/base'
 import { type Durability, StorageError } from '@klamm/base/env'
@@ -19,8 +19,8 @@ export interface DiskOptions {
   /** Flush throughput. */
   readonly bytesPerMs: number
   /**
-   * Maximum delay before a commit becomes visible to reads, in ms. If this is 0, commits become
-   * visible synchronously.
+   * Maximum delay before a storage commit becomes visible to reads, in ms. If this is 0, commits
+   * become visible synchronously.
    */
   readonly maxVisibleMs: number
   readonly capacityBytes: number
@@ -41,20 +41,20 @@ export interface StoredPut {
   readonly value: Uint8Array | null
 }
 
-/** A commit that is not durable yet. */
+/** A storage commit (one transaction of the storage engine) that is not durable yet. */
 export interface PendingCommit {
   readonly puts: readonly StoredPut[]
   readonly bytes: number
   /**
-   * Whether the commit's promise has resolved. This happens before the commit is durable only if
-   * the commit does not wait for a flush.
+   * Whether the storage commit's promise has resolved. This happens before the commit is durable
+   * only if the commit does not wait for a flush.
    */
   isResolved: boolean
 }
 
 /**
  * The on-disk state of one key-value database. Invariant: `visible` is `durable` with the first
- * `visibleCount` pending commits applied.
+ * `visibleCount` pending storage commits applied.
  */
 export class DiskFile {
   readonly #onDurable: (commit: PendingCommit) => void
@@ -63,8 +63,8 @@ export class DiskFile {
   pending: PendingCommit[] = []
   visibleCount = 0
   /**
-   * The number of commits made durable so far. The sequence number of the first pending commit is
-   * this count plus one.
+   * The number of storage commits made durable so far. The sequence number of the first pending
+   * commit is this count plus one.
    */
   durableCount = 0
 
@@ -72,7 +72,7 @@ export class DiskFile {
     this.#onDurable = onHardened
   }
 
-  /** Makes the next pending commit visible. */
+  /** Makes the next pending storage commit visible. */
   reveal(): void {
     const commit = this.pending[this.visibleCount]
     assert(commit !== undefined, 'cannot make a commit visible: all commits are already visible')
@@ -80,7 +80,7 @@ export class DiskFile {
     apply(this.visible, commit)
   }
 
-  /** Makes the first `count` pending commits durable. */
+  /** Makes the first `count` pending storage commits durable. */
   makeDurable(count: number): void {
     while (this.visibleCount < count) this.reveal()
     for (const commit of this.pending.splice(0, count)) {
@@ -91,7 +91,7 @@ export class DiskFile {
     this.durableCount += count
   }
 
-  /** Discards all commits that are not durable. */
+  /** Discards all storage commits that are not durable. */
   forgetPending(): void {
     this.pending = []
     this.visibleCount = 0
@@ -107,7 +107,7 @@ export interface DiskImage {
 export class SimDisk {
   readonly random: Random
   /**
-   * Called with the database name whenever a commit becomes durable, including during a crash.
+   * Called with the database name whenever a storage commit becomes durable, even during a crash.
    * Invariant checkers use it to compare the disk's contents with what the process claims is
    * durable.
    */
@@ -194,7 +194,7 @@ export class SimDisk {
     this.#files.delete(name)
   }
 
-  /** Fails the next `count` flushes, in any database. The affected commits stay visible. */
+  /** Fails the next `count` flushes, in any database. Their storage commits stay visible. */
   failFlushes(count = Number.POSITIVE_INFINITY): void {
     this.#failingFlushes = count
   }
@@ -235,11 +235,12 @@ export class SimDisk {
   }
 
   /**
-   * Simulates the effect of a process crash or power cut. Each database keeps its durable commits
-   * and a random prefix of its pending commits. A process crash loses no commit whose promise has
-   * resolved, but with durability 'os' a power cut can. If a database loses such a commit, then
-   * every database whose name sorts after it and that has no durable data is deleted too. This
-   * mirrors the real engine's recovery, which drops the unflushed segments that follow a gap.
+   * Simulates the effect of a process crash or power cut. Each database keeps its durable storage
+   * commits and a random prefix of its pending ones. A process crash loses no storage commit whose
+   * promise has resolved, but with durability 'os' a power cut can. The real engine's recovery
+   * drops the unflushed segment files that follow such a loss. Here each segment is a database and
+   * name order stands for segment order, so all later databases that have no durable data are
+   * deleted.
    */
   crashed(kind: CrashKind): void {
     const { durability } = this.#options

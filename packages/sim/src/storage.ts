@@ -1,6 +1,6 @@
-// The simulated StorageEngine, through which one process accesses its machine's disk. Commits first
-// become visible to reads and later become durable. Flushes take time and can fail, and one flush
-// covers all commits that are waiting when it starts.
+// The simulated StorageEngine, through which one process accesses its machine's disk. Storage
+// commits (transactions of the engine) first become visible to reads and later become durable.
+// Flushes take time and can fail, and one flush covers all commits that are waiting when it starts.
 
 import { assert, compareBytes, concatBytes, fillFrom } from '@klamm/base'
 import {
@@ -94,10 +94,10 @@ interface EnvironmentContext {
   readonly onClosed: () => void
 }
 
-/** A promise that never settles, returned for the commits of a dead process. */
+/** A promise that never settles, returned for the storage commits of a dead process. */
 const never = new Promise<void>(() => {})
 
-/** A caller waiting for all commits up to sequence number `upTo`. */
+/** A caller waiting for all storage commits up to sequence number `upTo`. */
 interface Waiting {
   readonly upTo: number
   readonly isForFlush: boolean
@@ -112,7 +112,7 @@ class SimEnvironment implements Environment {
   #waiting: Waiting[] = []
   #isWriting = false
   #isClosed = false
-  /** The size of the largest commit that still succeeds on a full disk; see `reserve`. */
+  /** The size of the largest storage commit that still succeeds on a full disk; see `reserve`. */
   #spareBytes = 0
   #failure: StorageError | undefined
   #whenIdle: PromiseWithResolvers<void> | undefined
@@ -185,7 +185,7 @@ class SimEnvironment implements Environment {
     await this.#whenIdle?.promise
   }
 
-  /** The sequence number of the latest commit. */
+  /** The sequence number of the latest storage commit. */
   get #lastCommit(): number {
     return this.#file.durableCount + this.#file.pending.length
   }
@@ -228,7 +228,7 @@ class SimEnvironment implements Environment {
     return promise
   }
 
-  /** Runs one write or flush at a time. Each covers all commits made before it started. */
+  /** Runs one write or flush at a time. Each covers all storage commits made before it started. */
   #write(): void {
     const { disk, gate } = this.#context
     if (this.#isWriting || this.#waiting.length === 0 || this.#failure !== undefined) return
@@ -248,8 +248,8 @@ class SimEnvironment implements Environment {
   #written(upTo: number, isFlush: boolean): void {
     if (this.#failure !== undefined) return
     const { disk, record, durability } = this.#context
-    // With durability 'memory' no flush will follow, so the commit is treated as durable as soon as
-    // it is written.
+    // With durability 'memory' no flush will follow, so the storage commit (one transaction of the
+    // storage engine) is treated as durable as soon as it is written.
     const unflushed = durability === 'memory' ? 'done' : 'lost'
     const outcome = isFlush ? disk.flushOutcome() : unflushed
     record(isFlush ? 'flush' : 'write', `${this.name} ${upTo} ${outcome}`)

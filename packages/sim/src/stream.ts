@@ -143,14 +143,17 @@ export class SimStream implements ByteStream {
     this.#close(error)
   }
 
-  /** The number of segments in flight, which is the maximum `keepSegments` for `processDied`. */
+  /**
+   * The number of simulated TCP segments in flight. This is the largest useful value for the
+   * `keepSegments` parameter of `processDied`.
+   */
   get segmentsInFlight(): number {
     return this.#inFlight.length
   }
 
   /**
-   * Handles the death of this end's process. The first `keepSegments` in-flight segments may still
-   * arrive. The peer receives a reset after `noticeMs`.
+   * Handles the death of this end's process. The first `keepSegments` in-flight TCP segments may
+   * still arrive. The peer receives a reset after `noticeMs`.
    */
   processDied(keepSegments: number, noticeMs: number): void {
     if (this.#state === 'closed') return
@@ -183,7 +186,7 @@ export class SimStream implements ByteStream {
 
   #send(segment: Segment): void {
     const { scheduler, link } = this.#options
-    // Preserve order: a segment arrives only after the previous one has fully arrived.
+    // Preserve order: a TCP segment arrives only after the previous one has fully arrived.
     segment.arrivesMs = Math.max(this.#lastArrivalMs, scheduler.nowMs + link.delayMs())
     if (segment.kind === 'data') segment.arrivesMs += link.transferMs(totalBytes(segment.parts))
     this.#lastArrivalMs = segment.arrivesMs
@@ -202,8 +205,8 @@ export class SimStream implements ByteStream {
   }
 
   /**
-   * Passes each segment whose arrival time has come to the other end of the connection. If the link
-   * is not open, the stream stalls instead.
+   * Passes each TCP segment whose arrival time has come to the other end of the connection. If the
+   * link is not open, the stream stalls instead.
    */
   #arrive(): void {
     const { link, plane, scheduler } = this.#options

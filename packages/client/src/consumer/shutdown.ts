@@ -86,10 +86,10 @@ export async function finishHandlers<K, V>(
 }
 
 /**
- * Performs the part of `stop` that a handler can await when the handler itself called `stop`. Waits
- * for the other handlers to return and then commits the offsets of processed messages. Each of
- * these two steps is limited to `limitMs`. A handler that called `stop` without awaiting it also
- * gets time to return, unless `abandonsCallers` is set. Never rejects.
+ * Used when a message handler calls `stop`, which then cannot wait for that handler without a
+ * deadlock. Waits for the other handlers to return and then commits the offsets of processed
+ * messages. Each of these two steps is limited to `limitMs`. A handler that called `stop` without
+ * awaiting it also gets time to return, unless `abandonsCallers` is set. Never rejects.
  */
 export async function finishOtherHandlers<K, V>(
   engine: Engine<K, V>,
@@ -157,9 +157,9 @@ function commitIfAllowed<K, V>(
 }
 
 /**
- * Resolves when every handler that called `stop` has either returned or is awaiting that call, or
- * after `limitMs`. The returned promise must be awaited in only one place; otherwise `isAwaiting`
- * cannot follow the chain of awaits back to the handler.
+ * Resolves when every handler that called `stop` has returned or is blocked in `await stop()`, or
+ * after `limitMs`. Await the returned promise in only one place: `isAwaiting` looks for the handler
+ * in V8's async stack trace, which ends at a promise with several listeners.
  */
 async function whenReturnedOrAwaiting(
   callers: readonly Caller[],

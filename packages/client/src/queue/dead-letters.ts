@@ -23,15 +23,22 @@ import type { DeadLetter, ListOptions } from './types.ts'
 export type DeadLetterSelection = { readonly ids: readonly string[] } | { readonly all: true }
 
 /**
- * A header whose value is an offset in the control topic. A record with this header repeats the
- * ranges of redriven and removed dead letters from all records below that offset.
+ * A record header in the queue's control topic, which stores the offset ranges of the dead letters
+ * that were redriven or removed. The header's value is an offset in that topic: the record repeats
+ * the ranges from all records below that offset.
  */
 const includesHeader = 'klamm.includes'
 
 interface DeadLetterState {
-  /** The id of the dead letter topic. Stored ranges do not apply if the topic was re-created. */
+  /**
+   * The id of the dead letter topic. If that topic was re-created, the stored offset ranges of
+   * redriven and removed dead letters no longer apply.
+   */
   readonly topicId: string
-  /** The control topic was read up to this offset to build `handled`. */
+  /**
+   * The offset up to which the queue's `.job-control` topic was read to build `handled`, the offset
+   * ranges of the dead letters that were redriven or removed.
+   */
   readonly readUntil: number
   readonly handled: readonly OffsetRange[]
   readonly pending: readonly OffsetRange[]

@@ -15,8 +15,8 @@ export class JobCanceller {
   readonly #context: QueueContext
   readonly #producer: Producer
   /**
-   * The cancellations below this offset in the control topic are older than every waiting job, so
-   * workers no longer need them.
+   * Each job cancellation is a record in the queue's `.job-control` topic. The records below this
+   * offset are older than every waiting job, so workers no longer need them.
    */
   #firstNeeded = 0
   /** The offset after the last cancellation that this object knows of. */
@@ -63,7 +63,9 @@ export class JobCanceller {
       await this.#lookup
     }
     if (this.#isFull) {
-      const problem = `${rememberedJobs} jobs were cancelled since its oldest waiting job was added`
+      const problem =
+        `the limit of ${rememberedJobs} cancellations since the queue's oldest waiting job was ` +
+        'added has been reached'
       const message =
         `cannot cancel more jobs of queue ${name}: ${problem}; ` +
         'run a worker so that the cancelled jobs are removed'
@@ -89,8 +91,9 @@ export class JobCanceller {
     const end = await offsetAt(core, at, 'latest')
     this.#end = Math.max(this.#end ?? 0, end)
     if (!this.#isFull) return
-    // Look up the oldest waiting job only when the limit appears to be reached, because
-    // `countDueJobs` is expensive and needs more permissions than cancelling does.
+    // Cancellations older than the oldest waiting job do not count toward the limit of
+    // `rememberedJobs` cancellations. Look up that job only when the limit appears to be reached,
+    // because `countDueJobs` is expensive and needs more permissions than cancelling does.
     const { oldestWaitingAt } = await countDueJobs(this.#context)
     const first = oldestWaitingAt === undefined ? -1 : await offsetAt(core, at, oldestWaitingAt)
     this.#firstNeeded = first === -1 ? this.#end : first

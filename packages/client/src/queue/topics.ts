@@ -10,7 +10,11 @@ export interface QueueTopics {
   readonly high: string
   readonly normal: string
   readonly low: string
-  /** Holds delayed jobs and schedulers. Jobs with an id or a key also pass through this topic. */
+  /**
+   * The schedule topic, from which the broker moves due jobs into the queue. It holds delayed jobs
+   * and cron schedules. Jobs with an id or a key also pass through it, so that the broker can
+   * deduplicate or order them.
+   */
   readonly later: string
   readonly dead: string
   /** The topic with the progress updates and results of jobs. */

@@ -40,7 +40,10 @@ export class ShareEngine<K, V> {
   #partitions: readonly SharePartitionId[] = []
   #timer: Timer | undefined
   #timerAtMs = Number.POSITIVE_INFINITY
-  /** The time at which messages that still wait for a slot are released. */
+  /**
+   * The time at which fetched messages that still wait for a free handler slot are released back to
+   * the broker for redelivery.
+   */
   #surplusAtMs = Number.POSITIVE_INFINITY
   /** When to refresh metadata again for assigned partitions whose topic or leader is unknown. */
   #lookupAtMs = Number.POSITIVE_INFINITY

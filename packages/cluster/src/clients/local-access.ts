@@ -1,6 +1,6 @@
-// Describes a cluster's access restrictions, and lets a program in the same process authenticate as
-// one of the cluster's users. In-process connections cannot authenticate as a user: they always act
-// as the cluster's owner.
+// Describes a cluster's access restrictions, and provides client options with which a program in
+// the same process can authenticate as one of the cluster's users. Those options connect over TCP,
+// because the usual in-process connections always act as the cluster's owner.
 
 import { addressText, type Network, NetworkError } from '@klamm/base/env'
 import { SocketNetwork } from '@klamm/base/node'

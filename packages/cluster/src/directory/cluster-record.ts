@@ -38,7 +38,10 @@ export function newRecord(spec: CheckedSpec, random: Random): ClusterRecord {
   }
 }
 
-/** A free address for a new broker; undefined without subnets. Throws ConfigError. */
+/**
+ * Returns a free IP address for a new broker in the zone's subnet, or undefined if no subnets are
+ * configured. Throws ConfigError.
+ */
 export function hostFor(
   zone: string,
   { subnets }: Pick<CheckedSpec, 'subnets'>,

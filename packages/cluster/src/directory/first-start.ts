@@ -8,7 +8,10 @@ import { join } from 'node:path'
 
 const fileName = 'first-start'
 
-/** Creates the directory of a broker that has never started, and writes the marker file into it. */
+/**
+ * Creates the directory of a new broker, with a `first-start` marker file that distinguishes it
+ * from a directory that was wiped.
+ */
 export async function markFirstStart(directory: string): Promise<void> {
   await mkdir(directory, { recursive: true, mode: 0o700 })
   await writeFile(join(directory, fileName), '', { flush: true })
@@ -25,7 +28,7 @@ export function isUnused(directory: string): boolean {
   return readdirSync(directory).every(name => name.startsWith('.') || name === 'lost+found')
 }
 
-/** Removes the marker after the broker's first start. */
+/** Removes the `first-start` marker file once the broker has started for the first time. */
 export async function clearFirstStartMarker(directory: string): Promise<void> {
   await rm(join(directory, fileName), { force: true })
 }

@@ -43,8 +43,8 @@ export class TemporaryDirectory implements AsyncDisposable {
 
   /** Takes ownership of a directory that is new, or that its owner has released with `disown`. */
   static async adopt(path: string): Promise<TemporaryDirectory> {
-    // If locking fails, use the directory anyway but omit the marker file, so that the cleanup of
-    // abandoned directories never removes it.
+    // If locking fails, use the directory anyway, but omit the marker file that flags it as
+    // temporary. The cleanup of abandoned directories then never removes it.
     const lock = await ignoringFileErrors(async () => tryLockExclusive(path))
     if (lock !== undefined)
       await ignoringFileErrors(() => writeFile(join(path, markerFileName), ''))
@@ -162,7 +162,10 @@ function removeAllAtExit(): void {
   }
 }
 
-/** True for every entry except the marker file and the lock file. */
+/**
+ * True for every entry except the lock file and the marker file that flags the directory as
+ * temporary.
+ */
 function isContent(name: string): boolean {
   return !name.startsWith('.')
 }

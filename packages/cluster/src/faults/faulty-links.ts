@@ -37,7 +37,8 @@ export class FaultyLinks implements Network {
     const isIll = fault.isCut || fault.delayMs > 0 || fault.lostShare > 0
     if (!this.#wrapsStreams && isIll) {
       this.#wrapsStreams = true
-      // Close the unwrapped streams; the brokers reconnect and get wrapped ones.
+      // Close the streams that were opened before the first fault, because they cannot be delayed.
+      // The brokers reconnect, and each new stream is wrapped in a `DelayedStream`.
       for (const stream of this.#unwrappedStreams) stream.deref()?.destroy()
       this.#unwrappedStreams = []
     }

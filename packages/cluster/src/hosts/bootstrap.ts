@@ -27,10 +27,10 @@ export type Step = 'ask' | 'note' | 'start' | 'join'
 
 /**
  * Decides the next bootstrap step. `others` holds the last known bootstrap state of each other
- * voter, or undefined for a voter that has not responded. These states are safe to use even if they
- * are outdated. If this voter has lost its data, it observed the states after that loss. A voter
- * that had not started by then cannot be relying on a vote or acknowledgement that this voter has
- * lost.
+ * voter, or undefined for a voter that has not responded. Outdated states are safe to use: if this
+ * voter has lost its data, it observed all these states after the loss. So a voter that it saw as
+ * `empty` or `waiting` had not started before the loss, and cannot be relying on a vote or
+ * acknowledgement that this voter has lost.
  */
 export function nextStep(
   own: Exclude<BootstrapState, 'started'>,
@@ -61,10 +61,10 @@ export interface BootstrapOptions {
 }
 
 /**
- * Polls the other voters, and resolves with 'start' (as an initial voter) or 'join' (as a new
- * replica). Each poll also sends this voter's bootstrap state to the polled voter, so once all
- * voters are up, none has to wait for its own next poll to learn that state. Rejects with
- * `signal.reason`.
+ * Polls the other voters for their bootstrap states (`empty`, `waiting` or `started`), and resolves
+ * with 'start' (as an initial voter) or 'join' (as a new replica). Each request also carries this
+ * voter's own state, so the polled voter learns that state without having to poll for it. Rejects
+ * with `signal.reason`.
  */
 export async function bootstrapWithVoters(
   first: Exclude<BootstrapState, 'started'>,
@@ -117,8 +117,8 @@ async function pollAll(
       const before = seen.get(id)
       try {
         const standing = await network.fetchBootstrapState(id, signal)
-        // While this poll was in flight, the voter may have sent a newer state in a poll of its
-        // own. An `empty` response must not overwrite that state.
+        // While this request was in flight, voter `id` may have polled this broker and reported a
+        // newer bootstrap state. Do not overwrite that state with the initial state, `empty`.
         if (seen.get(id) === before || standing !== 'empty') seen.set(id, standing)
         return []
       } catch (error) {

@@ -10,8 +10,9 @@ import { z } from 'zod'
 const formatVersion = 1
 
 /**
- * Clients send this value in the version field of their first handshake message, so that a broker
- * that does not accept clients on its peer port rejects the handshake.
+ * The version field of a client's first handshake message; brokers send `formatVersion` instead.
+ * This lets the receiving broker recognize a client, and reject it if the inter-broker port does
+ * not serve clients.
  */
 const clientFormat = 'client-1'
 

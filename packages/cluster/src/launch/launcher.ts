@@ -34,15 +34,18 @@ export interface NodeHandle {
   report(): Promise<NodeReport>
   /** Replaces the injected faults. Resolves when they are active. */
   setFaults(faults: NodeFaultList): Promise<void>
-  /** Pauses the node, like a suspended machine. Throws ConfigError in inline mode. */
+  /** Pauses the node, like a suspended machine. Throws ConfigError if it runs on this thread. */
   pause(): void
   resume(): void
 }
 
 export interface Launcher extends AsyncDisposable {
-  /** The network on which in-process clients reach the brokers, by `peer` address. */
+  /**
+   * The network on which in-process clients connect to the brokers. A broker is addressed by its
+   * id, as `{ kind: 'peer', brokerId }`, rather than by host and port.
+   */
   readonly clients: Network
-  /** The brokers' clock; only in inline mode. */
+  /** The brokers' clock; set only if they run on this thread (inline mode). */
   readonly clock?: MovableClock
   /** Starts a node. Rejects with ConfigError for problems that the operator can fix. */
   launch(options: NodeOptions, events: NodeEvents): Promise<NodeHandle>

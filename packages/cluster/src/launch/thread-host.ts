@@ -8,7 +8,10 @@ import type { NodeHost } from './remote-node.ts'
 
 export type NodeThread = Pick<Worker, 'on' | 'postMessage' | 'terminate'>
 
-/** How long `kill` waits for the thread to confirm a pause before terminating it, in ms. */
+/**
+ * `kill` pauses the thread before terminating it. This is how long `kill` waits for the thread to
+ * confirm the pause, in ms.
+ */
 export const freezeLimitMs = 1_000
 
 export class ThreadHost implements NodeHost {

@@ -170,8 +170,9 @@ class Backoff {
 }
 
 /**
- * Whether the token may have been signed with a key that has not been loaded yet. That includes a
- * failed signature check, which is how such a token fails if the issuer omits or reuses key ids.
+ * Whether the error suggests that the token was signed with a key that has not been loaded yet. A
+ * failed signature check also counts: if the issuer omits or reuses key ids, such a token is
+ * checked against an old key.
  */
 function needsOtherKey(error: unknown): boolean {
   return (

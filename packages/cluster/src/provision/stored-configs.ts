@@ -25,7 +25,8 @@ export function isRejected(name: string, value: ConfigValues[string]): boolean {
 }
 
 /**
- * Returns `config` without the rejected configs that are already in `stored` with the same value.
+ * Returns `config` without the entries that this release rejects but that the cluster already has,
+ * with the same value, in `stored`. An earlier release accepted those entries.
  */
 export function withoutStoredUnsupportedConfigs(
   config: ConfigValues,
@@ -50,7 +51,10 @@ export function unsupportedConfigWarnings({
   return Object.entries(config).flatMap(([name, value]) => {
     const rejection = staticConfigRejection(name, `${value}`)
     if (rejection === undefined) return []
-    return [`${rejection}. The config is ignored because it was accepted earlier; remove it`]
+    return [
+      `${rejection}. An earlier Klamm release accepted this config for the cluster, so it is ` +
+        'ignored instead of rejected; remove it',
+    ]
   })
 }
 

@@ -1,5 +1,5 @@
-// The broker inside one instance of a service: its clients, health and metrics, its restart after a
-// crash, and its graceful shutdown.
+// The broker that `startBroker` embeds in one instance of a user's application: its clients, health
+// and metrics, its restart after a crash, and its graceful shutdown.
 
 import { ConfigError, Deadline, type Logger, type Network, TimeoutError } from '@klamm/base/env'
 import { createLogger, nodeClock, systemRandom } from '@klamm/base/node'

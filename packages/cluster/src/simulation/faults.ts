@@ -56,9 +56,9 @@ export interface PowerCut {
   readonly count: number
   readonly delayMs: number
   /**
-   * The broker that loses power; undefined means all brokers. If this is set and the trigger is an
-   * `election` or `join` event, the broker that was elected or is joining the ISR loses power
-   * instead of the broker given here.
+   * The broker that loses power; undefined means all brokers. If the power cut follows a leader
+   * election or a proposal to add a broker to the ISR, any id here only means "one broker": the
+   * elected or joining broker loses power.
    */
   readonly victim: number | undefined
   readonly absenceMs: number
@@ -70,9 +70,9 @@ export interface PowerCut {
    */
   readonly leaderAwayMs?: number
   /**
-   * Only for a `join` event (a leader proposes adding a broker to the ISR): if true, no broker
-   * loses power. The only fault is that the leader's proposal is delayed, so that it reaches the
-   * controller after later changes.
+   * Only for a `join` event (a leader proposes adding a broker to the ISR). Normally the joining
+   * broker then loses power; if this is true, it does not. The only fault is then that the leader's
+   * proposal is delayed, and may be outdated when it reaches the controller.
    */
   readonly isSpared?: boolean
 }
@@ -137,8 +137,8 @@ export interface Conditions {
 }
 
 /**
- * For each kind of event, power cuts are scheduled for about this many occurrences of the event in
- * one simulation run.
+ * For each kind of event that can trigger a power cut, about how many occurrences the fault
+ * schedule covers. Power cuts follow a random subset of these occurrences.
  */
 const maxCounts: Record<PowerCutTrigger, number> = {
   ack: 100_000,
@@ -213,8 +213,8 @@ function cutsOf(
       absenceMs: randomDurationMs(random, settings.maxFaultMs),
     }
     if (after !== 'join') cuts.push(cut)
-    // After a `join` event, restart the broker almost immediately, so that the cluster does not
-    // detect that it was down.
+    // This power cut hits a broker that is about to join the ISR. Restart that broker almost
+    // immediately, so that the cluster does not detect that it was down.
     else {
       const leaderAwayMs = random.float() * maxLeaderIsolationMs
       const isSpared = cut.victim === undefined

@@ -56,7 +56,10 @@ export class ProgramMachine implements ClientMachine {
     this.#begin()
   }
 
-  /** Stops killing the program, and starts or resumes it if needed. */
+  /**
+   * Disables the random kills of the user's program, and restarts or resumes the program if it is
+   * down or paused.
+   */
   heal(): void {
     this.#isKillingDisabled = true
     this.wake()

@@ -32,7 +32,7 @@ export interface RunOptions {
 /** The machine that runs the test body. No faults are injected into this machine. */
 const observer = 'observer'
 const diskBytes = 10_000_000_000
-/** The mean lifetime of a program's process, in ms. */
+/** The mean time for which a user's program runs before the simulation kills it, in ms. */
 const meanLifeMs = 10_000
 /** The polling interval of `until`, in ms. */
 const pollMs = 10
@@ -167,7 +167,8 @@ export class Simulation {
   }
 
   /**
-   * Ends all faults, so programs are no longer killed either. Resolves when all brokers are ready.
+   * Ends all faults, including the random kills of the user's programs. Resolves when all brokers
+   * are ready.
    */
   async heal(): Promise<void> {
     this.#isHealed = true
@@ -190,7 +191,7 @@ export class Simulation {
     }
   }
 
-  /** Runs `body` to completion. Rejects as soon as `body`, a program or a broker fails. */
+  /** Runs `body` to completion. Rejects as soon as `body`, a user program or a broker fails. */
   async run(body: (simulation: Simulation) => Promise<void>): Promise<void> {
     const { scheduler } = this.#world
     for (const id of this.#cluster.brokerIds) this.#cluster.start(id)
@@ -210,7 +211,7 @@ export class Simulation {
     await running
   }
 
-  /** Whether programs may be killed. */
+  /** Whether the injected faults include killing the user's programs (see `program`). */
   get #mayKillPrograms(): boolean {
     const { faults = faultKinds } = this.#options
     return faults.includes('killProcess') || faults.includes('cutPower')

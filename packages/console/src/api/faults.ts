@@ -14,7 +14,10 @@ export interface FaultyBroker {
   readonly state: 'running' | 'paused' | 'down'
   /** Whether the broker is cut off from the other brokers. Clients can still reach it. */
   readonly isIsolated: boolean
-  /** The actions that are possible now. Brokers in inline mode cannot be paused. */
+  /**
+   * The actions that are possible now. Brokers that run on the application's own thread (inline
+   * mode) cannot be paused.
+   */
   readonly actions: readonly FaultAction[]
 }
 

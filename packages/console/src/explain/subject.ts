@@ -1,4 +1,5 @@
-// Finds out which topics and which group an explanation is about.
+// Determines which topics and which group `klamm explain` must observe to diagnose the given group,
+// queue or topic.
 
 import { KafkaError } from '@klamm/client'
 import { QueueInspector } from '@klamm/client/internal'

@@ -51,8 +51,8 @@ export interface Settings extends Omit<ConsoleOptions, 'token' | 'login'> {
   /** The SASL mechanism for logins; undefined if the console has no login. */
   readonly login: PasswordSasl['mechanism'] | undefined
   /**
-   * True if visitors get unrestricted access to `cluster` (the access of the process that started
-   * it) by default, rather than because `login: false` was set explicitly.
+   * True if the console has no login although `login: false` was not set explicitly. Visitors then
+   * act as the owner of the embedded `cluster`, which gives them unrestricted access.
    */
   readonly isOwnerByDefault: boolean
 }

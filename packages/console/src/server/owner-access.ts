@@ -11,13 +11,16 @@ import { ApiError } from './errors.ts'
 
 const maxAgeMs = 2_000
 
-/** The longest wait for a new check result, in ms, when a previous result is available. */
+/**
+ * How long a request waits for a new check of whether the cluster enforces ACLs, in ms, before it
+ * uses the previous result.
+ */
 const refreshWaitMs = 300
 
 /**
- * Returns a function that throws FORBIDDEN if the cluster enforces ACLs. While no broker responds,
- * the result of the previous check is used, so that a visitor who killed all brokers through fault
- * injection can still restart them.
+ * Returns a function that throws FORBIDDEN if the cluster enforces ACLs, because a console without
+ * a login would bypass them. While no broker responds, the function uses its previous result, so
+ * that a user who killed all brokers with the console's fault injection can still restart them.
  */
 export function ownerAccessCheck(): (owner: UserContext) => Promise<void> {
   let isEnforced: boolean | undefined

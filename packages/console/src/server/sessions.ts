@@ -53,7 +53,7 @@ export class Sessions {
     if (settings.login === undefined) this.#shared = new User(null, () => this.#kafka(), clock)
   }
 
-  /** Whether the request carries the token or the token cookie. True if no token is required. */
+  /** Whether the request carries the console's access token or its cookie, or needs no token. */
   hasToken(c: MountedContext): boolean {
     const { token } = this.#settings
     if (token === undefined) return true
@@ -61,7 +61,7 @@ export class Sessions {
     return hasCookie || isSame(c.req.header('authorization') ?? '', `Bearer ${token}`)
   }
 
-  /** Checks the given token and, if it is correct, sets the token cookie. */
+  /** Checks the given console access token and, if it is correct, sets the token cookie. */
   acceptToken(c: MountedContext, given: string): boolean {
     const { token } = this.#settings
     if (token === undefined) return true
@@ -72,7 +72,7 @@ export class Sessions {
 
   /**
    * Returns the request's user, or undefined if a login is required and the request has no login
-   * session. Does not check the token.
+   * session. Does not check the console's access token; `requireToken` does that.
    */
   userOf(c: MountedContext): User | undefined {
     if (this.#shared !== undefined) return this.#shared

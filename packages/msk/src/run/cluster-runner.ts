@@ -248,8 +248,8 @@ export class ClusterRunner {
    */
   async #syncRecordWithStatus(status: ProvisionStatus): Promise<void> {
     const expanded = Math.ceil((status.expandedBytes ?? 0) / 2 ** 30)
-    // A failed operation may already have enlarged the volumes. Volumes never shrink, so the record
-    // must adopt the larger size.
+    // A failed operation may already have enlarged the volumes. Volumes never shrink, so the stored
+    // cluster description must be updated to the larger size.
     const volumeSize = Math.max(expanded, Number.parseInt(status.spec?.storage.size ?? '0', 10))
     const hasGrown = (cluster: ClusterRecord) => volumeSize > cluster.settings.volumeSize
     if (!hasGrown(this.#record) && !hasDifferentBrokers(this.#record, status)) return

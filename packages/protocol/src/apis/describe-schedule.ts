@@ -69,7 +69,10 @@ export const DescribeSchedule = apiSchema({
       partitionIndex: int32(),
       errorCode: int16(),
       errorMessage: nullableString(),
-      /** The number of jobs and cron schedules, including the blocked ones. */
+      /**
+       * The number of delayed jobs and cron schedules, including blocked jobs (those that are due
+       * but cannot be written to their target topic).
+       */
       count: int64(),
       cronCount: int64(),
       blockedCount: int64(),

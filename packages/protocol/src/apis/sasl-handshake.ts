@@ -5,8 +5,8 @@ import { apiSchema, array, int16, type Message, string } from '../schema.ts'
 /**
  * Chooses the SASL mechanism of a connection.
  *
- * After v0 the client sends raw SASL tokens. After v1 it wraps them in SaslAuthenticate requests
- * (KIP-152). No version is flexible.
+ * If the handshake request has version 0, the client then sends raw SASL tokens. With version 1, it
+ * wraps them in SaslAuthenticate requests (KIP-152). No version is flexible.
  */
 export const SaslHandshake = apiSchema({
   key: 17,

@@ -2,9 +2,9 @@
 //
 // An input followed by its own checksum has a zero remainder, and so does a concatenation of such
 // inputs, with or without zero padding. One corrupt input is detected exactly as it would be alone;
-// errors in several inputs cancel out with a probability of about 1 in 2^31. The CRC library is
-// called only once, and the concatenation is long enough to be divided by a multiple of the CRC
-// polynomial that has only four terms.
+// errors in several inputs cancel out with a probability of about 1 in 2^31. For speed, the long
+// concatenation is first divided by a multiple of the CRC polynomial that has only four terms,
+// which needs few XORs. The CRC library is then called only once, on the short remainder.
 
 import { crc32c } from './crc32c.ts'
 import { type Divider, openDivider, pageBytes, stepBytes } from './sparse-division.ts'
@@ -17,8 +17,8 @@ export interface CrcSeries {
 }
 
 /**
- * The estimated input size above which verifying checksums together saves more time than the final
- * CRC call costs.
+ * The estimated total input size from which one polynomial division over all inputs is faster than
+ * one CRC per input. The division has a fixed cost: a `crc32c` call on its remainder.
  */
 const worthDividingBytes = 32 * 1024
 
@@ -58,11 +58,15 @@ const termBytes = [4508, 2751, 0]
 
 const crcBytes = 4
 /**
- * Where the input starts in memory. Before it lies the tail of the quotient computed so far, which
- * is the only part of the quotient that is needed to divide later bytes.
+ * Where the input starts in the WebAssembly memory. The CRC's polynomial long division replaces the
+ * input with the quotient, in place. The space before this position holds the last bytes of the
+ * quotient so far, which are needed to divide the next input bytes.
  */
 const inputAt = Math.ceil(degreeBytes / stepBytes) * stepBytes
-/** The end of the memory for input. Only a checksum may be written beyond this position. */
+/**
+ * Where the input area ends in the WebAssembly memory. Only the expected CRC that is appended to an
+ * input, and its padding, may be written beyond this position.
+ */
 const inputEnd = pageBytes - stepBytes
 /** The value that `crc32c` returns when the remainder is zero. */
 const noRemainder = 0xffff_ffff
@@ -72,8 +76,8 @@ class DividedSeries implements CrcSeries {
   readonly #bytes: Uint8Array
   readonly #view: DataView
   /**
-   * The position in memory at which the quotient computed so far ends. It is a multiple of
-   * `stepBytes`.
+   * The position in the WebAssembly memory up to which the CRC's polynomial long division has
+   * processed the input. It is a multiple of `stepBytes`.
    */
   #at = inputAt
 
@@ -109,9 +113,9 @@ class DividedSeries implements CrcSeries {
 
   end(): boolean {
     this.#makeRoom()
-    // Finish the polynomial long division: subtract the shifted copies of the quotient from a run
-    // of trailing zero bytes, which leaves the remainder. These trailing bytes add no further terms
-    // to the quotient.
+    // Finish the polynomial long division as if zero bytes followed the input. The remainder is
+    // then the end of the product of the quotient and the divisor's lower terms. Compute it in a
+    // separate zeroed area, so that its bytes are not treated as further terms of the quotient.
     const [from, to] = [2 * inputAt, 3 * inputAt]
     this.#bytes.fill(0, inputAt, to)
     this.#divide(from, to, inputAt - degreeBytes)

@@ -14,14 +14,14 @@ export { crc32cNative }
 export const minNativeBytes = 64
 
 /**
- * From this input size on, shortening the input first (crc32c-fold.ts) saves more time than it
- * costs.
+ * For inputs of at least this size, it is faster to first reduce ("fold") the input to a short one
+ * that has the same CRC; see crc32c-fold.ts.
  */
 const worthFoldingBytes = 6 * 1024
 
 /**
- * The `CrcFolder` is created lazily, because most programs never checksum an input that is large
- * enough to be folded.
+ * The `CrcFolder` speeds up the CRC of large inputs. It is created lazily, because most programs
+ * never checksum an input of `worthFoldingBytes` or more.
  */
 let lazyFolder: { readonly folder: CrcFolder | undefined } | undefined
 

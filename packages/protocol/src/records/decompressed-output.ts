@@ -36,8 +36,8 @@ export class DecompressedOutput {
   }
 
   /**
-   * Call this before decoding a frame. Throws RecordsError MESSAGE_TOO_LARGE if there are too many
-   * frames.
+   * Call this before decoding a compressed frame. Throws RecordsError MESSAGE_TOO_LARGE if there
+   * are too many frames.
    */
   beginFrame(costBytes = frameCostBytes): void {
     this.#framesCostBytes += costBytes
@@ -46,8 +46,8 @@ export class DecompressedOutput {
   }
 
   /**
-   * Adds the work of a failed decoder to `costBytes`. The decoder produced at most `byteLength`
-   * bytes, which were discarded.
+   * Records that a decoder failed after producing at most `byteLength` bytes. That output is
+   * discarded, but still counts toward `costBytes`, the estimate of the decompression work done.
    */
   frameFailed(byteLength: number): void {
     this.#failureCostBytes += Math.min(byteLength, this.remainingBytes)

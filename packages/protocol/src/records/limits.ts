@@ -7,21 +7,24 @@
  */
 export const maxOpenedBatchBytes = 64 * 1024 * 1024
 
-/** Setting up a decoder for one frame costs about as much as producing this many bytes. */
+/**
+ * Setting up a decoder for one compressed frame takes about as long as decompressing this many
+ * bytes of output.
+ */
 export const frameCostBytes = 4 * 1024
 
 /**
- * For every this many bytes of the window size that a zstd frame declares, one byte is added to the
- * frame's decoding cost (see `DecompressedOutput.costBytes`). The decoder allocates the window, and
- * an allocation of 64 MiB or more triggers garbage collection in V8, so such a frame takes
- * milliseconds even if it is tiny.
+ * A zstd frame's declared window size is divided by this number and added to the frame's estimated
+ * decoding work, which is measured in output bytes (see `DecompressedOutput.costBytes`). The
+ * decoder allocates the window, and an allocation of 64 MiB or more triggers garbage collection in
+ * V8, so such a frame takes milliseconds even if it is tiny.
  */
 export const zstdWindowBytesPerCostByte = 256
 
 /**
- * Each frame is charged a setup cost in bytes, and the sum of these costs is checked against the
- * decompressed size limit. The sum may exceed the limit by this much, so that a small limit does
- * not reject ordinary batches.
+ * To bound the number of compressed frames in a batch, each frame's setup work is expressed in
+ * output bytes, and the sum is checked against the decompressed size limit. The sum may exceed that
+ * limit by this much, so that a small limit does not reject ordinary batches.
  */
 export const freeFrameCostBytes = 512 * 1024
 

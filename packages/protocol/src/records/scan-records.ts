@@ -22,11 +22,12 @@ const unreadable = -1
 
 /**
  * Returns the greatest timestamp (at least -1) if `bytes` holds exactly `recordCount` valid
- * records with offset deltas 0, 1, 2…; undefined if it does not, or if a field is too wide for
- * this function.
+ * records with offset deltas 0, 1, 2…. Returns undefined if it does not, or if the batch exceeds
+ * the limits of this fast path, for example with a varint of more than four bytes.
  *
- * Reads are not bounds-checked one by one: positions only grow, and each record must end exactly
- * at its declared end, which is within the bytes. A read past the end gives an unreadable varint.
+ * Reads are not bounds-checked one by one. The read position never moves backwards, and each record
+ * must end exactly at its declared end, which is within `bytes`, so an overrun is detected there. A
+ * varint that is read past the end of `bytes` decodes as the invalid value `unreadable`.
  */
 export function scanRecords(
   bytes: Uint8Array,
@@ -97,7 +98,7 @@ function wideVarint(bytes: Uint8Array, at: number, low: number): number {
   return fourth === 0 || fourth >= 0x80 ? unreadable : low | ((third & 0x7f) << 14) | (fourth << 21)
 }
 
-/** The number of bytes after the first in the multi-byte varint that encodes `zigzag`. */
+/** The encoded size of the multi-byte varint `zigzag`, in bytes, not counting its first byte. */
 function moreBytes(zigzag: number): number {
   if (zigzag < 1 << 14) return 1
   return zigzag < 1 << 21 ? 2 : 3

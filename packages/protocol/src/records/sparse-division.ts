@@ -28,8 +28,9 @@ declare const WebAssembly: {
 }
 
 /**
- * `termBytes` are the exponents of the divisor's terms except the highest, converted from bits to
- * bytes. Each must be below 8,000. Returns undefined if WebAssembly or its SIMD support is
+ * Creates a WebAssembly routine that divides by a fixed polynomial, for CRC computation.
+ * `termBytes` lists that polynomial's exponents except the highest, each divided by 8 to give a
+ * byte offset, which must be below 8,000. Returns undefined if WebAssembly or its SIMD support is
  * unavailable, or if there is not enough address space for its memory.
  */
 export function openDivider(termBytes: readonly number[]): Divider | undefined {

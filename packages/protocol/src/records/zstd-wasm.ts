@@ -14,15 +14,15 @@ interface Exports {
   readonly f: { readonly buffer: ArrayBuffer; grow(pages: number): number }
   /** Runs the module's static constructors. */
   g(): void
-  /** ZSTD_compressBound */
+  /** The C function `ZSTD_compressBound`, under its minified export name. */
   i(length: number): number
-  /** ZSTD_compress */
+  /** The C function `ZSTD_compress`, under its minified export name. */
   m(target: number, capacity: number, source: number, length: number, level: number): number
-  /** ZSTD_decompress */
+  /** The C function `ZSTD_decompress`, under its minified export name. */
   r(target: number, capacity: number, source: number, length: number): number
-  /** malloc */
+  /** The C function `malloc`, under its minified export name. */
   s(length: number): number
-  /** free */
+  /** The C function `free`, under its minified export name. */
   t(address: number): void
 }
 

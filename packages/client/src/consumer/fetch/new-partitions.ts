@@ -23,8 +23,9 @@ export class NewPartitions {
   /** The topics that existed when this consumer subscribed to them, by name. */
   readonly #initial = new Map<string, Topic>()
   /**
-   * The index of each topic's first new partition, keyed by topic id, as reported by the group
-   * leader or inferred from the group's committed offsets.
+   * For each topic id, the index of the first partition that was created after the group
+   * subscribed. The group leader sends this index in an assignment's user data, or it is inferred
+   * from the group's committed offsets.
    */
   #firstNewInGroup = new Map<Uuid, number>()
 
@@ -35,7 +36,8 @@ export class NewPartitions {
       const isAdded = matches(wanted, topic.name) && !matches(this.#subscribed, topic.name)
       if (!isAdded) continue
       this.#initial.set(topic.name, topic)
-      // Partitions that were new to an earlier subscription do not count as new to this one.
+      // The consumer subscribes to this topic only now, so partitions that were created during an
+      // earlier subscription no longer count as newly added.
       this.#firstNewInGroup.delete(topic.topicId)
     }
     this.#subscribed = wanted

@@ -21,9 +21,9 @@ export class PartitionHistory {
   readonly #options: Options
   readonly #newPartitions: NewPartitions
   /**
-   * The ids of the topics that have been compared with the committed offsets. Each topic is
-   * compared only once, because a later comparison could run while members are still committing
-   * their start offsets.
+   * The ids of the topics that have been checked for added partitions, by comparing their
+   * partitions with the group's committed offsets. Each topic is checked only once, because a later
+   * check could run while members are still committing their start offsets.
    */
   #compared: ReadonlySet<Uuid> = new Set()
 
@@ -58,8 +58,9 @@ export class PartitionHistory {
   }
 
   /**
-   * Returns the topics that have new partitions which may lack a committed offset. Only these
-   * topics are listed in the user data of assignments, because a coordinator cannot convert a
+   * Returns the topics that have newly added partitions which may lack a committed offset. The
+   * group leader announces such partitions to the members in the assignments' user data. Other
+   * topics are omitted so that the user data is usually empty: a coordinator cannot convert a
    * classic group to the KIP-848 protocol while its assignments have user data.
    */
   async withUncommitted(topics: readonly TopicInfo[], signal: AbortSignal): Promise<TopicInfo[]> {

@@ -306,8 +306,9 @@ export class PartitionQueue<S extends RecordSink, T> {
     const { identity } = rules
     if (identity === undefined) return undefined
     if (identity.isTransactional === true) {
-      // The gap flag can be cleared without raising the epoch here. If a dropped batch really left
-      // a sequence gap, the transaction is aborted, and the next transaction has a new epoch.
+      // After a gap in the sequence numbers, other producers must raise their epoch, but a
+      // transactional producer can just clear `#nextFollowsGap`. If a dropped batch really left a
+      // gap, the transaction is aborted, and the next transaction has a new epoch.
       if (identity !== this.#identity) this.#restart(identity)
       this.#nextFollowsGap = false
       return batch
@@ -331,9 +332,9 @@ export class PartitionQueue<S extends RecordSink, T> {
     if (!isProven || this.#nextFollowsGap || this.#started.length >= maxInFlight) return undefined
     if (this.#identity?.producerId !== identity?.producerId) return undefined
     if (identity?.isTransactional === true && identity !== this.#identity) return undefined
-    // Send no new batch while an earlier batch follows a gap or has been retried. The broker may
-    // reject a batch that follows a gap, and it recognizes a retried batch as a duplicate only if
-    // that batch is among the producer's last five.
+    // Send no new batch while an earlier batch follows a gap in the sequence numbers or has been
+    // retried. The broker may reject a batch that follows such a gap, and it recognizes a retried
+    // batch as a duplicate only if that batch is among the producer's last five.
     if (this.#started.some(({ followsGap, attempts }) => followsGap || attempts > 1)) {
       return undefined
     }

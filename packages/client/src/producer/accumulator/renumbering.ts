@@ -13,9 +13,10 @@ type AnyBatch = Batch<RecordSink, unknown>
  * Returns the batch to retry with its sequence number unchanged, or undefined if all batches must
  * be given new sequence numbers first.
  *
- * Renumbering waits until the broker has rejected every batch that it may have stored. A single
- * rejection is not enough, because after a restart Apache Kafka recognizes only a producer's last
- * batch as a duplicate.
+ * If an earlier attempt of a batch may be in the log, renumbering could duplicate the batch. So
+ * each such batch is first retried unchanged, until the broker has rejected all of them as out of
+ * sequence. One rejection is not enough: after a restart, Apache Kafka recognizes only a
+ * producer's last batch as a duplicate, and may reject earlier batches that it has stored.
  */
 export function nextRetry<B extends AnyBatch>(started: readonly B[]): B | undefined {
   const head = started[0]

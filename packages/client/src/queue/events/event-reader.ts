@@ -132,8 +132,9 @@ export class EventReader {
       const events = generation.jobs.get(event.id) ?? {}
       events[event.type] = event
       generation.jobs.set(event.id, events)
-      // Count only the part of an id that exceeds `maxLabelLength`. The limit on the number of
-      // cached jobs already bounds the memory used by ids up to that length.
+      // In the cache's memory estimate, count only the part of a job id beyond the usual maximum id
+      // length, `maxLabelLength`. The limit on the number of cached jobs already bounds the memory
+      // used by ids up to that length.
       generation.bytes += Math.max(0, event.id.length - maxLabelLength)
       generation.bytes += (event.value?.length ?? 0) + (event.error?.length ?? 0)
       onEvent(event)

@@ -151,9 +151,10 @@ export class JobWatcher<Result> {
       if (!isCovered || addedAt === undefined) await readers[name].cover(sinceMs)
     })
     await Promise.all(covering)
-    // Return no time for an automatically generated id, so that times from different clocks are not
-    // compared. The time is not needed, because a generated id is unique unless a caller reuses it
-    // as a `jobId`.
+    // Callers compare `addedAt` with the times in events, to ignore the events of an earlier job
+    // with the same id. Omit it for an automatically generated id, so that times from different
+    // clocks are not compared. No earlier job has such an id, unless a caller reuses it as a
+    // `jobId`.
     return { addedAt: addedAt === generatedAt ? undefined : addedAt }
   }
 

@@ -53,7 +53,7 @@ async function handlerIn(module: string): Promise<JobHandler> {
   const exported = (await importModule(module)).default
   // `exported.default` is the handler of an ES module that was compiled to CommonJS.
   const handler = [exported, exported?.default].find(each => typeof each === 'function')
-  if (handler === undefined) throw new TypeError('its default export must be a function')
+  if (handler === undefined) throw new TypeError("the module's default export must be a function")
   return handler as JobHandler
 }
 

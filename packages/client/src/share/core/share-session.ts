@@ -164,8 +164,8 @@ export class ShareSession<M> {
 
   /**
    * Returns the ShareAcknowledge request that is due, if any. A request without acknowledgements is
-   * sent to end a waiting fetch whose partitions are outdated, or to close a session that is no
-   * longer needed.
+   * sent to end a long-polling fetch when the set of partitions to fetch has changed, or to close a
+   * session that is no longer needed.
    */
   takeAcknowledge(nowMs: number): AcknowledgePlan<M> | undefined {
     if (this.#acknowledge !== undefined || this.#epoch === 0) return undefined

@@ -47,7 +47,7 @@ const problems: Partial<Readonly<Record<ErrorCode, string>>> = {
   BAD_SCALAR_START: `an unquoted value cannot begin with this character; ${quoteIt}`,
   BLOCK_AS_IMPLICIT_KEY: `the indentation is wrong, or a value contains ': '; ${quoteIt}`,
   MULTILINE_IMPLICIT_KEY: "expected 'key: value', with a space after the colon",
-  MISSING_CHAR: 'a colon and space, a comma, a closing quote or a closing bracket is missing',
+  MISSING_CHAR: "expected a comma, a closing quote, a closing bracket, or ': ' after a key",
   TAG_RESOLVE_FAILED: `a value that begins with ! is a YAML tag; ${quoteIt}`,
 }
 

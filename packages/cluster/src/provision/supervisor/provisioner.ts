@@ -300,8 +300,8 @@ export class Provisioner implements AsyncDisposable {
     checkChange(this.#journal.facts.spec, spec)
     let steps = await this.#plan(wanted)
     if (steps.length === 0) {
-      // Store the spec even though there are no steps: a change to `storage.autoExpand` takes
-      // effect just by being stored.
+      // Store the spec even though the provisioning plan has no steps: a change to
+      // `storage.autoExpand` takes effect just by being stored.
       await this.#journal.updateFields({ spec: storedSpec })
       return undefined
     }

@@ -120,7 +120,7 @@ test('an offset out of range is only a warning in a topic that a stable group no
     return [diagnosis, ...others].map(each => `${each.severity} ${each.code}: ${each.summary}`)
   }
   expect(findings([read, expired])).toEqual([
-    expect.stringMatching(/^warning offset_out_of_range: .*1 partition of old, which no member/),
+    expect.stringMatching(/^warning offset_out_of_range: .*1 partition of old\. No member reads/),
   ])
   expect(findings([expired, beyondEnd])[0]).toMatch(/^problem offset_out_of_range: .*beyond/)
   expect(findings([expired], 'Empty', [])[0]).toMatch(/^problem offset_out_of_range/)

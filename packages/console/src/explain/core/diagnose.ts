@@ -169,12 +169,13 @@ function healthy(observed: Observations, unchecked: readonly UncheckedFact[]): F
           `${arrived} and ${numberText(sum(partitions, consumed))} finished.`,
         ]
   const dead = queue?.dead ?? 0
+  const deadText = `It has ${counted(dead, 'dead letter')} from before this observation.`
   const caveat = unchecked.length > 0 ? ', as far as it could be checked' : ''
   return {
     code: 'healthy',
     severity: 'ok',
     summary: `${capitalized(subjectText(observed))} is healthy${caveat}.`,
-    evidence: dead > 0 ? [...evidence, `It has ${counted(dead, 'older dead letter')}.`] : evidence,
+    evidence: dead > 0 ? [...evidence, deadText] : evidence,
     nextStep: dead > 0 ? `\`klamm queue peek ${name} --state dead\` shows the dead letters.` : null,
   }
 }

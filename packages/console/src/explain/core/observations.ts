@@ -9,7 +9,10 @@ export interface Observations {
   readonly windowMs: number
   /** The wall-clock time after the last sample. */
   readonly nowMs: number
-  /** Undefined when a topic is being explained, or if the group could not be described. */
+  /**
+   * Undefined if `klamm explain` is diagnosing a topic rather than a group or queue, or if the
+   * group could not be described.
+   */
   readonly group: ObservedGroup | undefined
   readonly queue: ObservedQueue | undefined
   /** The partitions for which at least two samples exist. */
@@ -78,7 +81,10 @@ export interface PartitionSample {
   readonly lastStable: number
   /** The high watermark. */
   readonly high: number
-  /** Undefined when a topic is being explained, or if the group has no offset in the partition. */
+  /**
+   * Undefined if `klamm explain` is diagnosing a topic rather than a group or queue, or if the
+   * group has no offset in the partition.
+   */
   readonly progress?: Progress | undefined
 }
 
@@ -140,7 +146,8 @@ export interface Quota {
   readonly user: string | null | undefined
   readonly clientId: string | null | undefined
   /**
-   * The `producer_byte_rate` when a topic is being explained, otherwise the `consumer_byte_rate`.
+   * The `producer_byte_rate` if `klamm explain` is diagnosing a topic; for a group or queue, the
+   * `consumer_byte_rate`.
    */
   readonly bytesPerSecond: number
 }

@@ -57,10 +57,13 @@ function staleOffsets(
 ): Finding | undefined {
   if (found.length === 0) return undefined
   const topics = listed([...new Set(found.map(({ topic }) => topic))])
+  const unread = found.length === 1 ? 'that partition' : 'those partitions'
   return {
     code: 'offset_out_of_range',
     severity: 'warning',
-    summary: `${capitalized(subjectText(observed))} has offsets outside the log in ${counted(found.length, 'partition')} of ${topics}, which no member reads.`,
+    summary:
+      `${capitalized(subjectText(observed))} has offsets outside the log in ` +
+      `${counted(found.length, 'partition')} of ${topics}. No member reads ${unread}.`,
     evidence: sentences(found, rangeText),
     nextStep:
       'If the group is no longer meant to read the topic, the offsets are harmless. Otherwise subscribe a consumer of the group to it; the consumer resets the offsets according to `auto.offset.reset`.',

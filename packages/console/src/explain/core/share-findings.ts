@@ -95,8 +95,8 @@ export function rateLimit(observed: Observations): Finding | undefined {
 }
 
 /**
- * Reports a share group that finishes processing no records, although records are waiting and
- * members are connected.
+ * Reports a share group that has not finished any record during the observation window, although
+ * records are waiting and members are connected.
  */
 export function stalledShareGroup(observed: Observations): Finding | undefined {
   const { partitions, windowMs, kind } = observed
@@ -152,8 +152,8 @@ function statesOf(partition: ObservedPartition): ShareRecords[] {
 }
 
 /**
- * Whether the oldest unfinished record never finished, and some record was waiting for a retry
- * during most of the observation window.
+ * Whether the share group's start offset stayed at the same unfinished record for the whole
+ * observation window, and some record was waiting for a retry during most of that window.
  */
 function isRetrying(partition: ObservedPartition): boolean {
   const backingOff = statesOf(partition).filter(each => each.backingOff > 0).length

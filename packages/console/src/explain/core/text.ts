@@ -1,8 +1,8 @@
-// Formats numbers, durations and names for the sentences of findings.
+// Formats numbers, durations and names for the diagnoses (findings) that `klamm explain` prints.
 
 import type { Member, Observations, TopicPartition } from './observations.ts'
 
-/** A finding names at most this many partitions, members or jobs. */
+/** One diagnosis (finding) names at most this many partitions, members or jobs. */
 const maxNamed = 5
 
 export function numberText(value: number): string {
@@ -33,7 +33,7 @@ export function memberText({ clientId, host }: Member): string {
   return `client ${clientId} on ${host}`
 }
 
-/** Names the explained group, queue or topic, such as `group billing` or `queue mail`. */
+/** Names the group, queue or topic being diagnosed, such as `group billing` or `queue mail`. */
 export function subjectText({ kind, name }: Pick<Observations, 'kind' | 'name'>): string {
   return `${kind} ${name}`
 }
@@ -42,7 +42,7 @@ export function capitalized(text: string): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}`
 }
 
-/** The nouns to use in findings: job and worker for a queue, otherwise record and member. */
+/** The nouns for a diagnosis: job and worker for a queue, otherwise record and member. */
 export function nounsOf({ kind }: Observations): { record: string; member: string } {
   return kind === 'queue'
     ? { record: 'job', member: 'worker' }

@@ -23,7 +23,10 @@ export class Decoded {
     this.#requested = format
   }
 
-  /** The text that filters search. Unlike `payload`, this getter does not parse JSON. */
+  /**
+   * The text in which a message filter looks for matches. Unlike `payload`, this getter does not
+   * parse JSON.
+   */
   get searchText(): string {
     const isText = this.#requested !== 'hex' && this.#requested !== 'msgpack' && isUtf8(this.bytes)
     if (isText) return this.bytes.toString()

@@ -28,8 +28,9 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
   /** The consumer's topics; undefined before `start`. */
   #topics: ReadonlySet<string> | undefined
   /**
-   * The topics that have been checked for added partitions, and so may be included in the
-   * subscription; see `#compareWithOffsets`.
+   * The topics that have been checked for added partitions. The member subscribes only to these
+   * topics, because a check after subscribing could mistake old partitions for added ones; see
+   * `#compareWithOffsets`.
    */
   #compared: ReadonlySet<string> = new Set()
   #isComparing = false
@@ -173,9 +174,9 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
 
   /**
    * Checks for partitions that were added since the group last committed offsets, as the leader of
-   * a classic group does. The check must run before this member subscribes. After that, other
-   * members commit start offsets for some of a topic's partitions, which makes the remaining
-   * partitions look newly added.
+   * a classic group does. The check must run before this member subscribes, because subscribing
+   * causes the topic's partitions to be divided among the members. If some members then commit
+   * their start offsets first, the partitions of the remaining members look newly added.
    */
   #compareWithOffsets(topics: ReadonlySet<string>): void {
     const { scope, metadata } = this.core

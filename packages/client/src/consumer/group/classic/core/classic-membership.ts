@@ -282,7 +282,10 @@ export class ClassicMembership {
     this.#effects.push({ kind: 'leave', token: this.#token, memberId: this.#memberId })
   }
 
-  /** Returns true if leaving is finished; otherwise the driver may retry while time remains. */
+  /**
+   * Handles a LeaveGroup response. Returns true if leaving is finished; otherwise the caller may
+   * resend the request while time remains.
+   */
   onLeaveResponse(token: number, error: GroupError): boolean {
     if (token !== this.#token || this.#state !== 'leaving') return true
     if (error === 'LOST') this.#unansweredLeaveRequests += 1
