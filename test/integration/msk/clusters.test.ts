@@ -97,6 +97,7 @@ test('a cluster survives restarts, a kill and updates under load without a faile
   })
   expect((await msk.listNodes({ ClusterArn })).NodeInfoList).toHaveLength(4)
   await checkBrokers(iam, sent.size)
+  await scaleIn(msk, ClusterArn, iam, sent.size)
   await scaleStorage(server.endpoint, ClusterArn)
   await expect.poll(() => readFileSync(journal, 'utf8')).toContain('"maximum": "20GiB"')
 
@@ -148,6 +149,15 @@ async function checkTopics(msk: Msk, ClusterArn: string): Promise<void> {
   const { NextToken } = await msk.describeTopicPartitions({ ...topic, MaxResults: 3 })
   const { Partitions } = await msk.describeTopicPartitions({ ...topic, NextToken })
   expect(Partitions).toMatchObject([{ Partition: 3, Isr: expect.arrayContaining([1, 2]) }])
+}
+
+async function scaleIn(msk: Msk, ClusterArn: string, kafka: Kafka, records: number) {
+  const request = { ...(await current(msk, ClusterArn)), TargetNumberOfBrokerNodes: 2 }
+  await completed(msk, await msk.updateBrokerCount(request))
+  expect((await msk.listNodes({ ClusterArn })).NodeInfoList).toHaveLength(2)
+  await using admin = kafka.admin()
+  const offsets = await admin.fetchTopicOffsets('orders')
+  expect(offsets.reduce((sum, { high }) => sum + Number(high), 0)).toBe(records)
 }
 
 /** This changes nothing on the brokers, but the provisioner must store it. */

@@ -116,7 +116,8 @@ class JobAdder {
       await this.add(payloads).catch(error => this.#failed(error, first))
       if (problem === undefined) continue
       printStatus(`klamm: line ${this.#line} is ${problem}`)
-      printStatus(`klamm: added ${counted(this.#added, 'job')} to ${name}, none from that line on`)
+      const added = `added ${counted(this.#added, 'job')} to ${name}`
+      printStatus(`klamm: ${added}, and no job was added from that line on`)
       throw new Exit('failed')
     }
     printStatus(`added ${counted(this.#added, 'job')} to ${name}`)

@@ -1,6 +1,7 @@
 // Each storage commit (storage engine transaction) starts with an index record that lists, in
 // order, its changes to the logs. The batch index is rebuilt from these records, not from batches.
-//
+
+// Layout:
 //   key s      index record: a header, then one 72-byte row per batch or other change
 //   key s+1 …  n storage values, each holding one or more record batches
 //   key s+1+n  the index record of the next storage commit
