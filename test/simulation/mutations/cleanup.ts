@@ -6,7 +6,14 @@ import { ReplicaLog } from '../../../packages/broker/src/log/replica-log.ts'
 import { PartitionFollower } from '../../../packages/broker/src/partition/core/partition-follower.ts'
 import { PartitionLeader } from '../../../packages/broker/src/partition/core/partition-leader.ts'
 import { StoredLog } from '../../../packages/broker/src/storage/segments/stored-log.ts'
+import { runCutAfterDeletion } from '../cut-after-deletion.ts'
+import { Violation } from '../violation.ts'
 import { getter, type Mutation, method } from './mutation.ts'
+
+function violationOf(error: unknown): Error {
+  if (error instanceof Violation) return error
+  throw error
+}
 
 export const cleanupMutations: readonly Mutation[] = [
   {
@@ -34,6 +41,7 @@ export const cleanupMutations: readonly Mutation[] = [
   {
     name: 'ret-answered-before-durable',
     what: 'DeleteRecords succeeds before the new log start offset is durable',
+    hunt: seed => runCutAfterDeletion(seed).then(() => undefined, violationOf),
     apply: () =>
       getter(ReplicaLog.prototype, 'durableStartOffset', () => {
         return function () {

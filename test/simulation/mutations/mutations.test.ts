@@ -26,6 +26,7 @@ const quicklyFound: ReadonlySet<string> = new Set([
   'idem-state-lost-on-failover',
   'idem-idle-producer-rejected',
   'idem-producer-ids-given-twice',
+  'ret-answered-before-durable',
   'txn-lso-passes-uncommitted-marker',
   'txn-offsets-lost-on-commit',
   'raft-acks-before-durable',

@@ -1,0 +1,6 @@
+import { expect, test } from 'vitest'
+import { runCutAfterDeletion } from './cut-after-deletion.ts'
+
+test.each([1, 2, 3])('deleted records do not return after a power cut (seed %d)', async seed => {
+  await expect(runCutAfterDeletion(seed)).resolves.toBeUndefined()
+})
