@@ -75,9 +75,9 @@ export type Durability =
   | 'fsync'
   /**
    * Survives a process crash, because the data is in the page cache. This applies only to stores
-   * opened with `appendOnly`; other stores are flushed as with 'fsync'. A power cut preserves
-   * everything that `sync` has flushed. Of the unflushed storage commits, it preserves only a
-   * prefix: think of them as one list, sorted by store name and then from oldest to newest.
+   * opened with `appendOnly`; other stores are flushed as with 'fsync'. A power cut may lose writes
+   * that `sync` has not flushed yet. If a write is lost, so are all later writes to the same store,
+   * and all unflushed writes to stores whose names sort after that store's name.
    */
   | 'os'
   /** No durability: the data is kept in memory or in temporary files. */

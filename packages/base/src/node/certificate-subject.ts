@@ -50,8 +50,9 @@ export function subjectNames({ raw, subject }: X509Certificate): SubjectNames | 
     .reverse()
     .join(',')
   const alias = subject.split('\n').reverse().join(',')
-  // Drop the OpenSSL form if it contains a NUL, because that text could equal Kafka's form of
-  // another subject that has a BMPString value.
+  // `alias` is the subject as OpenSSL prints it. Drop the alias if it contains an escaped NUL
+  // (`\00`), because it could then equal the `name` of a different subject: `name` follows Kafka in
+  // reading BMPString (UTF-16) values as UTF-8, which turns their zero bytes into NULs.
   return { name, alias: alias === name || /(?<!\\)(?:\\\\)*\\00/.test(alias) ? undefined : alias }
 }
 

@@ -98,9 +98,7 @@ function endStartupTuning(): void {
   for (const name of deferredGcFlags) setFlagsFromString(`--${name}`)
 }
 
-/**
- * Temporarily resets the V8 flags that this thread has changed to their defaults, and runs `work`.
- */
+/** Runs `work` with V8's default flags, temporarily undoing this thread's tuning of the flags. */
 export function withDefaultV8Flags(work: () => void): void {
   if (!isTuned) {
     work()

@@ -43,7 +43,8 @@ export function networkError(
 function opensslText(error: unknown): string | undefined {
   const isOurs = error instanceof Error && 'reason' in error && 'library' in error
   if (!isOurs || typeof error.reason !== 'string') return undefined
-  // The first pattern is the alert that a plaintext peer sends in response to a TLS handshake.
+  // Both reasons mean that the peer speaks plaintext. "alert unexpected message" comes from Klamm's
+  // plaintext listeners, which reply to a TLS handshake with a hard-coded TLS alert.
   const isPlain = /alert unexpected message|wrong version number/.test(error.reason)
   return isPlain ? 'the peer does not use TLS' : error.reason
 }

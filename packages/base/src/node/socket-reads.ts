@@ -13,9 +13,10 @@ import type { StreamHandlers } from '../env/index.ts'
  */
 const sharedBuffer = Buffer.allocUnsafeSlow(64 * 1024)
 /**
- * The buffer for the read that follows a direct read into a buffer from `StreamHandlers.room`. Once
- * the handlers have seen the next message header, they will likely supply a buffer again. This
- * buffer is small so that little of that message has to be copied.
+ * A small read buffer, used after a read that went directly into the receiver's own buffer. The
+ * next bytes probably start a new message, and the receiver must see that message's header before
+ * it can supply a buffer for the rest. Bytes read until then have to be copied, so a small read
+ * keeps the copy small.
  */
 const peekBuffer = sharedBuffer.subarray(0, 1024)
 

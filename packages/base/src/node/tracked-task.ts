@@ -1,10 +1,14 @@
-// Detects whether the running code was called by a given asynchronous task, even across awaits. An
-// object uses this to prevent a callback from deadlocking by waiting for itself.
+// Detects whether the running code was called by a given asynchronous task, even across awaits. For
+// example, when a message handler calls the consumer's `stop`, `stop` must detect this and not wait
+// for that handler to return, which would deadlock.
 
 import { AsyncLocalStorage } from 'node:async_hooks'
 
 export interface TrackedTask {
-  /** Runs `work` as this task, without affecting the context of the caller. */
+  /**
+   * Calls `work` and tracks it: `isCurrent` is true in `work` and in the code that `work` calls,
+   * even across awaits. The caller of `run` does not become part of the tracked task.
+   */
   run<T>(work: () => Promise<T>): Promise<T>
   /**
    * Marks the rest of the running async function as part of this asynchronous task, so that
@@ -30,8 +34,8 @@ interface Mark {
 }
 
 /**
- * Identifies the tracked tasks that called the running code, directly or across awaits. Tasks can
- * nest, so the store holds one `Mark` object for each enclosing task.
+ * An AsyncLocalStorage that lists the `TrackedTask`s inside which the current code is running. Each
+ * task is represented by a `Mark` object. The value is a list because tasks can nest.
  */
 type Marks = AsyncLocalStorage<readonly Mark[]>
 

@@ -24,7 +24,10 @@ export class PendingResponses {
     }
   }
 
-  /** Registers a function that cancels a partition's wait on timeout or abort. */
+  /**
+   * Registers a function to call if the request times out or is aborted. The function should cancel
+   * the wait for one partition's write to become durable or committed.
+   */
   onCancel(giveUp: () => void): void {
     this.#cancellers.push(giveUp)
   }

@@ -19,9 +19,9 @@ type Needs = ShareNeeds & Pick<BrokerServices, 'clock' | 'maxFetchBytes' | 'resp
 const longestWaitMs = 5 * 60_000
 
 /**
- * The maximum wait, in ms, in two cases. A large request must not wait long for records, because it
- * occupies the broker's limited request memory meanwhile. A SHARE_SESSION_LIMIT_REACHED error is
- * delayed, because clients retry it immediately.
+ * Caps two delays of a ShareFetch response. The first is how long a large request waits for
+ * records, because the request occupies the broker's limited request memory meanwhile. The second
+ * is the pause before returning SHARE_SESSION_LIMIT_REACHED, which clients retry immediately.
  */
 const shortWaitMs = 500
 

@@ -53,7 +53,10 @@ export class KeyOffsets {
     return next === 0 ? undefined : next - 1
   }
 
-  /** The word index of the key's slot, or of the free slot that it would take. */
+  /**
+   * Returns the index in `#words` at which the key's hash table slot starts. If the key is not in
+   * the table, returns the index of the free slot where the key would be inserted.
+   */
   #find(key: Uint8Array, isNew: boolean): number {
     const words = this.#words
     const digest = hash('sha256', key, 'buffer')

@@ -10,7 +10,10 @@ export interface BrokerKey {
   readonly base: string
   /** The listener name as the user wrote it; undefined if the config name has no prefix. */
   readonly listener: string | undefined
-  /** The definition for the full config name, which can differ from the definition of `base`. */
+  /**
+   * The config's definition. A listener prefix can change it: for example, a config may take effect
+   * without the prefix but be ignored with it.
+   */
   readonly definition: ConfigDefinition
 }
 

@@ -28,7 +28,7 @@ export type UpdateMode = 'clusterWide' | 'clusterOnly' | 'storedOnly' | 'unchang
  * that `allowed` or `onlyIf` exempts; those values have no effect.
  */
 export interface Rejection {
-  /** The reason and what to use instead, for the error message. */
+  /** Text for the error message: why Klamm does not support the config, and what to use instead. */
   readonly instead: string
   /** Values that are accepted, in any letter case, because they match what Klamm does anyway. */
   readonly allowed?: readonly string[]

@@ -184,8 +184,9 @@ function isReadOnly({ update, rejected }: ConfigDefinition): boolean {
 }
 
 /**
- * The layers from which a topic inherits the broker config `name`. If a per-broker value of that
- * config is only stored and has no effect, the per-broker layer is left empty.
+ * Returns the config sources (per-broker, cluster default, static) from which a topic inherits the
+ * broker config `name`. For a config marked `storedPerBroker`, Klamm accepts a per-broker value but
+ * ignores it, so the per-broker source is returned empty.
  */
 function layersForTopics(name: string, layers: BrokerLayers): BrokerLayers {
   return brokerDefinitions.get(name)?.storedPerBroker ? { ...layers, broker: new Map() } : layers

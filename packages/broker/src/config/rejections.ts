@@ -18,7 +18,9 @@ const tls = 'TLS is provided by Node.js. Use ssl.enabled.protocols and ssl.ciphe
 export const rejections = {
   dataLocation: {
     instead:
-      'a broker has one data directory. Set it with dataDirectory (startCluster), --data (klamm up), data (broker file) or --home (klamm provision)',
+      'a broker has one data directory. Set it with the dataDirectory option of startCluster, ' +
+      'the --data flag of "klamm up", the data key in the broker file, ' +
+      'or the --home flag of "klamm provision"',
   },
   cordon: {
     instead: 'a broker has one data directory. Use max.partitions to limit its replicas',
@@ -26,7 +28,9 @@ export const rejections = {
   },
   rack: {
     instead:
-      'the rack of a broker is its zone. Set zones (startCluster), --zones (klamm up), zone (broker file) or network.subnets (klamm provision)',
+      'the rack of a broker is its zone. Set the zone with the zones option of startCluster, ' +
+      'the --zones flag of "klamm up", the zone key in the broker file, ' +
+      'or network.subnets for "klamm provision"',
   },
   quorum: {
     instead:

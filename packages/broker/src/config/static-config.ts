@@ -76,9 +76,9 @@ export function brokerSynonymOf(topicConfigName: string): string | undefined {
 
 /**
  * Whether provisioning sets the config dynamically, on the running cluster, instead of at broker
- * startup. For some configs, Klamm stores a dynamic value but ignores it. Provisioning sets those
- * configs at startup, because during a rolling upgrade a controller of an older release would
- * reject the dynamic value.
+ * startup. True only if a dynamic value takes effect. The current release also accepts dynamic
+ * values that have no effect, but provisioning must not send those: during a rolling upgrade, the
+ * controller may still run an older release that rejects them.
  */
 export function isLiveConfig(name: string): boolean {
   const update = staticBrokerDefinitions.get(name)?.update

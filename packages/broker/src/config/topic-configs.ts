@@ -297,8 +297,8 @@ export const topicConfigs = {
     min: 1,
     synonyms: ['log.roll.ms', 'log.roll.hours'],
     doc:
-      'Records younger than this are excluded from compaction. This applies only to the end ' +
-      'of the log, up to the size that segment.bytes specifies.',
+      'Records younger than this are excluded from compaction. This applies only to records ' +
+      'within the last segment.bytes bytes of the log.',
   },
   'unclean.leader.election.enable': {
     type: 'boolean',

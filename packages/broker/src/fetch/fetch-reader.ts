@@ -112,8 +112,9 @@ export class FetchReader {
   /** While the fetch is waiting for data, calling this function ends the wait. */
   #endWait: (() => void) | undefined
   /**
-   * Set when the fetch must respond without waiting any longer: the follower has requested an
-   * immediate response, or a partition has an update that must be sent even without records.
+   * Set when the fetch must stop waiting for records and respond now. This happens when a
+   * partition's log start offset advances, so that followers learn of it, or when the follower asks
+   * for an early response because it wants to add partitions to its next fetch.
    */
   #isReleased = false
   /** Time until a throttled follower may receive data again. */
@@ -221,9 +222,10 @@ export class FetchReader {
   }
 
   /**
-   * Adds the partitions that the fetch session skipped at first, because they had nothing new, and
-   * that have changed since. A follower's replication progress needs no update here: when the
-   * request arrived, it already counted as a fetch of all skipped partitions.
+   * Extends `#partitionReads` with the partitions that had nothing new when the request arrived,
+   * and so were not read, but have changed since. A follower's replication progress needs no update
+   * here: a request in a fetch session counts as a fetch of every partition in the session, even of
+   * those that are not read.
    */
   #addWoken(): void {
     const { fetch, lookup } = this.#options

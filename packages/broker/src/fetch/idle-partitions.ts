@@ -28,8 +28,9 @@ export function watchIfIdle(
   if (partition === undefined || log === undefined || !hasOffsetsOf(log, sent)) return undefined
   if (problemWithLeaderEpoch(request.currentLeaderEpoch, log.leaderEpoch)) return undefined
   const { fetchOffset } = request
-  // A fetch at an offset above the high watermark must never be skipped, because the log may be
-  // truncated above the high watermark without notifying the fetch session.
+  // If the fetch offset is above the high watermark, the fetch session must keep reading the
+  // partition on every fetch. The log may be truncated above the high watermark, and the session
+  // would not be notified.
   if (fetchOffset < readableEnd(log, limits.isolation) || fetchOffset > log.highWatermark) {
     return undefined
   }
@@ -41,9 +42,9 @@ export function watchIfIdle(
   }
   const progress = leader?.followers.get(follower.replicaId)
   if (progress === undefined || !leader?.isFollowerIdle(follower.replicaId)) return undefined
-  // The progress that the leader has stored for this follower may come from a different fetch by
-  // the same broker. Repeating this fetch would then change the stored progress, so the partition
-  // must not be skipped.
+  // The leader's stored progress for this follower may come from another fetch by the same broker,
+  // for example with a different broker epoch. The follower's next fetch in this session would then
+  // change that progress, so the session must keep processing the partition.
   if (progress.brokerEpoch !== follower.brokerEpoch || !follower.hasDiskSpace) return undefined
   if (request.logStartOffset !== log.logStartOffset) return undefined
   idleFetches.addFollower(fetch, progress)

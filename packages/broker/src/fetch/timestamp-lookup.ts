@@ -13,12 +13,13 @@ import type { SearchTask, TaskFailure } from '../records/record-tasks.ts'
 import type { RecordWork, RequestBudget } from '../records/record-work.ts'
 import type { BatchInfo } from '../storage/segments/segment-store.ts'
 
-/**
- * The number of batch index entries that a lookup reads at a time, and the CPU cost of each entry.
- * The cost is deducted from the CPU budget of the current event loop iteration. That budget
- * measures time as the number of bytes that could be decompressed in that time.
- */
+/** The number of batch index rows that a lookup reads at a time. */
 const stepBatches = 4_096
+
+/**
+ * The CPU cost of reading one batch index row. Each event loop iteration has a CPU budget, counted
+ * in bytes of decompression work: reading a row is charged like decompressing this many bytes.
+ */
 const indexEntryCostBytes = 128
 
 /**

@@ -94,9 +94,10 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
         return { kind: 'patternResolved', groupId, pattern, ...resolution, availableBytes }
       },
       commitTimeoutMs: () => this.#config.commitTimeoutMs,
-      // Delete the offsets of topics that are not in this broker's metadata. Such a topic was
-      // deleted and cannot merely be too new: if an earlier coordinator accepted offsets for a
-      // topic, the topic's creation precedes this broker's election in the metadata log.
+      // Delete the offsets of topics that are missing from this broker's metadata. Metadata lag
+      // cannot explain a missing topic, so the topic was deleted. This broker has applied the
+      // metadata log up to its own election as coordinator, and any topic for which an earlier
+      // coordinator accepted offsets was created before that election.
       onLoaded: (machine, schedule) => {
         for (const operation of missedDeletions(machine.offsets, topicIdOf)) {
           schedule(topicKey(operation), operation)

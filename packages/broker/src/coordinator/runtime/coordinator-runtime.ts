@@ -182,7 +182,8 @@ export class CoordinatorRuntime<
     const lists = await Promise.all(
       shards.map(shard =>
         shard.run(make, signal).catch((error: unknown): readonly Item[] => {
-          // If another broker now leads this partition, that broker lists the partition's items.
+          // Another broker has taken over this coordinator shard, and will list the shard's groups
+          // or transactions instead.
           if (error instanceof KafkaError && error.errorName === 'NOT_COORDINATOR') return []
           throw error
         }),

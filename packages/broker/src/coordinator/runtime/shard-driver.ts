@@ -278,9 +278,9 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
   }
 
   /**
-   * Sends the responses and outgoing requests that are ready, starts waiting for the next commit,
-   * and sets the timer for the coordinator shard's next deadline. Call this method after any change
-   * to the shard.
+   * Sends the responses and outgoing requests that are ready, starts waiting for appended records
+   * to be replicated, and sets the timer for the coordinator shard's next deadline. Call this
+   * method after any change to the shard.
    */
   #flushAndReschedule(): void {
     for (const { replyTo, reply, error } of this.#shard.takeAnswers()) {
@@ -295,9 +295,9 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
   }
 
   /**
-   * Sends an outgoing request, then passes the result to the coordinator's state machine as a new
-   * operation. If the records that this operation produces cannot be appended, the operation is
-   * retried later, in the same way as an operation that a timer triggered.
+   * Sends a request on behalf of the coordinator's state machine, then feeds the result back into
+   * the state machine. If handling the result produces records that cannot be appended to the log,
+   * a timer feeds the same result in again after `appendRetryMs`.
    */
   #send(request: Request): void {
     const send = present(this.#options.send, 'cannot send a coordinator request: no `send` option')

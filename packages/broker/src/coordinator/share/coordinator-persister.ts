@@ -27,8 +27,9 @@ interface Batch {
 const maxBatchBytes = 512 * 1024
 
 /**
- * The number of bytes that loading one partition's state counts toward `maxBatchBytes`. A load also
- * rewrites the stored state, but the size of that state is not known in advance.
+ * The assumed size of one partition's state, used to keep a batch of load requests within
+ * `maxBatchBytes`. On each load, the coordinator appends the whole state to its log again with a
+ * new state epoch, and the real size of that state is not known in advance.
  */
 const assumedLoadBytes = 32 * 1024
 

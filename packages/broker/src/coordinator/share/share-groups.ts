@@ -146,8 +146,9 @@ export class ShareGroups {
       return { topicId, partitionCount, isCreatedLater: false }
     })
     const states = offsets.map(each => ({ ...initialState, ...each }))
-    // Initialize the topics first. Otherwise the partitions that are not in `offsets` would start
-    // at offset 0, as if they had been added after the group subscribed.
+    // First store a start offset for every partition of the topics that are new to the group.
+    // Otherwise the partitions that `offsets` omits would have no state. The share coordinator
+    // treats such a partition as newly added to its topic, and starts it at offset 0.
     await this.#initialize(groupId, topics, signal, states)
     return this.#resetOrDeleteState(groupId, 'reset', () => states, signal)
   }

@@ -30,9 +30,10 @@ export interface LoadedShareState {
 
 export interface SharePersister {
   /**
-   * Reads the state and fences all earlier loads of this share partition (SHR-5). Rejects with
-   * KafkaError: FENCED_LEADER_EPOCH if a later leader has loaded it, UNKNOWN_TOPIC_OR_PARTITION if
-   * the group has no state for the topic, or COORDINATOR_NOT_AVAILABLE.
+   * Reads the share partition's state. Any leader that loaded the state earlier can no longer write
+   * it (invariant SHR-5). Rejects with KafkaError: FENCED_LEADER_EPOCH if a later leader has loaded
+   * the state, UNKNOWN_TOPIC_OR_PARTITION if the group has no state for the topic, or
+   * COORDINATOR_NOT_AVAILABLE.
    */
   load(key: SharePartitionKey, leaderEpoch: number): Promise<LoadedShareState>
 }

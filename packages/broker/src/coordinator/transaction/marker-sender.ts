@@ -98,7 +98,7 @@ export class MarkerSender implements AsyncDisposable {
   }
 
   /**
-   * Resolves with true when every partition has committed the marker or no longer exists, and with
+   * Resolves with true when every partition has replicated the marker or no longer exists, and with
    * false after `signal` has aborted or the sender is disposed.
    */
   write(request: MarkerRequest, signal: AbortSignal): Promise<boolean> {
@@ -146,11 +146,12 @@ export class MarkerSender implements AsyncDisposable {
   }
 
   /**
-   * Groups the remaining partitions by leader. A partition that is missing from this broker's
-   * metadata has been deleted, and is dropped. It cannot be a new partition that an earlier
-   * coordinator added to the transaction, because in the metadata log the creation of such a
-   * partition precedes this broker's election as coordinator. A topic that was deleted and
-   * re-created still gets the marker, because it may have accepted batches of the transaction.
+   * Groups the partitions that still need the transaction marker by leader. A partition that is
+   * missing from this broker's metadata was deleted, and is dropped. This holds even if an earlier
+   * coordinator added the partition to the transaction: this broker has applied the metadata log up
+   * to its own election as coordinator, so it has seen the partition's creation. A topic that was
+   * deleted and re-created still gets the marker, because it may have accepted batches of the
+   * transaction.
    */
   #route(job: Job): Map<number, LeaderPartitions['topics'][number][]> {
     const { topics } = this.#options.image()
@@ -261,9 +262,9 @@ function splitIntoRequests(parts: readonly LeaderPartitions[]): LeaderPartitions
 }
 
 /**
- * Removes the partitions that have acknowledged the marker from the job. A partition that returns
- * INVALID_PRODUCER_EPOCH is removed too and not retried, because it has seen a later producer
- * epoch.
+ * Removes from `job.remaining` each partition that has acknowledged the transaction marker. A
+ * partition that returns INVALID_PRODUCER_EPOCH is removed too and not retried, because it has seen
+ * a later producer epoch.
  */
 function applyMarkerResults(
   job: Job,

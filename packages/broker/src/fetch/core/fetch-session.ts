@@ -101,10 +101,11 @@ export class CachedPartition implements IdleFetch {
    * `answer` as the last ones sent.
    */
   updateResponseData(answer: PartitionResponseSummary): boolean {
-    // A follower discards the response to a fetch that it sent in an earlier leader epoch, so the
-    // offsets are sent again when the epoch changes. They are also sent again while the follower's
-    // log start offset is behind, because the follower needs the leader's log start offset to join
-    // the ISR. Consumers are exempt from that check: they send -1 as their log start offset.
+    // Resend the high watermark, last stable offset and log start offset when the leader epoch
+    // changes, because a follower discards the response to a fetch from an earlier epoch. Also
+    // resend them while the follower's log start offset is behind, because the follower needs the
+    // leader's value to join the ISR. Consumers send -1 as their log start offset, so they never
+    // count as behind.
     const { currentLeaderEpoch, logStartOffset } = this.request
     const hasNews =
       currentLeaderEpoch !== this.#leaderEpoch ||
@@ -300,8 +301,8 @@ export class FetchSession implements SessionActivity {
   }
 
   /**
-   * Records the response for an active partition. Returns whether an incremental response must
-   * include that partition.
+   * Records the response for a partition that the current fetch has read. Returns whether an
+   * incremental response must include that partition.
    */
   responded(
     cached: CachedPartition,

@@ -1,6 +1,6 @@
-// The transactions of one partition that are open or whose marker is not yet committed. They
-// determine the partition's last stable offset. Like the producer state, this state is derived from
-// the log. A transaction uses no memory once its marker is committed.
+// The transactions of one partition that are open, or whose commit or abort marker is not yet below
+// the high watermark. They determine the partition's last stable offset. Like the producer state,
+// this state is derived from the log. A transaction uses no memory once its marker is replicated.
 
 interface OpenTransaction {
   /** The base offsets of the transaction's batches; never empty. */
@@ -9,7 +9,10 @@ interface OpenTransaction {
   readonly openedMs: number
 }
 
-/** A transaction whose marker is not known to be committed. */
+/**
+ * A transaction that has ended, but whose commit or abort marker may not be below the high
+ * watermark yet.
+ */
 interface DecidedTransaction {
   readonly firstOffset: number
   readonly markerOffset: number
@@ -52,8 +55,8 @@ export class OpenTransactions {
   }
 
   /**
-   * Applies a marker. Returns the base offsets of the batches that the marker commits or aborts, if
-   * any.
+   * Applies a transaction marker. Returns the base offsets of the batches that the marker commits
+   * or aborts, if any.
    */
   appliedMarker(producerId: number, markerOffset: number): readonly number[] {
     const offsets = this.#open.get(producerId)?.offsets ?? []
@@ -63,7 +66,7 @@ export class OpenTransactions {
     const decided = this.#decided
     // Drop the transactions that both started and ended while this transaction was open. They
     // cannot affect the last stable offset, because this transaction starts earlier and its marker
-    // is committed later.
+    // is replicated later.
     while ((decided.at(-1)?.firstOffset ?? -1) > firstOffset) decided.pop()
     decided.push({ firstOffset, markerOffset })
     return offsets
@@ -81,7 +84,8 @@ export class OpenTransactions {
   }
 
   /**
-   * Drops the transactions whose markers are below `highWatermark`, and are therefore committed.
+   * Drops the ended transactions whose commit or abort markers are below `highWatermark`. Such
+   * markers are replicated, so these transactions no longer hold back the last stable offset.
    */
   committed(highWatermark: number): void {
     const count = this.#countBelow(highWatermark)

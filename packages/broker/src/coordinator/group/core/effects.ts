@@ -188,6 +188,7 @@ function sessionKey(groupId: string, memberId: string): string {
   return `session ${groupId.length} ${groupId} ${memberId}`
 }
 
+/** The key of a member's rebalance timer. Includes the group id's length, like `sessionKey`. */
 function rebalanceKey(groupId: string, memberId: string): string {
   return `rebalance ${groupId.length} ${groupId} ${memberId}`
 }

@@ -8,13 +8,16 @@ import type { CommittedOffset, OffsetCommitRecord, OffsetTombstoneRecord } from 
 
 /** The offset of one group for one partition. */
 interface Cell {
-  /** The value according to all appended records. */
+  /** The latest offset in the log, whether or not its record is replicated yet. */
   appended: CommittedOffset | undefined
-  /** The value according to the committed records (those below the high watermark). */
+  /** The latest offset whose record is replicated (below the high watermark). */
   committed: CommittedOffset | undefined
   /** The number of records for this offset that are in the log but not yet replicated. */
   pendingCount: number
-  /** The position in the log of the record that set `appended`. */
+  /**
+   * Orders offset records: a record later in the log has a higher sequence number. This is the
+   * number of the record that last changed this group's offset for this partition.
+   */
   sequence: number
   /** The offsets of open transactions, by producer id; undefined if there are none. */
   open: Map<number, OpenOffset> | undefined
@@ -38,13 +41,15 @@ type Topics = Map<string, Map<number, Cell>>
 export type View = 'appended' | 'committed'
 
 /**
- * The offsets change only when records and transaction markers are replayed or committed, so the
- * same code runs while loading the log and while serving requests. Of two offsets for a partition,
- * the one whose record is later in the log wins, regardless of the order of their transaction
- * markers, because compaction keeps the later record.
+ * Stores the offsets of consumer groups. They change only when a record or transaction marker is
+ * appended to the log, and again when the high watermark passes it. The same code therefore runs
+ * while loading the log and while serving requests. Of two offsets for a partition, the one whose
+ * record is later in the log wins, regardless of the order of their transaction markers, because
+ * compaction keeps the later record.
  *
- * Invariants: without pending records, `appended` and `committed` of a `Cell` are equal; a `Cell`
- * that has neither value and belongs to no transaction is removed.
+ * Invariants: each group and partition has one entry (a `Cell`) with the latest appended offset and
+ * the latest replicated offset. The two are equal once all of the entry's records are replicated.
+ * An entry that has neither offset and belongs to no transaction is removed.
  */
 export class Offsets {
   readonly #groups = new Map<string, Topics>()
@@ -247,7 +252,10 @@ export class Offsets {
     cell.pendingCount += 1
   }
 
-  /** Removes and returns the offset that the producer's open transaction has in `cell`. */
+  /**
+   * Removes and returns the offset that the producer's open transaction has written for one group
+   * and partition. `cell` is the entry for that group and partition.
+   */
   #removeOpenOffset(cell: Cell, producerId: number): OpenOffset | undefined {
     const open = cell.open?.get(producerId)
     if (open === undefined) return undefined

@@ -40,7 +40,10 @@ export interface Machine<Operation, Entry, Change, Request = never> {
    * transaction that has no records in this shard.
    */
   replayMarker?(marker: Marker): void
-  /** Like `committed`, for a marker. */
+  /**
+   * Called when a transaction marker that was passed to `replayMarker` is below the high watermark.
+   * The returned `Outcome` must not contain records to append.
+   */
   committedMarker?(marker: Marker, at: Instant): Outcome<Operation, Entry, Change, Request>
   /**
    * Called after a metadata change, but only once the shard is loaded. The returned `Outcome` must
@@ -256,8 +259,8 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
   }
 
   /**
-   * Fails the responses that have exceeded the commit timeout. Also returns a timer that is due, if
-   * any, for the caller to run.
+   * Fails with REQUEST_TIMED_OUT each request that has waited `commitTimeoutMs` for its records to
+   * be replicated. Also returns a timer that is due, if any, for the caller to run.
    */
   takeDue(nowMs: number): DueTimer<Operation> | undefined {
     for (const pending of this.#pending) {

@@ -54,9 +54,9 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
   readonly table = new StateTable()
   readonly #partitionCountOf: (topicId: string) => number
   /**
-   * The last state epoch that had been issued when this coordinator loaded its log. Compaction
-   * keeps only one epoch record for all groups in that log, so each group's own last epoch is
-   * unknown after loading, and must be assumed to be as high as this value.
+   * The value of the state epoch counter, which all groups share, when this coordinator finished
+   * loading its log. Compaction keeps only the counter's latest value, so the log no longer shows
+   * which epoch each group used last. Any group is therefore assumed to have used this one.
    */
   #loadedEpoch = 0
 

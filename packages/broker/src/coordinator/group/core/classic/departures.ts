@@ -34,10 +34,10 @@ export function departureRecord(
 }
 
 /**
- * Restores a group on a new coordinator. The members that have not left get a fresh session. When
- * an application that embeds the cluster restarts, the consumers in its process are gone. If such a
- * consumer was a static member (KIP-345), its partitions stay reserved until a rebalance starts, so
- * that it can rejoin and get them back.
+ * Restores a group on a new coordinator. Members that have left are removed, and the others get a
+ * fresh session. A member is "orphaned" if it ran in the same process as an embedded cluster that
+ * has since restarted. Orphaned members are removed too, except for static members (KIP-345): their
+ * partitions stay reserved until a rebalance starts, so that they can rejoin and get them back.
  */
 export function loadGroup(record: GroupMetadataRecord, effects: Effects): ClassicGroup {
   const { runId } = effects.context

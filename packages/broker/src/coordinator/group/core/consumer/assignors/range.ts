@@ -62,13 +62,14 @@ function previousOwners(cohorts: readonly Cohort[]): Map<string, RankedMember[]>
   return owners
 }
 
+/** Topics that are assigned together because they have the same partition count and subscribers. */
 type CoAssignedTopics = readonly [SubscribedTopic, ...SubscribedTopic[]]
 
 /**
  * The members that can receive a partition, in assignment order, each with the partition numbers
  * that it previously owned. Only the previous owners and the first N members are candidates, where
- * N is the partition count. This limit avoids visiting all subscribers for every set of co-assigned
- * topics, which would take time proportional to members times topics.
+ * N is the partition count. This limit avoids visiting all subscribers for every set of topics that
+ * are assigned together, which would take time proportional to members times topics.
  */
 function candidates(
   family: CoAssignedTopics,
@@ -94,7 +95,10 @@ function candidates(
   })
 }
 
-/** Splits the partition numbers among the subscribers, for one set of co-assigned topics. */
+/**
+ * Splits the partition numbers among the subscribers of the topics in `family`. These topics have
+ * the same partition count and the same subscribers, so one split applies to all of them.
+ */
 function split(
   family: CoAssignedTopics,
   owners: ReadonlyMap<string, readonly RankedMember[]>,
