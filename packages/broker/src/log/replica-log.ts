@@ -23,8 +23,8 @@ const noSnapshot = { batchCount: 0, size: 0 }
 const noneAborted: readonly AbortedTransaction[] = []
 
 /**
- * A snapshot of the state derived from the log. It is stored with the batch index, so any change to
- * its layout needs a new `indexVersion`.
+ * A snapshot of the producer state, the open transactions and the leader epoch cache. It is stored
+ * with the batch index, so any change to its layout needs a new `indexVersion`.
  */
 interface Snapshot {
   readonly offset: number
@@ -62,8 +62,10 @@ export class ReplicaLog {
    */
   #pending: { readonly snapshot: Snapshot; readonly batchCount: number } | undefined
   /**
-   * Describes the last snapshot of the producer state: how many batches had been applied when it
-   * was taken, and its size (the number of batch offsets that it lists for rebuilding the state).
+   * Determines when the next snapshot of the producer state is due. `batchCount` is the number of
+   * batches that had been applied when the last snapshot was taken. `size` is the number of offsets
+   * in that snapshot, which stores the offsets of the batches to replay instead of the state
+   * itself.
    */
   #lastSnapshot = noSnapshot
 
@@ -156,9 +158,9 @@ export class ReplicaLog {
   }
 
   /**
-   * Checkpoints the high watermark (see PartitionLog) and snapshots the derived state. A snapshot
-   * is saved only once its offset is committed, because a truncation below the saved snapshot would
-   * force a replay of the whole log.
+   * Checkpoints the high watermark (see PartitionLog), and snapshots the producer state, the open
+   * transactions and the leader epoch cache. A snapshot is saved only once its offset is committed,
+   * because a truncation below the saved snapshot would force a replay of the whole log.
    */
   checkpointHighWatermark(highWatermark: number): void {
     this.#log.checkpointHighWatermark(highWatermark)

@@ -20,8 +20,8 @@ import type { ListenerKind } from './listener-kind.ts'
 export interface BrokerListenerOptions {
   readonly kind: ListenerKind
   /**
-   * The name of the listener whose endpoints are advertised in responses to the accepted
-   * connections. If undefined, the endpoints of any listener may be used.
+   * The name of this listener. Responses such as Metadata give the client each broker's address on
+   * the listener of the same name. If undefined, they may give the address of any listener.
    */
   readonly name: string | undefined
   readonly network: Network

@@ -33,9 +33,9 @@ interface Turn {
   bytes: number
   checks: number
   /**
-   * Whether the connection has received its whole frame. While the broker's request memory is
-   * exhausted, only one connection at a time may continue reading a large frame. The next queued
-   * connection gets its turn once this flag is set and a request of this connection has finished.
+   * Whether the connection has received the whole frame for which it may exceed the request memory
+   * limit. Only one connection at a time has that permission. The permission passes to the next
+   * queued connection once this flag is set and the broker finishes any request of this connection.
    */
   isComplete: boolean
 }
@@ -45,7 +45,10 @@ export interface RequestMemoryOptions {
   readonly clock: Clock
 }
 
-/** Interval between checks for slow senders while connections are queued, in ms. */
+/**
+ * While connections are waiting for request memory, the broker checks at this interval, in ms, for
+ * clients that hold memory but send their requests too slowly.
+ */
 const checkMs = 2_000
 
 /**
@@ -67,29 +70,34 @@ const maxTurnChecks = 15
 const stalledMs = 10_000
 
 /**
- * Counts the bytes actually received, not the frame lengths that clients announce. So thousands of
- * connections that announce 50 MiB and send one byte per second hold only a few bytes each.
+ * Limits the memory that client requests use. It counts the bytes actually received, not the frame
+ * lengths that clients announce. So thousands of connections that announce 50 MiB and send one byte
+ * per second hold only a few bytes each.
  *
- * Invariant: if L is `limitBytes` and F is the size of the largest frame, at most L + F is in use,
- * plus the few MiB of preallocated buffers (see `reserveBuffer`) and a small amount per connection.
- * That amount is one stream chunk (already received when exhaustion is detected) plus
- * `freeRequestBytesPerConnection`. A connection that holds no more than this free allowance is
- * always read, so ordinary requests never queue behind large ones.
+ * When the memory is exhausted, connections are paused and queued, first come, first served. A
+ * connection that holds at most `freeRequestBytesPerConnection` is exempt, so ordinary requests
+ * never queue behind large ones.
  *
  * Liveness: requests in progress finish or time out, but partial frames could fill the memory and
- * cause a deadlock. When the memory is exhausted, connections are paused and queued. The first
- * queued connection with a partial frame then gets a turn (see `Turn`): it may exceed the limit to
- * finish that frame, which is the F above. The turn ends once the frame is complete and the broker
- * has finished one request of that connection.
+ * cause a deadlock. So the first queued connection with a partial frame gets a "turn": it may
+ * exceed the limit to finish that frame. The turn ends once the frame is complete and the broker
+ * has finished any one request of that connection.
  *
- * Slow senders: a connection is closed if its turn lasts more than 30 s or its client sends less
- * than 256 KiB/s during the turn. If it is closed before completing its frame, other slow senders
- * are assumed to be holding the memory too. The connections with the oldest large partial frames
- * are then closed, until such frames hold at most half of the memory; giving hundreds of them a
- * turn each would take minutes. Also, while any connection is queued, a connection that is free to
- * read is closed if its large partial frame has made no progress for 10 s.
+ * Invariant: memory use is at most the sum of:
+ * - `limitBytes`;
+ * - one frame, for the connection that has the turn;
+ * - a few MiB of preallocated buffers (see `reserveBuffer`);
+ * - for each connection, `freeRequestBytesPerConnection` and one stream chunk, which has already
+ *   arrived when the connection is paused.
  *
- * Fairness: the queue is first come, first served.
+ * Slow senders are disconnected in three cases:
+ * - A connection is closed if its turn lasts more than 30 s, or if its client sends less than
+ *   256 KiB/s during the turn.
+ * - If that connection's frame was incomplete, other slow senders probably hold memory too, and
+ *   giving hundreds of them a turn each would take minutes. So the connections with the oldest
+ *   large partial frames are closed, until such frames hold at most half of the memory.
+ * - While any connection is queued, a connection that is not queued is closed if its large partial
+ *   frame has made no progress for 10 s.
  */
 export class RequestMemory {
   readonly #limitBytes: number
@@ -247,9 +255,9 @@ export class RequestMemory {
   #resumeAll(): void {
     this.#isExhausted = false
     const waiting = [...this.#queue]
-    // Also resume the one connection that was allowed to exceed the request memory limit. It may be
-    // paused although it is not in the queue, because `mayRead` stops it once its frame is
-    // complete.
+    // Also resume the one connection that was allowed to exceed the request memory limit. That
+    // permission covers only one frame, so `mayRead` may have paused the connection after the
+    // frame, without adding it to `#queue`.
     if (this.#turn !== undefined) waiting.unshift(this.#turn.claim)
     this.#turn = undefined
     this.#queue.clear()

@@ -6,11 +6,10 @@ import { type Clock, NextTurn } from '@klamm/base/env'
 import { clientTimeSliceMs } from '../limits.ts'
 
 /**
- * Client requests may use only `clientTimeSliceMs` of processing time per event loop iteration.
- * Part of each request's time is exempt from that limit: 1 ms per `bytesPerUncountedMs` bytes of
- * the request. Large requests do not starve other connections, which are served while the request's
- * bytes are still arriving. Appending records takes far less than the exempt time, so producers
- * never reach the limit.
+ * Client requests may use only `clientTimeSliceMs` of processing time per event loop iteration. For
+ * every this many bytes in a request, 1 ms of its processing time is not counted. This discount is
+ * safe because a large request takes time to arrive, and other connections are served meanwhile.
+ * Appending records takes far less time than the discount, so producers never reach the limit.
  */
 const bytesPerUncountedMs = 100 * 1024
 

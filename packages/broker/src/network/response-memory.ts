@@ -8,17 +8,21 @@ import type { Clock } from '@klamm/base/env'
 const bytesPerWaiter = 1024 * 1024
 
 /**
- * Counts unsent response bytes: those in a stream whose `write` returned false, those queued behind
- * an earlier response, and those read from the log in this event loop iteration. Bytes below a
- * stream's high-water mark are not counted, because a stream does not report when they are sent.
+ * Counts unsent response bytes and compares them with a limit, `limitBytes`. It counts the bytes in
+ * a stream whose `write` returned false, those queued behind an earlier response, and those read
+ * from the log in this event loop iteration. Bytes below a stream's high-water mark are not
+ * counted, because a stream does not report when they are sent.
  *
- * Below the limit, a fetch may use the remaining memory, and returns at least one batch. At or
- * above the limit, a fetch returns only one batch (KIP-74: consumers must make progress), so
- * clients that read their responses are served slowly until the stalled clients are disconnected
- * (see BrokerListener). At twice the limit, a fetch reads nothing and waits. Fetched data therefore
- * never exceeds twice the limit plus one batch. Responses of other APIs are bounded per connection:
- * after a few of them are queued, the client must read them before any more of its requests are
- * processed (see Connection).
+ * How much a fetch returns depends on the count:
+ * - Below the limit, a fetch may use the remaining memory, and returns at least one batch.
+ * - At or above the limit, a fetch returns only one batch (KIP-74: consumers must make progress).
+ *   This slows down all consumers until memory is freed, so BrokerListener disconnects the clients
+ *   that have stopped reading their responses.
+ * - At twice the limit, a fetch reads nothing and waits. Fetched data therefore never exceeds twice
+ *   the limit plus one batch.
+ *
+ * Responses of other APIs are bounded per connection: after a few of them are queued, the client
+ * must read them before any more of its requests are processed (see Connection).
  */
 export class ResponseMemory {
   readonly #limitBytes: number

@@ -14,9 +14,9 @@ export class IdleFetches implements IdleWatcher {
   readonly #traffic: TopicTraffic
   #followers: Map<IdleFetch, FollowerProgress> | undefined
   /**
-   * Used for the topic's fetch request metric, which also counts fetches that skip this partition.
-   * For each consumer session that is skipping it, holds the session's `responseCount` at the last
-   * update of the metric. Each response since then counts as one more fetch of this partition.
+   * The consumer fetch sessions that are not reading this partition because it has no new data.
+   * Their fetches still count toward the topic's fetch request metric. Each value is the number of
+   * responses that the session had sent when the metric was last updated.
    */
   #consumers: Map<IdleFetch, number> | undefined
 
@@ -26,9 +26,9 @@ export class IdleFetches implements IdleWatcher {
 
   /** The follower must be in the ISR and fully caught up; see `PartitionLeader.isFollowerIdle`. */
   addFollower(fetch: IdleFetch, follower: FollowerProgress): void {
-    // A follower can have this partition in two fetch sessions, but only one session at a time may
-    // skip the partition for having nothing new. So make the earlier session read the partition
-    // again.
+    // A follower can have this partition in two fetch sessions, but `FollowerProgress` can track
+    // only one idle session (one that has stopped reading the partition until there is new data).
+    // So make the previous idle session read the partition again.
     follower.idleFetch?.wake(false)
     follower.beginIdle(fetch)
     this.#followers ??= new Map()
@@ -49,9 +49,9 @@ export class IdleFetches implements IdleWatcher {
   }
 
   /**
-   * Makes a follower's fetch session stop skipping this partition if the follower is no longer
-   * fully caught up or in the ISR. If `leader` is undefined, does so for all followers. Call this
-   * method after every input to the leader state machine.
+   * A follower's fetch session does not read this partition while the follower is fully caught up
+   * and in the ISR. This method makes the session resume reading once either condition fails, or if
+   * `leader` is undefined. Call it after every input to the leader state machine.
    */
   checkFollowers(leader: PartitionLeader | undefined): void {
     if (this.#followers === undefined || this.#followers.size === 0) return
@@ -62,8 +62,9 @@ export class IdleFetches implements IdleWatcher {
   }
 
   /**
-   * Call when an offset that consumers see has changed. Returns true if any consumer's fetch
-   * session was skipping this partition.
+   * Wakes the consumer fetch sessions that stopped reading this partition because it had no new
+   * data. Returns true if there were any. Call when an offset in fetch responses, such as the high
+   * watermark or the log start offset, has changed.
    */
   wakeConsumers(): boolean {
     if (this.#consumers === undefined || this.#consumers.size === 0) return false
@@ -72,8 +73,8 @@ export class IdleFetches implements IdleWatcher {
   }
 
   /**
-   * Adds the fetches that skipped this partition to the topic's fetch count, because Kafka counts
-   * each fetch once for every partition in the session.
+   * Updates the topic's fetch request metric with the fetches that did not read this partition
+   * because it had no new data. Kafka counts each fetch once for every partition in the session.
    */
   countSkipped(): void {
     for (const fetch of this.#consumers?.keys() ?? []) this.#count(fetch)

@@ -183,8 +183,9 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   }
 
   /**
-   * The metadata changes since the last applied image, including updates that were skipped because
-   * they referred to another process with this broker's id.
+   * The changes since the last metadata image that was applied. They can span several images,
+   * because `publish` ignores an image in which this broker's id is registered to another process,
+   * such as an earlier incarnation of this broker.
    */
   #changesSinceLast(latest: MetadataChanges): MetadataChanges {
     if (this.#image === undefined) return allTopicsAsCreated(latest)

@@ -235,10 +235,10 @@ export class Partition {
     if (this.#follower !== undefined && this.#follower.leaderEpoch >= leaderEpoch) return false
     if (this.#leader !== undefined && this.#leader.leaderEpoch >= leaderEpoch) return false
     this.#leaveRole('NOT_LEADER_OR_FOLLOWER')
-    // A replica that was down during an unclean election must truncate the committed records that
-    // the election lost, even if the partition is already marked as recovered. So any replica
-    // outside the ISR and ELR may truncate committed records. This is safe because the members of
-    // those sets hold all committed records.
+    // An unclean election can lose committed records, and followers must then truncate them too. A
+    // replica that was down at the time may return after the partition has left the `recovering`
+    // state. So a replica outside the ISR and ELR may always truncate committed records. This is
+    // safe because the members of those sets hold all committed records.
     const isInIsrOrElr = [...isr, ...elr].includes(this.#options.brokerId)
     this.#follower = new PartitionFollower({
       leaderEpoch,

@@ -151,9 +151,10 @@ export function admitBatch(
 }
 
 /**
- * Appends the batch if its records are valid and the leader on which `admitBatch` checked it still
- * accepts appends. A client's batch can open a transaction only if `proof` shows that the
- * coordinator has verified the transaction.
+ * Appends a batch that has passed `admitBatch`. Rejects the batch if its records are invalid, if
+ * the leadership has changed since then, or if the leader no longer accepts appends. A client's
+ * batch can open a transaction only if `proof` shows that the coordinator has verified the
+ * transaction.
  */
 export function appendAdmitted(
   admitted: Admitted,

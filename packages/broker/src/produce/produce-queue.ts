@@ -43,10 +43,11 @@ export class ProduceQueue {
   }
 
   /**
-   * Appends or rejects the batch, and calls `done` once, in that same tick. Returns undefined if
-   * `done` has already been called; otherwise returns a promise that resolves when `done` is
-   * called. A queued batch is appended even if its connection closes, because a producer with
-   * acks=0 does not wait for a response.
+   * Appends or rejects the batch, either now or after it has waited in a queue. `done` is called
+   * once, synchronously after the append or rejection. Returns undefined if that has already
+   * happened; otherwise returns a promise that resolves when `done` is called. A queued batch is
+   * appended even if its connection closes, because a producer with acks=0 does not wait for a
+   * response.
    */
   append(
     partition: Partition,
@@ -120,7 +121,10 @@ export class ProduceQueue {
 
 type Validation = TaskOutcome<ValidateTask> | typeof unvalidated
 
-/** Batches that share a key are appended in the order of their arrival. */
+/**
+ * Returns the batch's ordering keys: one for its connection and one for its producer id, if any.
+ * Batches that share an ordering key are appended in the order of their arrival.
+ */
 function orderKeys({ partition, header }: Admitted, { connectionId }: RequestBudget): string[] {
   const keys = [`${partition.key} connection ${connectionId}`]
   if (header.producerId >= 0) keys.push(`${partition.key} producer ${header.producerId}`)

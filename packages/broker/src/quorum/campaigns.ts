@@ -52,9 +52,9 @@ export class Campaigns implements Disposable {
       this.#timer = undefined
       return
     }
-    // If the term changed, an election is in progress: skip this round. Also skip while we are a
-    // candidate: votes are still being flushed, and a new election would discard those already
-    // granted.
+    // Do not start an election if the term has changed since the last check, because one is already
+    // in progress. Nor start one while this node is a candidate: voters may still be writing their
+    // votes to disk, and a new election would discard the votes already granted.
     if (term === this.#term && role !== 'candidate') campaign()
     this.#term = term
     this.#schedule(retry.minMs + random.float() * retry.spreadMs)

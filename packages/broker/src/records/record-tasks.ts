@@ -83,22 +83,22 @@ export interface TaskResult<T extends RecordTask> {
 }
 
 /**
- * The CPU cost of compressing one byte, and the worst-case CPU cost of reading one record with a
- * `RecordCursor`. Both are in the unit of `TaskResult.costBytes`.
+ * CPU time is expressed as the number of bytes that could be decompressed in that time. These are
+ * the time to compress one byte, and the worst-case time to read one record with a `RecordCursor`.
  */
 const compressionCostBytes = 32
 const cursorCostBytes = 128
 
 /**
- * Each compressed input byte counts toward a task's CPU time limit at least as much as
- * decompressing this many output bytes, because crafted input can be slow to decode while producing
- * no output.
+ * The minimum CPU time charged to a task for each byte of compressed input. There is a minimum
+ * because crafted input can be slow to decode while producing no output. CPU time is expressed as
+ * the number of bytes that could be decompressed in that time.
  */
 const compressedInputCostBytes = 4
 
 /**
- * Runs the task without modifying `task.batch`. The result's `outcome` is undefined only if the
- * task would exceed its CPU time limit, `maxCostBytes` (in the unit of `TaskResult.costBytes`).
+ * Runs the task without modifying `task.batch`. The task may use as much CPU time as it takes to
+ * decompress `maxCostBytes` bytes. The result's `outcome` is undefined only if the task needs more.
  */
 export function runRecordTask<T extends RecordTask>(
   task: T,
@@ -181,7 +181,10 @@ class CostMeter {
     this.#maxCostBytes = maxCostBytes
   }
 
-  /** Returns false, and spends nothing, if `costBytes` would exceed the task's CPU time limit. */
+  /**
+   * Charges the task as much CPU time as it takes to decompress `costBytes` bytes. Returns false,
+   * and charges nothing, if that would exceed the task's CPU time limit.
+   */
   spend(costBytes: number): boolean {
     if (this.costBytes + costBytes > this.#maxCostBytes) return false
     this.costBytes += costBytes

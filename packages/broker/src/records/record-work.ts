@@ -69,8 +69,8 @@ export class RecordWork implements AsyncDisposable {
    */
   spendInline(costBytes: number): void {
     this.#inlineBytes -= costBytes
-    // Schedule a reset of the event loop's CPU budget for record processing only once the budget
-    // has fallen below a threshold, so that light traffic does not set a timer in every iteration.
+    // Refilling the CPU budget requires a timer. Wait until the budget is low before setting that
+    // timer, so that light traffic does not set one in every event loop iteration.
     if (this.#inlineBytes < inlineRecordBytes.refillBelow) this.#refill.schedule()
   }
 

@@ -167,8 +167,9 @@ export class Fetcher implements AsyncDisposable {
       const body = this.#request(nothing, 0)
       await channel.request(Fetch, fetchVersion, body, deadline.signal)
     } catch (error) {
-      // Ignore a failure of this empty fetch. The earlier fetch, which it was meant to wake at the
-      // leader, has then failed too or will time out.
+      // This empty fetch only asks the leader to respond early to the follower's regular fetch,
+      // which is waiting for data. A failure can be ignored: the regular fetch has then failed too,
+      // or will time out.
       if (!signal.aborted && !isPeerFailure(error)) throw error
     }
   }

@@ -1,6 +1,6 @@
-// Reports this broker's lost replicas to the controller (AssignReplicasToDirs, KIP-858). A report
-// is retried until it succeeds, because until then the controller may treat those replicas as in
-// sync.
+// Reports to the controller the replicas whose data this broker has lost (AssignReplicasToDirs,
+// KIP-858). A report is retried until it succeeds, because until then the controller may treat
+// those replicas as in sync.
 
 import { oneUuid } from '@klamm/base'
 import { type Clock, type Logger, TaskScope, TimeoutError } from '@klamm/base/env'
@@ -41,8 +41,9 @@ export class LossReports implements AsyncDisposable {
   }
 
   /**
-   * Resolves once the controller has recorded the lost replicas in a way that survives a controller
-   * failover. Never settles if the broker stops first.
+   * Reports that this broker has lost the data of `replicas`. Resolves once the controller has
+   * recorded the loss in a way that survives a controller failover. Never settles if the broker
+   * stops first.
    */
   report(replicas: readonly ReplicaId[]): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
@@ -50,10 +51,11 @@ export class LossReports implements AsyncDisposable {
       while (!(await this.#tryReport(replicas, signal))) {
         await this.#options.clock.sleep(retryMs, signal)
       }
-      // While the controller was being notified of the lost replicas, it may have elected this
-      // broker leader of one of their partitions. The notification revokes that leadership, so wait
-      // for this broker's metadata to catch up. If the broker saw the election but not yet the
-      // revocation, it would lead with an empty log, and its followers would truncate their logs.
+      // This broker has now reported that it lost the data of these replicas. Before the report
+      // arrived, the controller may have elected this broker leader of one of their partitions. The
+      // controller then revokes that leadership, so wait for this broker's metadata to catch up. If
+      // the broker saw the election but not yet the revocation, it would lead with an empty log,
+      // and its followers would truncate their logs.
       while (!(await this.#options.isUpToDate(signal))) {
         await this.#options.clock.sleep(retryMs, signal)
       }

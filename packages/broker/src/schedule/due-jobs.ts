@@ -73,8 +73,9 @@ const maxInFlightBytes = 32 * 1024 * 1024
  */
 const slowMoveMs = 200
 /**
- * The delay before trying again to move due jobs, in ms. It applies while a partition of the target
- * topic is unavailable, or the schedule topic's own partition rejects appends.
+ * The delay before trying again to move due jobs to their target topic, in ms. It applies while a
+ * partition of the target topic is unavailable, or the partition that holds the delayed jobs
+ * rejects appends.
  */
 const pauseMs = 100
 const retryBackoff = { initialMs: 10, maxMs: 1_000 }
@@ -254,9 +255,9 @@ export class DueJobs implements AsyncDisposable {
   }
 
   /**
-   * Makes one attempt to produce a group of due jobs to their target topic. `entry` refers to the
-   * schedule topic's record that holds the jobs until they are written. Returns true if that record
-   * has been deleted, so that no further attempt is needed.
+   * Makes one attempt to produce a group of due jobs to their target topic. Until that succeeds,
+   * the jobs are kept in one record of the schedule topic (the topic of delayed jobs), and `entry`
+   * points to that record. Returns true if the record has been deleted, so no retry is needed.
    */
   async #attempt(entry: ListedEntry, open: OpenMove, signal: AbortSignal): Promise<boolean> {
     const { partition, inFlight, targets } = this.#options

@@ -89,8 +89,9 @@ export class ProducerRecord {
   }
 
   /**
-   * Whether a batch with sequence numbers has been seen from this producer. If only its transaction
-   * markers have been seen, its sequence numbers may have been lost.
+   * Whether a batch with sequence numbers has been seen from this producer. If false, the
+   * producer's next sequence number is unknown: its state may have expired and then been re-created
+   * by a transaction marker, which has no sequence number.
    */
   get hasSeenSequence(): boolean {
     return this.#lastSequencedOffset >= 0
@@ -102,9 +103,9 @@ export class ProducerRecord {
    */
   get sourceOffsets(): number[] {
     const offsets = this.#batches.map(({ baseOffset }) => baseOffset)
-    // If the producer's current epoch has no batch, include the offset of a batch from an earlier
-    // epoch. The state that is rebuilt from these offsets then still shows that the producer uses
-    // sequence numbers.
+    // If the producer's current epoch has no batch, return the offset of its last batch from an
+    // earlier epoch. Replaying that batch to rebuild the producer state makes `hasSeenSequence`
+    // true again.
     if (offsets.length === 0 && this.hasSeenSequence) offsets.push(this.#lastSequencedOffset)
     if (this.#lastMarkerOffset >= 0) offsets.push(this.#lastMarkerOffset)
     return offsets

@@ -266,10 +266,10 @@ export class ProducerStates {
 
 /**
  * Checks the epoch and sequence number of a batch. Sequences start at 0 in every epoch and have no
- * gaps. An unknown producer may continue at any sequence if its state may have been lost, for
- * example because it expired. If no state can have been lost, a first sequence above 0 means that
- * an earlier batch failed and will be retried. The current batch is then rejected, because
- * appending it would make that retry fail permanently (KAFKA-15591).
+ * gaps. A producer that the partition does not know may start at any sequence if `mayHaveLostState`
+ * is true, because the partition may have forgotten it, for example through expiry. Otherwise a
+ * first sequence above 0 is rejected: it means that an earlier batch failed, and appending this
+ * batch would make the retry of the earlier one fail permanently (KAFKA-15591).
  */
 function problemWithSequence(
   producer: ProducerRecord | undefined,

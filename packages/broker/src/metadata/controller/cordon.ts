@@ -52,7 +52,8 @@ export function cordonRecords(
 /** Whether the broker's disk space allows it to take replicas or leaderships. */
 export function hasDiskSpace({ heartbeats, image }: ControllerState, brokerId: number): boolean {
   if (!heartbeats.isCordoned(brokerId)) return true
-  // If all active brokers are cordoned, disk space is ignored.
+  // This broker has reported a full disk (it is cordoned). Allow it to take replicas and
+  // leaderships anyway if every active broker has a full disk.
   return ![...image.cluster.brokers.keys()].some(id => {
     return image.cluster.isActive(id) && !heartbeats.isCordoned(id)
   })

@@ -125,9 +125,9 @@ function change(
 }
 
 /**
- * Whether the broker has applied both the metadata record of its registration (whose offset is the
- * broker's epoch) and the record with which it last lost a leadership. Until it has applied both,
- * the broker could act as a stale leader.
+ * Whether the broker has applied two metadata records: its own registration (whose offset is the
+ * broker's epoch), and the latest record that fenced it or took a partition leadership away from
+ * it. Until it has applied both, the broker could act as a stale leader.
  */
 function isCaughtUp(
   { heartbeats }: ControllerState,

@@ -186,10 +186,9 @@ export class PartitionFollower {
   }
 
   /**
-   * Whether the caller may pass `durableEndOffset` to `durable()` after a flush. Always false while
-   * the log is being truncated, or emptied to start at a new offset: the log is then already
-   * shorter than the end offset stored in this object. The caller reports the new end afterwards,
-   * by calling `truncated()` or `restarted()`.
+   * Whether a flush up to `durableEndOffset` may be reported to this state machine with
+   * `durable()`. Always false during a truncation or reset of the log, because `#logEndOffset` is
+   * out of date until the caller reports the log's new end with `truncated()` or `restarted()`.
    */
   mayBecomeDurable(durableEndOffset: number): boolean {
     return this.#state !== 'truncating' && durableEndOffset <= this.#logEndOffset

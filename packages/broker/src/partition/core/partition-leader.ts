@@ -292,17 +292,17 @@ export class PartitionLeader {
     return low
   }
 
-  /** Call when the controller has committed `proposal`, or found nothing to change. */
+  /** Call when the controller has committed the proposed ISR change, or found nothing to change. */
   isrCommitted(answer: CommittedIsr, proposal: IsrProposal): void {
     if (this.#isr.answered(answer, proposal)) this.#changed()
   }
 
   /**
-   * Call when the controller rejected the proposal or did not respond. The call is ignored if the
-   * proposal is no longer pending. A proposal may reach the controller late, twice or after its own
-   * retry. But the controller accepts at most one proposal per partition epoch, and none in an
-   * epoch in which it rejected a proposed member as ineligible. Such a rejection therefore proves
-   * that no copy of the proposal has taken effect or ever will.
+   * Call when the controller rejected a proposed ISR change or did not respond. Ignored if the
+   * proposal is no longer pending. Copies of a proposal may reach the controller late or out of
+   * order. But the controller accepts at most one ISR change per partition epoch. Once it rejects a
+   * proposed member as ineligible, it accepts no change in that epoch. Such a rejection therefore
+   * proves that no copy of the proposal has taken effect or ever will.
    */
   isrProposalFailed(error: ProposalError, proposal: IsrProposal): void {
     const next = this.#isr.refused(error, proposal)

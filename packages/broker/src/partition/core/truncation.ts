@@ -22,10 +22,10 @@ export function epochEndOnLeader(log: LeaderLog, epoch: number): EpochEnd | unde
   if (epoch === leaderEpoch) return { leaderEpoch, endOffset: logEndOffset }
   const known = epochs.endOffsetFor(epoch, logEndOffset)
   if (known !== undefined) return known
-  // This log has no records of the requested epoch or any later one (KIP-279). If the requester has
-  // records of that epoch, they start at our log end offset, so return that offset with the epoch
-  // of our last record. If all our records were deleted, there is no last record; in that case
-  // return the requested epoch, which ended at or before our log end offset.
+  // All records in this log are from epochs before the requested one (KIP-279), so any records that
+  // the requester has from the requested epoch are missing here. Return the last epoch in this log,
+  // which ends at the log end offset. If all records were deleted, no last epoch is known: return
+  // the requested epoch instead, which ended at or before the log end offset.
   return { leaderEpoch: epochs.latestEpoch ?? epoch, endOffset: logEndOffset }
 }
 

@@ -25,7 +25,10 @@ export interface Watermarks {
   readonly logEndOffset: number
 }
 
-/** The offsets of a log when it is opened or changes role, without the last stable offset. */
+/**
+ * The log start offset, high watermark, durable end offset and log end offset with which a replica
+ * starts as leader or follower.
+ */
 export type LogOffsets = Omit<Watermarks, 'lastStableOffset'>
 
 export function checkLogOffsets(offsets: LogOffsets): void {

@@ -35,11 +35,11 @@ export interface FetchPlannerOptions {
    */
   readonly maxAdded: number
   /**
-   * How long the next fetch request waits for a partition that is still processing its last
-   * response, before the request is sent without that partition. An omitted partition is not
-   * fetched until the request completes, which takes up to `maxWaitMs` if the leader has no data.
-   * So the wait should be long enough for a partition to flush its appended records, but should not
-   * cover a slow log truncation.
+   * How long to delay the next fetch request for a partition that is still appending, flushing or
+   * truncating after the previous response. The request is then sent without that partition. An
+   * omitted partition is not fetched until the request completes, which takes up to `maxWaitMs` if
+   * the leader has no data. So the delay should be long enough for a partition to flush its
+   * appended records, but should not cover a slow log truncation.
    */
   readonly busyWaitMs: number
 }
@@ -69,8 +69,9 @@ export class FetchPlanner {
   readonly #session: FetchSessionClient
   readonly #entries = new Map<string, Entry>()
   /**
-   * The partitions that the next request waits for because they are still processing their last
-   * response, each with the time at which the wait ends. Earliest first.
+   * The partitions that are still appending, flushing or truncating after the previous fetch
+   * response. The next fetch request is delayed so that it can include them. Each value is the time
+   * at which to stop waiting for that partition; the earliest comes first.
    */
   readonly #awaited = new Map<Entry, number>()
   /** The partitions' fetch delays. A delay that no longer applies is removed only on expiry. */

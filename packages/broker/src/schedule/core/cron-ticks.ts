@@ -16,7 +16,10 @@ export const maxMissedTicks = 1_000
 export interface DueTick {
   readonly tickMs: number
   readonly policy: 'skip' | 'once' | 'all'
-  /** How many missed cron runs in a row were enqueued late, immediately before this run. */
+  /**
+   * The number of overdue cron runs that the schedule has enqueued so far while catching up. It is
+   * 0 if the schedule is not catching up.
+   */
   readonly missedCount: number
 }
 

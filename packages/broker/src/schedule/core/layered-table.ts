@@ -23,11 +23,14 @@ export interface ChangeCount {
 class Layer {
   readonly changes = new Map<string, string | null>()
   /**
-   * Keys that exist neither in the store nor in earlier changes that are waiting to be stored.
-   * Deleting such a key requires no write to the store.
+   * The keys that this layer of changes created: they were absent from the table before. If such a
+   * key is deleted again, the store never needs to be written.
    */
   readonly added = new Set<string>()
-  /** In ascending order, the keys that have a value in `changes` and that `range` can return. */
+  /**
+   * The keys that this layer of changes has set, in ascending order, for `range` scans. Keys for
+   * which `isListKey` is false are omitted, because they are never scanned.
+   */
   readonly listed: string[] = []
 
   /** The index in `listed` of the first key at or after `key`. */
@@ -56,8 +59,9 @@ export class LayeredTable {
   /** The changes that `seal` set aside and that have not been written to the store yet. */
   #sealed: Layer | undefined
   /**
-   * Maps a first character to the key at which a scan of the stored keys with that character can
-   * start. All lower stored keys have been deleted or overwritten in memory, so `range` skips them.
+   * Lets `range` skip stored keys that have been deleted or overwritten in memory. A scan covers
+   * keys that begin with the same character. For each such character, this map holds the key at
+   * which to start scanning the store; all lower keys with that character can be skipped.
    */
   readonly #floors = new Map<string, string>()
 
@@ -123,11 +127,14 @@ export class LayeredTable {
     return rows.sort(([a], [b]) => (a < b ? -1 : 1)).slice(0, limit)
   }
 
-  /** Freezes and returns the changes so far. Call `stored` once they are written to the store. */
+  /**
+   * Returns the in-memory changes for the caller to write to the store, and keeps later changes
+   * separate from them. Call `stored` once the write has finished.
+   */
   seal(): Changes {
     assert(
       this.#sealed === undefined,
-      'table changes that were frozen for writing to disk must be stored before more are frozen',
+      'cannot start writing schedule index changes to disk: the previous write has not finished',
     )
     this.#sealed = this.#active
     this.#active = new Layer()
@@ -139,8 +146,8 @@ export class LayeredTable {
   }
 
   /**
-   * Discards the unstored changes in memory. If `keepsSealed` is set, the changes that `seal` froze
-   * for writing to the store are kept.
+   * Discards the changes that are only in memory. If `keepsSealed` is set, keeps the changes that
+   * `seal` has already returned for writing to the store.
    */
   discard(keepsSealed: boolean): void {
     this.#count.total -= this.#active.changes.size
