@@ -1,7 +1,7 @@
-// Plans one pass that moves due jobs from a schedule topic (a topic of delayed jobs) to their
-// target topic: which jobs go to which partition, and which records supersede them in the schedule
-// topic. The leader appends those records in the same batch as the "move records", which hold
-// copies of the jobs until the target topic has them. So a job is always either still waiting or
+// Plans one pass that moves due jobs from a schedule topic (a topic of delayed jobs) to the
+// partitions of their target topic. The leader first copies the jobs into "move records" in the
+// schedule topic, which hold them until the target topic has them. In the same batch it appends a
+// tombstone or other replacement for each original job. So a job is always either still waiting or
 // held in a move record.
 
 import { assert, murmur2, partitionOfHash } from '@klamm/base'
@@ -51,9 +51,9 @@ export interface PlannedMove extends Destination {
 export class MovePlan {
   readonly moves: PlannedMove[] = []
   /**
-   * The records that supersede due jobs in the schedule topic when the jobs leave for their target
-   * topic. Each is a tombstone, a record that keeps the job's id for deduplication, or a cron
-   * schedule with its next run time.
+   * The records to append to the schedule topic, one to replace each due job. A one-time job is
+   * replaced by a tombstone, or by a deduplication record if its id must still be deduplicated. A
+   * cron schedule is replaced by a copy with its next run time, or by a tombstone if it has none.
    */
   readonly replacements: NewRecord[] = []
   readonly blocked: { readonly entry: ListedEntry; readonly reason: string }[] = []

@@ -54,10 +54,10 @@ export interface AcceptedBatch {
   readonly error: 'NONE'
   readonly batch: Uint8Array
   /**
-   * Ids that must no longer be deduplicated, because the batch has a tombstone for a job that was
-   * already moved to its target topic. Such a tombstone is dropped from the batch, which shows the
-   * producer that no job was cancelled. To end the deduplication, the caller must append a
-   * tombstone of its own for each id.
+   * The job ids whose deduplication window the caller must end, by appending a tombstone for each.
+   * The producer sent tombstones for these ids, but the jobs had already moved to their target
+   * topic. Its tombstones were dropped from `batch`, because the response lists dropped records and
+   * the producer must learn that no job was cancelled.
    */
   readonly endedWindows: readonly Uint8Array[]
 }

@@ -1,11 +1,11 @@
 // The records of a schedule topic. Producers write delayed jobs and tombstones. The leader adds:
-// - a move record, which holds due jobs until they are written to their target topic. Its key is
-//   `__klamm.move.<priority>.<partition>.<producer id>`. Its value is the record batch to produce
+// - Move record: holds due jobs until they are written to their target topic. The key is
+//   `__klamm.move.<priority>.<partition>.<producer id>`. The value is the record batch to produce
 //   to that target partition, including the idempotent producer's sequence number.
-// - a record with an empty value and the header `__klamm.dedup.until`. It replaces a job that was
-//   moved to its target topic, so that new jobs with that id count as duplicates until that time.
-// - a copy of a cron schedule with its next run time, which replaces the schedule after each run.
-//   While missed runs are being enqueued, the header `__klamm.missed` counts them.
+// - Deduplication record: keeps the id of a job that has moved to its target topic. The value is
+//   empty. New jobs with that id are duplicates until the time in the `__klamm.dedup.until` header.
+// - Cron record: a copy of a cron schedule with its next run time, written after each run. While
+//   missed runs are being enqueued, the `__klamm.missed` header counts them.
 
 import { Buffer } from 'node:buffer'
 import { createHash } from 'node:crypto'

@@ -97,8 +97,9 @@ export class ScheduleReplica implements ScheduleHooks {
     }
     wake()
     this.#guarded(() => this.indexer.advance(recordsPerStep))
-    // If the index was found to be corrupt, this replica was closed and replaced. Resolve
-    // immediately, so that the caller goes on to wait for the replacement.
+    // If `advance` found the index of delayed jobs corrupt, this `ScheduleReplica` object was
+    // closed and a new one is rebuilding the index. Resolve immediately, so that the caller waits
+    // on the new object instead.
     if (this.#isClosed) return Promise.resolve()
     return this.indexer.isCurrent ? undefined : this.#progress.wait(leftMs)
   }
@@ -109,8 +110,9 @@ export class ScheduleReplica implements ScheduleHooks {
       return { error: 'REQUEST_TIMED_OUT', message: indexIsBehindMessage, recordErrors: [] }
     }
     if (checked.error !== 'NONE') return checked
-    // For job ids that the producer's batch releases from deduplication, append the tombstones
-    // first, so that they are committed no later than that batch.
+    // The producer tried to cancel jobs that had already moved to their target topic. That still
+    // ends the deduplication of their ids, so append a tombstone for each id. Append these before
+    // the producer's batch, so that they are committed no later than the batch.
     const ended = checked.endedWindows.map(tombstone)
     if (ended.length > 0) appendOwnRecords(this.partition, ended, 1, wallMs)
     return checked.batch

@@ -42,8 +42,9 @@ export interface SchedulesOptions extends Omit<MoveServices, 'warnings' | 'inFli
 const storeIntervalMs = 2_000
 const storeThresholdChanges = 7_000
 /**
- * The retry delay, in ms, when many changes to a schedule topic's index are waiting to be written
- * to disk. A change cannot be written until the log records that it was derived from are committed.
+ * The delay between attempts to write the indexes of delayed jobs to disk when the write is urgent.
+ * An attempt may leave changes unwritten, because each change must wait until the log record that
+ * caused it is committed.
  */
 const storeRetryMs = 10
 /** The wall clock may jump, so it is checked this often (in ms) until the next job is due. */

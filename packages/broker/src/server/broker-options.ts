@@ -78,8 +78,8 @@ export interface BrokerOptions extends StoresOptions {
 }
 
 /**
- * The few broker configs that are needed to construct the components. They are read from the Kafka
- * configs of the same meaning, and have Kafka's defaults.
+ * Timeouts, intervals and similar settings that are fixed when the broker starts. Each comes from
+ * the broker's static config, where it has the same config name and default as in Kafka.
  */
 export interface BrokerTimes {
   readonly heartbeatIntervalMs: number

@@ -10,10 +10,11 @@ export const maxSharePartitions = 20_000
 export const sharePartitionIdleMs = 60_000
 
 /**
- * The limit on unfinished (in-flight) records in all share partitions. Each uses up to 200 bytes of
- * memory, and an error text counts as additional records in proportion to its length. Above the
- * limit, each share partition may have only `reducedMaxRecordLocks` unfinished records, and error
- * texts are truncated to `shortErrorLength`.
+ * The limit on unfinished records (not yet acknowledged or archived) in all share partitions. Each
+ * uses up to 200 bytes of memory. A consumer can attach an error text to a record that it failed to
+ * process; a long text counts as several records. Above the limit, each share partition may have
+ * only `reducedMaxRecordLocks` unfinished records, and error texts are truncated to
+ * `shortErrorLength`.
  */
 export const maxUnfinishedRecords = 250_000
 export const reducedMaxRecordLocks = 100

@@ -222,9 +222,10 @@ export class RecordCopier {
   }
 
   /**
-   * Failed records wait for their retry as delayed jobs in the back-off topic `topic`. When a job
-   * is due, its priority selects the topic that it moves to. Returns the priority that selects this
-   * partition's topic; undefined if no priority does.
+   * Returns the priority with which a failed record must be scheduled in the back-off (retry) topic
+   * `topic`, so that it returns to its original topic; undefined if there is none. The back-off
+   * topic sends each due record to `<target>`, `<target>.high` or `<target>.low`, depending on the
+   * record's priority.
    */
   #priorityIn(topic: string) {
     const target = this.#configOf(topic)?.scheduleTarget

@@ -35,7 +35,8 @@ const contextPrefix = '__dlq.errors.'
 const dedupWindowMs = 24 * 3_600_000
 
 /**
- * The scheduling headers that the delayed job for a retry must not inherit from the failed record.
+ * A failed record is retried by copying it to the back-off (retry) topic as a delayed job. These
+ * headers control how a job is scheduled, so the copy must not inherit them from the record.
  */
 const scheduleHeaders: ReadonlySet<string> = new Set([
   jobHeaders.at,

@@ -26,8 +26,8 @@ export interface ShareContext extends ShareOptions {
   readonly scope: TaskScope
   readonly openedBatches: ParsedBatchCache
   /**
-   * The number of unfinished records on this broker. Each share partition updates it; see
-   * `maxUnfinishedRecords`.
+   * The number of in-flight records (not yet acknowledged or archived) in all of this broker's
+   * share partitions. Each share partition updates it; see `maxUnfinishedRecords`.
    */
   readonly memory: { unfinishedRecords: number }
 }

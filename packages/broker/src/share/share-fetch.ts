@@ -87,8 +87,9 @@ export class ShareFetch {
   #timer: { readonly atMs: number; readonly timer: Timer } | undefined
   #cancelMemoryWait: (() => void) | undefined
   /**
-   * The time until which this fetch waits for the leader to renew its leases to deliver records
-   * (`DeliveryLease`). Set by the fetch's first attempt to acquire records.
+   * A partition leader may deliver records only while its `DeliveryLease` is valid. This fetch
+   * waits until this time for expired leases to be renewed. Set when the fetch first tries to
+   * acquire records.
    */
   #renewalDeadlineMs: number | undefined
   #isDone = false
@@ -115,8 +116,9 @@ export class ShareFetch {
   readonly cancel = (): void => this.#finish([])
 
   /**
-   * Like `cancel`, but a fetch still gets its records if they are available and it is waiting only
-   * for this leader to renew its lease to deliver them (`DeliveryLease`).
+   * Like `cancel`, with one exception. If records are available and the fetch is waiting only for
+   * the renewal of a `DeliveryLease` (the leader's right to deliver records), the fetch continues
+   * and returns those records.
    */
   stopWaitingForRecords(): void {
     const nowMs = this.#options.partitions.context.clock.monotonicMs()
@@ -157,9 +159,9 @@ export class ShareFetch {
 
   /**
    * A leader may deliver records only while its `DeliveryLease` is valid. Renews the expired lease
-   * of every partition that has records, and returns a deadline for the renewals. The fetch waits
-   * for them, because otherwise a partition whose lease happens to be valid would be read first,
-   * regardless of the round-robin order.
+   * of every partition that has records, and returns how long the fetch may wait for the renewals,
+   * as a deadline. Partitions take turns at being read first; without the wait, a partition whose
+   * lease happens to be valid would be read out of turn.
    */
   #renewLeases(ready: readonly ReadyPartition[], nowMs: number): number {
     const renewals = ready.flatMap(({ share }) => share.renewLeaseIfNeeded(nowMs) ?? [])
@@ -235,8 +237,8 @@ export class ShareFetch {
         retryMs = Math.min(retryMs, limit.limiter.nextMs(limit.rate.windowMs))
         continue
       }
-      // If the leader must first renew its lease to deliver this partition's records, stop here, so
-      // that lower-priority topics do not overtake this partition.
+      // If this partition's records cannot be delivered until its `DeliveryLease` is renewed, stop
+      // here, so that lower-priority topics do not overtake this partition.
       if (share.group.priorities !== undefined && share.renewLeaseIfNeeded(nowMs) !== undefined)
         break
       const result = share.acquire(member.session.memberId, {

@@ -1,7 +1,7 @@
 // The share partition of one group in a partition that this broker leads, for one leader epoch.
 // This class drives `SharePartitionState`: it reads the log, runs timers and wakes waiting fetches
-// in the order of their arrival. If the group is the topic's `klamm.queue.group`, it also deletes
-// the records that the group has finished.
+// in the order of their arrival. If the topic config `klamm.queue.group` names the group, this
+// class also deletes the records that the group has acknowledged or archived.
 
 import { totalBytes } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
@@ -32,8 +32,9 @@ export interface DeliveredRecords {
 }
 
 /**
- * The records that the topic's `klamm.queue.group` has acknowledged or archived are deleted from
- * the log at most this often, since each deletion requires a storage commit.
+ * The minimum time between deletions of consumed records from the log. A record is deleted once the
+ * share group named in the topic config `klamm.queue.group` has acknowledged or archived it.
+ * Deletions are spaced out because each costs a transaction of the storage engine.
  */
 const deletionIntervalMs = 1_000
 
@@ -100,8 +101,8 @@ export class SharePartition {
   }
 
   /**
-   * Whether this group is the topic's `klamm.queue.group`, so that records can be deleted from the
-   * log once the group has acknowledged or archived them.
+   * Whether the topic config `klamm.queue.group` names this share group. If so, records can be
+   * deleted from the log once the group has acknowledged or archived them.
    */
   get isQueue(): boolean {
     return this.partition.config.queueGroup === this.group.id

@@ -128,9 +128,10 @@ export class ShareService {
     const share = this.#partitions.open(groupId, led)
     if (share === undefined) return { error: 'COORDINATOR_NOT_AVAILABLE' }
     const { store } = share
-    // If the share partition is not in use, its state may be stale, because the offsets of a group
-    // without members can be reset. `store.sync()` writes the state to the share coordinator, which
-    // rejects it after a reset. A second `sync()` then loads the new state, so try twice.
+    // If no member is using the share partition, the group's offsets may have been reset, making
+    // the state in memory stale. To find out, `store.sync()` writes that state to the share
+    // coordinator. After a reset the write is rejected and the stale state is discarded, so a
+    // second `sync()` is needed to load the new state.
     let isCurrent = store.state !== undefined && share.isInUse
     for (let attempt = 1; !isCurrent; attempt++) {
       const result = store.nextResult()

@@ -38,8 +38,8 @@ export class StateStore {
   #renewal: PromiseWithResolvers<void> | undefined
   #storedStartOffset = 0
   /**
-   * Loads and writes of the state are numbered from 1. These three fields hold the highest number
-   * that has been started, that has been completed, and that has been requested, respectively.
+   * Each request to the share coordinator (a load or a write) gets a number, starting at 1. These
+   * fields identify the last request started, the last completed, and the last that must complete.
    */
   #started = 0
   #completed = 0
@@ -105,9 +105,10 @@ export class StateStore {
   }
 
   /**
-   * Loads the state. If the state is already loaded, writes it even if it is unchanged, because
-   * only a write detects that the group's offsets were reset. Returns a request number for
-   * `hasSynced`.
+   * Loads the share partition's state from the share coordinator. If it is already loaded, writes
+   * it back even if unchanged: the coordinator rejects the write if the group's offsets were reset,
+   * which is the only way to detect a reset. Pass the result to `hasSynced` to check whether the
+   * load or write has completed.
    */
   sync(): number {
     const requested = this.#started + 1

@@ -174,7 +174,10 @@ function errorIn(answer: unknown): ErrorName | undefined {
   return errors.find(error => error !== 'NONE') ?? errors[0]
 }
 
-/** Builds the events of one request: all successful items and the first few failed ones. */
+/**
+ * Builds the audit events for one request. `items` has the result for each resource that the
+ * request tried to change. The events list every success, but only the first few failures.
+ */
 export function auditEvents(
   context: { readonly access: Access; readonly clientId: string | null },
   { items, ...about }: Pick<AuditEvent, 'time' | 'broker' | 'api' | 'items'>,

@@ -9,9 +9,10 @@ interface Rule {
   /** The replacement text, in which `$1` stands for the first capture group. */
   readonly replacement: string
   /**
-   * `replacement` with its backslash escapes resolved, as in Kafka. A certificate subject is mapped
-   * in two formats. Kafka's format is mapped with this text, and gives the user name. OpenSSL's
-   * format is mapped with `replacement`, and gives a second name (alias) that ACLs also match.
+   * `replacement` with its backslash escapes resolved, as in Kafka. A rule is applied to two
+   * spellings of the certificate subject. For Kafka's spelling, this field is the replacement text
+   * and the result is the user name. For OpenSSL's spelling, `replacement` is used and the result
+   * is a second name (alias) that ACLs also match.
    */
   readonly unescaped: string
   readonly letters: string
@@ -65,11 +66,13 @@ export class PrincipalRules {
   }
 
   /**
-   * Maps a certificate subject to a user; undefined when no rule matches. Kafka and OpenSSL format
-   * a subject differently, so each rule is tried on both formats, and the client can get a name
-   * from each. Once a rule matches OpenSSL's format, no later rule is tried, even if Kafka's format
-   * has not matched yet. Otherwise Kafka's format could match a final catch-all rule, and the
-   * client would get the permissions of the catch-all user in addition to its own.
+   * Maps a certificate subject to a user; undefined when no rule matches. Kafka and OpenSSL spell a
+   * subject differently, so each rule is tried on both spellings. If the results differ, the user
+   * has two names, and ACLs match either.
+   *
+   * The search stops at the first rule that matches OpenSSL's spelling. Otherwise Kafka's spelling
+   * could fall through to a catch-all rule, and the client would also get the permissions of the
+   * catch-all user.
    */
   userOf({ name: subject, alias: otherForm }: UserNames): UserNames | undefined {
     const masked = otherForm === undefined ? subject : maskValues(otherForm)

@@ -112,10 +112,11 @@ export class SaslSession {
       this.#logFailure('the principal changed during reauthentication')
     } else {
       this.#machine.authenticationFailed()
-      const doubt = this.#hadCurrentUsers ? '' : ', or the broker has not loaded them yet'
+      const doubt = this.#hadCurrentUsers ? '' : ', or the broker has not loaded its users yet'
       this.#logFailure(`invalid credentials${doubt}`)
     }
     if (failureDelayMs > 0) await clock.sleep(failureDelayMs, signal)
+    // The wording is Apache Kafka's.
     const errorMessage =
       'Authentication failed during authentication due to invalid credentials ' +
       `with SASL mechanism ${this.#mechanism}`

@@ -31,8 +31,8 @@ export interface AccessRow<S extends ApiSchema = ApiSchema> {
 }
 
 /**
- * Ensures at compile time that the permission check in `need` accepts the items of the request
- * field that it is paired with.
+ * Pairs an array field of a request, such as `topics`, with a permission check (`need`). The
+ * compiler verifies that the check accepts the array's element type.
  */
 type ItemsOf<S extends ApiSchema> = {
   [Asked in keyof RequestOf<S>]: {
@@ -49,6 +49,6 @@ interface Definition<S extends ApiSchema> extends Omit<AccessRow<S>, 'items'> {
 /** The schema argument serves only for type inference. */
 export function row<S extends ApiSchema>(_schema: S, definition: Definition<S>): AccessRow {
   // The cast is safe: the `Definition` type ensures that each permission check in `items` accepts
-  // the elements of the request field that it is paired with.
+  // the elements of the request array named by its `requestField`.
   return definition as AccessRow
 }

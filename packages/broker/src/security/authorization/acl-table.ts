@@ -89,7 +89,8 @@ export const accessTable = {
     items: [{ requestField: 'topics', responseField: 'topics', need: topic('describe') }],
   }),
   Metadata: {
-    additionalChecks: 'Describe Topic; auto-creation needs the Create Cluster or Create Topic ACL',
+    additionalChecks:
+      'the Describe Topic ACL; auto-creation also needs the Create Cluster or Create Topic ACL',
   },
   OffsetCommit: row(OffsetCommit, {
     whole: group('read'),

@@ -264,7 +264,7 @@ export function coordinator<T>(
 /** Write access to any topic implies idempotent write (KIP-679). */
 export const producerId: RequiredAcl<{ readonly transactionalId: string | null }> = {
   text:
-    'Write TransactionalId; a producer without a transactional id needs ' +
+    'a transactional producer needs the Write TransactionalId ACL; any other producer needs ' +
     'the IdempotentWrite Cluster ACL or a Write ACL on any topic',
   authorizationError({ transactionalId }, { access }) {
     if (transactionalId !== null) {

@@ -47,9 +47,9 @@ export function createReplication(
     staticConfigs: options.config,
     hasDiskSpace: () => disk.rejection('follower') === undefined,
     isBehind: () => disk.isBehind,
-    // A broker stays fenced until it has reported the replicas that it found lost at startup. Until
-    // then it cannot have been elected leader, so it need not confirm with the controller that it
-    // knows of every leadership it has lost.
+    // The controller has to confirm that this broker's metadata shows every leadership that the
+    // broker has lost. Skip that check until the data loss found at startup has been reported
+    // (`mayUnfence`): until then the broker is fenced, so it cannot have been elected leader.
     isUpToDate: async signal => !later.partitions.mayUnfence || confirmNotFenced(signal),
     fetchLimits: sizes.replicaFetch,
     throttleWindowSeconds: times.replicationWindowSeconds,

@@ -1,4 +1,5 @@
-// Constructs the component that serves schedule topics.
+// Constructs the component that manages schedule topics. A schedule topic holds delayed jobs until
+// they are due; the component then moves them to their target topic.
 
 import type { ProducerIdSource } from '../../coordinator/producer-ids.ts'
 import type { InternalProducer } from '../../produce/internal-producer.ts'

@@ -48,20 +48,23 @@ export class AcquisitionPlan {
   readonly skipped: Span[] = []
   recordCount = 0
   /**
-   * The offset up to which the plan has considered undelivered records. Each record below it was
-   * acquired or skipped, or is waiting for an earlier record with the same key.
+   * The offset up to which the log has been searched for undelivered records. Each record below it
+   * was acquired or skipped, or is waiting for an earlier record with the same key.
    */
   endOffset: number
   /**
-   * Whether the search for records to deliver stopped early to bound its work, so that a new plan
-   * may find more records.
+   * Whether the search for records to deliver stopped early to avoid blocking the event loop. If
+   * true, searching again may find more records.
    */
   isIncomplete = false
 
   readonly #inputs: ShareInputs
   readonly #limits: AcquireLimits
   readonly #start: PlanStart
-  /** Key hashes of the unfinished records seen so far. Used only if records are ordered per key. */
+  /**
+   * Key hashes of the in-flight records (not yet acknowledged or archived) seen so far. Used only
+   * if records are ordered per key.
+   */
   readonly #busyKeys = new Set<number>()
   #freeWindow: number
   #maxRecords: number
@@ -83,8 +86,8 @@ export class AcquisitionPlan {
   }
 
   /**
-   * Adds the deliverable records of `range` to the plan. Returns false when planning must stop, as
-   * do the other methods of this class that return a boolean.
+   * Adds the deliverable records of `range` to those that the fetch will acquire. Returns false if
+   * the search for records must stop. Every boolean method of this class follows that convention.
    */
   #visit(range: RecordRange): boolean {
     const { rules, nowMs } = this.#inputs

@@ -15,8 +15,9 @@
 const durationLimitsMs = { min: 250, max: 16_000 }
 
 /**
- * A new leader waits longer than the old leader's lease to deliver records lasts, in case the
- * hosts' clocks run at different rates.
+ * A new leader must wait until the old leader's lease (its time-limited right to deliver records)
+ * has expired. The wait is multiplied by this factor, in case the two hosts' clocks run at
+ * different rates.
  */
 const clockRateMargin = 1.05
 
@@ -29,8 +30,9 @@ export function leaseWaitMs(leaseMs: number): number {
 }
 
 /**
- * Tracks the leader's lease to deliver the records of a share partition. All times are from the
- * monotonic clock. Only one write of the share partition's state may be in flight at a time.
+ * Tracks the leader's lease: its time-limited right to deliver the records of a share partition.
+ * All times are from the monotonic clock. Only one write of the share partition's state may be in
+ * flight at a time.
  */
 export class DeliveryLease {
   #durationMs = durationLimitsMs.min
@@ -42,15 +44,16 @@ export class DeliveryLease {
   }
 
   /**
-   * Call before each write of the share state to the share coordinator. Returns the duration of the
-   * lease to deliver records, which the write must store. The duration is 0 unless `isNeeded`.
+   * Call before each write of the share state to the share coordinator. Each write renews this
+   * leader's lease, its time-limited right to deliver records. Returns the lease duration to
+   * include in the write, or 0 if `isNeeded` is false.
    */
   writeStarted(nowMs: number, isNeeded: boolean): number {
     const leaseMs = isNeeded ? this.#durationMs : 0
     this.#write = { startMs: nowMs, leaseMs }
-    // The next leader waits only for the lease duration that the share coordinator stored last. The
-    // write that is starting may store a shorter duration even if its response is lost, so shorten
-    // this leader's lease now rather than when the write succeeds.
+    // This leader must stop delivering records before the next leader starts, and the next leader
+    // waits only for the most recently stored `leaseMs`. The share coordinator may store the new
+    // value even if its response is lost, so apply a shorter lease now rather than on success.
     this.#endMs = Math.min(this.#endMs, nowMs + leaseMs)
     return leaseMs
   }
@@ -58,9 +61,9 @@ export class DeliveryLease {
   writeSucceeded(nowMs: number): void {
     const { startMs, leaseMs } = this.#write
     this.#endMs = startMs + leaseMs
-    // Make the next lease four times as long as this write took, but at most twice the current
-    // lease duration, because a single write may be unusually slow (for example during a
-    // coordinator change).
+    // The lease to deliver records must outlast the share coordinator write that renews it, so make
+    // the next lease four times as long as this write took. At most double the current duration,
+    // because a single write may be unusually slow, for example during a coordinator change.
     const wantedMs = Math.min(4 * Math.ceil(nowMs - startMs), 2 * this.#durationMs)
     this.#durationMs = Math.min(Math.max(wantedMs, durationLimitsMs.min), durationLimitsMs.max)
   }

@@ -7,8 +7,8 @@ import { type Failure, never, type RecordRange, recordRange } from './record-ran
 import type { ShareInputs } from './share-inputs.ts'
 
 /**
- * If the retry back-off is longer than this, the record is moved to the group's back-off topic (if
- * the group has one) instead of waiting in its partition.
+ * If the retry back-off is longer than this, the record waits in the group's back-off (retry) topic
+ * instead of in its partition, provided that the group has such a topic.
  */
 const longestBackoffInPlaceMs = 60_000
 
@@ -17,7 +17,7 @@ export interface FailedDelivery {
   readonly deliveryCount: number
   readonly failure: Failure
   readonly error: string | undefined
-  /** How many records of the share partition are backing off already. */
+  /** How many records of the share partition are already waiting for a retry. */
   readonly backingOff: number
 }
 
@@ -26,8 +26,8 @@ export function afterFailure(delivery: FailedDelivery, inputs: ShareInputs): Rec
   const { log, rules, nowMs, random } = inputs
   const span = { first: offset, end: offset + 1 }
   const storage = 'changed'
-  // Only a record that came back through the back-off topic can have attempts that `deliveryCount`
-  // does not include.
+  // A record retried through the group's back-off (retry) topic returns to this topic as a new
+  // record, so its `deliveryCount` restarts. A header holds its earlier attempts.
   const earlier = rules.backoff.topic === undefined ? 0 : log.earlierAttempts(offset)
   const attempts = earlier + deliveryCount
   // A member that disconnected or timed out may never have received the record, so allow at least
@@ -38,9 +38,10 @@ export function afterFailure(delivery: FailedDelivery, inputs: ShareInputs): Rec
     return recordRange(span, 'deadLettering', { deliveryCount, storage, failure, error })
   }
   const delayMs = failure === 'disconnected' ? 0 : retryDelayMs(rules.backoff, attempts, random)
-  // Records that back off in this partition count against `maxRecordLocks`, so move them to the
-  // back-off topic if the delay is long or many are backing off. If records are ordered per key,
-  // the record must stay here to block later records with the same key.
+  // A record that waits in this partition for its retry counts against `maxRecordLocks`. So if the
+  // delay is long, or many records are already waiting, move this record to the group's back-off
+  // (retry) topic. If records are ordered per key, it must stay in this partition to block later
+  // records with the same key.
   const shouldFreeLock =
     delayMs > longestBackoffInPlaceMs ||
     (delayMs > 0 && 2 * delivery.backingOff >= rules.maxRecordLocks)

@@ -3,9 +3,9 @@
 // starves.
 
 /**
- * Prevents starvation of a low-priority topic. When the number of records delivered from
- * higher-priority topics since its last turn reaches this multiple of the fetch's `maxRecords`, the
- * fetch reads the low-priority topic first.
+ * Prevents starvation of a low-priority topic. After higher-priority topics have delivered this
+ * many full fetches of records (`maxRecords` each) while the topic was skipped, the next fetch
+ * reads the skipped topic first.
  */
 const maxSkippedFetches = 10
 

@@ -26,7 +26,8 @@ export interface RecordRange extends Span {
   /** Monotonic time at which the lock expires or the back-off ends; `never` if there is neither. */
   readonly dueMs: number
   /**
-   * Whether the range's state is durable. The range is not acted on until this field is `stored`.
+   * Whether the share coordinator has stored the latest delivery state of these records. Until this
+   * field is `stored`, they are not redelivered or copied to another topic.
    */
   readonly storage: 'stored' | 'changed' | 'writing'
   /**

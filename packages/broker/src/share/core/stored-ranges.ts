@@ -1,6 +1,6 @@
 // Converts between the ranges of a share partition in memory and its state in the share
 // coordinator. The ranges in memory list the unfinished records; the stored ones list the records
-// that are finished or have failed.
+// that are finished (acknowledged or archived) or whose delivery has failed.
 
 import type { ShareState, StateRange } from '../../coordinator/share/core/share-state.ts'
 import { never, type RecordRange, RecordRanges, recordRange } from './record-ranges.ts'
@@ -61,7 +61,11 @@ export function fromStored(state: ShareState, logEndOffset: number, { nowMs, wal
   return { ranges, endOffset }
 }
 
-/** Undefined for records that have never failed, which need no stored range. */
+/**
+ * Converts an offset range of unfinished records to the form that the share coordinator stores.
+ * Returns undefined if no delivery of these records has failed yet, since there is nothing to
+ * store.
+ */
 function storedRange(range: RecordRange, { nowMs, wallMs }: Moment): StateRange | undefined {
   const { state, dueMs, error } = range
   const isArchiving = state === 'deadLettering' || state === 'rescheduling'
