@@ -42,10 +42,10 @@ export class DiskSpace {
   readonly #refused = new Set<Appender>()
 
   /**
-   * Updates whose appends (clients', followers', coordinators') are rejected for lack of disk
-   * space, and returns whether that changed. `freeBytes` and `reserveBytes` refer to the broker's
-   * volume, which log.dir.max.bytes may limit to part of the disk; `diskFreeBytes` refers to the
-   * whole disk.
+   * Decides again which kinds of writers (clients, followers, coordinators) may not append for lack
+   * of disk space, and returns whether that set changed. `freeBytes` and `reserveBytes` refer to
+   * the broker's volume, which log.dir.max.bytes may limit to part of the disk; `diskFreeBytes`
+   * refers to the whole disk.
    */
   update(freeBytes: number, reserveBytes: number, diskFreeBytes = freeBytes): boolean {
     let hasChanged = false

@@ -197,9 +197,10 @@ export class DataDirectory {
   }
 
   /**
-   * Removes a closed LMDB environment. `names` and `usage` omit it immediately, and the removal is
-   * durable once this resolves. Removals run one at a time, because deleting a large file occupies
-   * a pool thread for up to a second. With `isReusable`, a new environment may reuse the files.
+   * Removes a closed LMDB environment. The methods `names()` and `usage()` stop including it
+   * immediately, and the removal is durable once the promise resolves. Removals run one at a time,
+   * because deleting a large file occupies a pool thread for up to a second. With `isReusable`, a
+   * new environment may reuse the files.
    */
   drop(name: string, isReusable: boolean): Promise<void> {
     this.#removing.add(name)

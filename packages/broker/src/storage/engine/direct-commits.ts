@@ -1,25 +1,27 @@
 // Decides which storage commits (LMDB write transactions) run synchronously on the event loop
-// (decision 24). For a small commit, the round trip to the thread pool costs more than the write,
-// provided that nothing is being flushed and the disk keeps up.
+// instead of on the thread pool. For a small commit, the round trip to the pool costs more than the
+// write, provided that nothing is being flushed and the disk keeps up. See
+// docs/decisions/0024-small-commits-stay-on-the-event-loop.md.
 
 import type { Clock, Put } from '@klamm/base/env'
 
 /**
- * The largest storage commit that runs on the event loop: a few LMDB pages. Copying more takes
+ * The largest LMDB write transaction that runs on the event loop: a few pages. Copying more takes
  * longer than the round trip to the thread pool.
  */
 const maxBytes = 16 * 1024
 
 /**
- * If a storage commit ran synchronously on the event loop and took t ms, storage commits use the
- * thread pool for at least the next `pauseFactor` * t ms. Under load, most of them therefore run on
- * the pool, where writes that arrive during one commit are combined into a larger next commit.
+ * If an LMDB write transaction ran synchronously on the event loop and took t ms, transactions use
+ * the thread pool for at least the next `pauseFactor` * t ms. Under load, most of them therefore
+ * run on the pool, where writes that arrive during one transaction are combined into the next.
  */
 const pauseFactor = 4
 
 /**
- * The longest time for which storage commits use the thread pool after one of them was slow. The
- * time is capped because a commit may have seemed slow only because the process stalled.
+ * Small LMDB write transactions normally run on the event loop, but after a slow write they use the
+ * thread pool for a while. This constant caps that period, because the write may have seemed slow
+ * only because the process stalled.
  */
 const longestPauseMs = 60_000
 
@@ -29,13 +31,14 @@ const longestPauseMs = 60_000
  */
 const slowMs = 50
 
-/** Runs small storage commits on the event loop. Shared by all LMDB environments on one disk. */
+/** Runs small LMDB writes on the event loop. Shared by all LMDB environments on one disk. */
 export class DirectCommits {
   readonly #clock: Pick<Clock, 'monotonicMs'>
   #notBeforeMs = Number.NEGATIVE_INFINITY
   /**
-   * The number of thread pool operations that are in flight or have failed. No storage commit runs
-   * on the event loop unless this is 0.
+   * The number of disk writes and flushes in flight on the thread pool. Unless this is 0, no LMDB
+   * write transaction runs synchronously on the event loop. A failed operation stays counted, so
+   * after a failure all transactions use the pool.
    */
   #inFlight = 0
 
@@ -44,8 +47,8 @@ export class DirectCommits {
   }
 
   /**
-   * Calls `commit` if this storage commit may run synchronously on the event loop now, and returns
-   * whether it was called. An error from `commit` is rethrown.
+   * Calls `commit` if this LMDB transaction may run synchronously on the event loop now, and
+   * returns whether it was called. An error from `commit` is rethrown.
    */
   attempt(puts: readonly Put[], commit: () => void): boolean {
     if (this.#inFlight > 0 || bytesOf(puts) > maxBytes) return false
@@ -53,17 +56,18 @@ export class DirectCommits {
     if (startMs < this.#notBeforeMs) return false
     commit()
     const tookMs = this.#clock.monotonicMs() - startMs
-    // A slow storage commit suggests that the kernel is throttling writes to a slow disk. So later
-    // commits use the thread pool for a period that grows with the square of this commit's
-    // duration: for 10 s after a commit of 100 ms.
+    // A slow LMDB transaction suggests that the kernel is throttling writes to a slow disk. So
+    // later transactions use the thread pool for a period that grows with the square of this one's
+    // duration: for 10 s after a transaction of 100 ms.
     this.#pause(tookMs * Math.max(pauseFactor, tookMs))
     return true
   }
 
   /**
-   * Sends all storage commits to the thread pool until `work`, a storage commit or a flush, has
-   * succeeded. On the event loop, a new commit could overtake the one in flight, or block on the
-   * file system journal during the flush. If `work` fails, all later commits use the thread pool.
+   * Sends all LMDB write transactions to the thread pool until `work` has succeeded, or permanently
+   * if it fails. `work` is a transaction or a flush that is in flight. On the event loop, a new
+   * transaction could overtake the one in flight, or block on the file system journal during the
+   * flush.
    */
   suspendUntil(work: Promise<unknown>): void {
     const startMs = this.#clock.monotonicMs()

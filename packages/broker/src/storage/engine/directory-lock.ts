@@ -1,6 +1,6 @@
 // Locks a broker's data directory for one thread, with a kernel lock (`tryLockExclusive`). In
-// addition, the file `.lock` names the owner. That file is used for error messages, and is the only
-// lock that Klamm 0.1.0 takes and respects.
+// addition, the file `.lock` names the lock's owner. That file is used for error messages, and is
+// the only lock that Klamm 0.1.0 takes and respects.
 
 import { linkSync, readFileSync, readlinkSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
@@ -18,7 +18,10 @@ interface Owner {
   /** The thread's start time in ticks since boot; guards against reuse of the id. */
   readonly startTicks: string
   readonly bootId: string
-  /** The namespace of `pid`. Undefined if the owner is Klamm 0.1.0, which holds no kernel lock. */
+  /**
+   * The namespace of `pid`. Undefined if the `.lock` file was written by Klamm 0.1.0, which takes
+   * no kernel file lock.
+   */
   readonly pidNamespace: string | undefined
 }
 
@@ -112,15 +115,18 @@ function ownerName(owner: Owner | undefined): string {
   return owner.threadId === currentThreadId() ? 'this thread' : 'another thread'
 }
 
-/** Whether the owner is a running Klamm 0.1.0. For other versions, the kernel lock decides. */
+/**
+ * Whether `owner`, the process named in the `.lock` file, is a Klamm 0.1.0 that is still running.
+ * Later versions also hold a kernel file lock on the data directory, so they need no such check.
+ */
 function holdsWithoutKernelLock(owner: Owner, currentBoot: string): boolean {
   const { pid, threadId, startTicks: ticks, bootId } = owner
   if (owner.pidNamespace !== undefined || bootId !== currentBoot) return false
   const running = startTicks(pid, threadId)
   if (running !== undefined) return running === ticks
-  // Either the owning thread has exited, or this platform cannot identify threads. If the owner is
-  // in this process, assume that the thread has exited, because brokers that are started in one
-  // process each get their own directory.
+  // Either the thread that wrote the `.lock` file has exited, or this platform cannot identify
+  // threads. If that thread belongs to this process, assume that it has exited: brokers that run at
+  // the same time in one process are expected to use different data directories.
   if (pid === process.pid) return false
   try {
     process.kill(pid, 0)

@@ -141,7 +141,7 @@ export class LmdbEnvironment implements Environment {
   #settled: Promise<void> = Promise.resolve()
   /** Resolves when all calls of `sync` so far have settled. Never rejects. */
   #synced: Promise<void> = Promise.resolve()
-  /** Callbacks that resume the storage commits paused for `beforeFlush`; set only while paused. */
+  /** Callbacks that resume writes. Set only while `sync` pauses writes to call `beforeFlush`. */
   #paused: (() => void)[] | undefined
   #commitCount = 0
   #flushedCount = 0
@@ -427,7 +427,7 @@ export class LmdbEnvironment implements Environment {
   }
 }
 
-/** A write failure counts as a full disk if less is free than the largest storage commit needs. */
+/** Disk space needed by the largest write. With less free, a write error counts as a full disk. */
 const fullBelowBytes = 16 * 1024 * 1024
 
 interface NativeEnvironment {
@@ -465,9 +465,9 @@ const pinnedBuffers: Uint8Array[] = []
 
 /**
  * Reads an LMDB value into `target`; returns true if the value is exactly as long as `target`. To
- * save a copy, `target` replaces lmdb-js's global read buffer for this one call (decision 20 in the
- * design docs); native code never writes past its end. `getBinaryFast` normally returns the
- * original read buffer, which is then put back. Otherwise a new read buffer is allocated.
+ * avoid copying twice, `target` replaces lmdb-js's global read buffer for this one call (see
+ * docs/decisions/0020-checksums-on-read.md); native code never writes past its end. Afterwards the
+ * original buffer is restored if `getBinaryFast` returned it, and a new one is allocated if not.
  */
 function copyWhole(database: Database, key: Uint8Array, target: Uint8Array): boolean {
   if (target.length > maxDirectBytes) return false

@@ -156,8 +156,9 @@ class MemoryEnvironment implements Environment {
   }
 
   /**
-   * Applies the puts while moving each existing entry at most once: removes the entries after the
-   * first put, then appends those entries and the puts in key order.
+   * Applies the puts while moving each existing entry at most once. First removes all entries whose
+   * keys sort after the smallest key in `puts`, then appends those entries and the puts in key
+   * order.
    */
   #merge(puts: readonly Put[]): void {
     const { keys, values } = this.#contents

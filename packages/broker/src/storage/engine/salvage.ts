@@ -20,9 +20,9 @@ const copyFile = 'salvaged.mdb'
 const tornFile = 'torn.mdb'
 
 /**
- * The maximum number of segments that can have unflushed writes if no flushed position is recorded:
- * the sealed segments that up to eight pool threads are still flushing, plus the active segment and
- * the next one.
+ * How many of the newest segments recovery must check if the broker did not record how far it had
+ * flushed. Up to eight segments may still have been flushing, one per pool thread. The other two
+ * are the active segment and the one opened to follow it.
  */
 const maxUnflushedSegments = 10
 
@@ -33,8 +33,8 @@ export interface Salvaged {
    * - `copied`: its intact contents were copied to a new file;
    * - `torn`: it is not a segment (for example, the Raft log), and no complete version of it could
    *   be recovered;
-   * - `dropped`: it is a segment, and is discarded because its first write or an earlier write was
-   *   lost.
+   * - `dropped`: it is a segment, and is discarded because its own first write was lost, or because
+   *   a write to an earlier segment was lost.
    */
   readonly outcome: 'copied' | 'torn' | 'dropped'
 }
@@ -157,7 +157,10 @@ function follows(keys: KeyRange | undefined, before: KeyRange | undefined): bool
   return keys.first === before.end || keys.first >= before.first + keysSkippedAfterLoss
 }
 
-/** Returns the range of LMDB keys copied; undefined if there is no storage commit to copy. */
+/**
+ * Copies the key-value entries of the given write transactions into a new LMDB file at `path`.
+ * Returns the range of keys copied, or undefined if `commits` is empty.
+ */
 function copyCommits(commits: Iterable<IntactValue[]>, path: string): KeyRange | undefined {
   let keys: KeyRange | undefined
   function* counted(): Generator<IntactValue[]> {

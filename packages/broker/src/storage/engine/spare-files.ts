@@ -25,8 +25,9 @@ import { freeBytes, sync } from '../disk/disk-files.ts'
 /** The name of the marker file that flags the creation of an LMDB environment as durable. */
 export const createdMarkerFile = 'born'
 /**
- * The name of the marker file that flags an LMDB data file as possibly still holding the data of
- * the deleted LMDB environment that it came from.
+ * When an LMDB environment is deleted, its data file may be kept for reuse. This is the name of the
+ * marker file, placed beside such a data file, that flags it as possibly still holding deleted
+ * data.
  */
 export const spareFile = 'spare'
 const dataFile = 'data.mdb'
@@ -90,8 +91,8 @@ export class SpareFiles {
     if (!isKnown || isEnough || !this.#hasSpaceToKeep(dropped)) return false
     await promises.rename(join(dropped, createdMarkerFile), join(dropped, spareFile))
     await promises.rm(join(dropped, 'lock.mdb'), { force: true })
-    // Make the `spare` marker file, which flags the data as stale, durable before the directory is
-    // renamed.
+    // Flush the deleted LMDB environment's directory before renaming it for reuse. Its marker file
+    // must be durable by then, because that file flags the old contents as deleted.
     await sync(dropped)
     this.#count += 1
     const name = `.spare-${this.#count}`
@@ -119,8 +120,9 @@ export class SpareFiles {
   }
 
   /**
-   * Call while a new LMDB environment is still empty, to save a copy of its data file. `take`
-   * empties the file of a deleted environment for reuse by writing that copy over its start.
+   * Call while a new LMDB environment is still empty, to keep a copy of its data file. `take` later
+   * writes that copy over the start of a deleted environment's data file. This resets LMDB's meta
+   * pages, so the reused file opens as an empty database.
    */
   opened(environment: string): void {
     if (this.#empty !== undefined) return

@@ -15,8 +15,9 @@ export interface FlushPoint {
   /** Empty if there is no segment yet. */
   readonly segment: string
   /**
-   * The B-tree pages from the segment's root to its last leaf, saved when it was flushed; see
-   * `LmdbPages.rightEdge`. Empty if no part of the segment is known to be flushed.
+   * A segment file is an LMDB B-tree. These are copies of its pages on the path from the root to
+   * the last leaf, as they were at the flush; see `LmdbPages.rightEdge`. Empty if no part of the
+   * segment is known to be flushed.
    */
   readonly edge: readonly Buffer[]
 }

@@ -53,9 +53,10 @@ async function rejoinWithNewIdentity(
   log.error('Raft state is missing or corrupt: rejoining the metadata quorum with a new identity', {
     error,
   })
-  // Store the replica's new directory id first, then increment the count of lost Raft states, which
-  // switches to a new, empty Raft store. If the broker crashes between the two writes, at worst the
-  // old Raft state is used under the new id, which is only an observer and cannot vote.
+  // The loss count is part of the Raft store's name, so incrementing it switches to a new, empty
+  // store. Save the new directory id first. If the broker crashes between the two writes, at worst
+  // it uses the old Raft state under the new id. That is safe: the new id is not in the voter set,
+  // so the node cannot vote.
   await meta.set(replicaDirectoryIdKey, uuidFrom(random))
   await meta.set(lossCountKey, lossesOf(meta) + 1)
   return await open(options)

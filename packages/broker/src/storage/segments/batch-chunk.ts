@@ -38,8 +38,9 @@ export interface ChunkSummary {
 }
 
 /**
- * Describes a batch index page: the on-disk copy of one chunk of batch index rows. The page may
- * still contain rows that were removed from the chunk after it was saved.
+ * Describes a batch index page: the on-disk copy of the index entries (rows) for a run of
+ * consecutive batches. The page may still contain entries that were removed from the index after it
+ * was saved.
  */
 export interface Page {
   readonly id: number
@@ -67,8 +68,8 @@ export class BatchChunk {
   #words: Uint32Array = noWords
   #signed: Int32Array = noSigned
   /**
-   * The batches whose bytes are still in memory, each at the array position given by its row number
-   * in this chunk of the batch index. Undefined if there are no such batches.
+   * The batches whose bytes are still in memory: element i is the batch that index entry (row) i
+   * describes. Undefined if there are no such batches.
    */
   #appended: (Appended | undefined)[] | undefined
   #appendedCount = 0
@@ -77,12 +78,12 @@ export class BatchChunk {
   #summary: ChunkSummary | undefined
   #page: Page | undefined
   #isDirty = true
-  /** Reloads this chunk's batch index rows from disk. Set only while they are evicted. */
+  /** Reloads this part of the batch index from disk. Set only while it is evicted from memory. */
   #source: PageSource | undefined
 
   /**
-   * Restores a chunk of batch index rows from a checkpoint of the index. The rows stay on disk
-   * until they are first read.
+   * Restores a chunk (a group of batch index entries) from a checkpoint of the index. The entries
+   * stay on disk until they are first read.
    */
   static restored({ page, first, end, summary }: SavedChunk, source: PageSource): BatchChunk {
     const chunk = new BatchChunk()
@@ -95,8 +96,8 @@ export class BatchChunk {
   }
 
   /**
-   * Concatenates chunks of batch index rows into a new chunk. Each batch whose bytes are still in
-   * memory is updated to point to its index row in the new chunk.
+   * Concatenates chunks (groups of batch index entries) into a new chunk. Each batch whose bytes
+   * are still in memory is updated to point to its index entry in the new chunk.
    */
   static merged(chunks: readonly BatchChunk[]): BatchChunk {
     const merged = new BatchChunk()
@@ -118,7 +119,7 @@ export class BatchChunk {
     return this.#first
   }
 
-  /** The end (exclusive) of the range of batch index rows that are in use in this chunk. */
+  /** The end (exclusive) of the range of entries in use in this part of the batch index. */
   get end(): number {
     return this.#end
   }
@@ -128,14 +129,14 @@ export class BatchChunk {
   }
 
   /**
-   * Describes the on-disk copy of this chunk of batch index rows; undefined if the chunk was never
-   * saved. Rows can be added only before the chunk is first saved.
+   * Describes the on-disk copy of this part of the batch index; undefined if it was never saved.
+   * Entries can be added only before the first save.
    */
   get page(): Page | undefined {
     return this.#page
   }
 
-  /** Whether this chunk's batch index rows are unsaved, or differ from their copy on disk. */
+  /** Whether this part of the batch index is unsaved, or differs from its copy on disk. */
   get isDirty(): boolean {
     return this.#isDirty
   }
@@ -249,7 +250,7 @@ export class BatchChunk {
     return this.#appended?.[row]
   }
 
-  /** Returns the batches at batch index row `row` or later whose bytes are still in memory. */
+  /** Returns the batches whose bytes are still in memory, starting at index entry number `row`. */
   appendedFrom(row: number): Appended[] {
     return this.#appended?.slice(row).filter(each => each !== undefined) ?? []
   }
@@ -268,9 +269,9 @@ export class BatchChunk {
     for (let i = 0; i < rowDoubles; i++) target[at + i] = this.#doubles[from + i] ?? 0
   }
 
-  /** Removes batch index row `end` and all later rows from this chunk. */
+  /** Removes entry number `end` and all later entries from this part of the batch index. */
   removeFrom(end: number): void {
-    assert(end >= this.#first && end <= this.#end, 'row number is outside the batch index chunk')
+    assert(end >= this.#first && end <= this.#end, 'batch index entry number is out of range')
     if (end === this.#end) return
     this.#load()
     this.#detach(end, this.#end)
@@ -278,12 +279,9 @@ export class BatchChunk {
     this.#end = end
   }
 
-  /** Removes all batch index rows before `first` from this chunk. */
+  /** Removes all entries before entry number `first` from this part of the batch index. */
   removeBefore(first: number): void {
-    assert(
-      first >= this.#first && first <= this.#end,
-      'row number is outside the batch index chunk',
-    )
+    assert(first >= this.#first && first <= this.#end, 'batch index entry number is out of range')
     if (first === this.#first) return
     this.#load()
     this.#detach(this.#first, first)
@@ -387,7 +385,7 @@ export class BatchChunk {
     const row = this.#end
     assert(
       row < chunkRows && this.#page === undefined,
-      'the batch index chunk is full or already saved',
+      'cannot add an entry to a part of the batch index that is full or already saved',
     )
     if (row * rowDoubles >= this.#doubles.length) {
       const capacity = Math.min(chunkRows, Math.max(firstCapacity, row * 4))

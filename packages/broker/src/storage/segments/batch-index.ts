@@ -1,7 +1,8 @@
 // The index of one log's batches, in offset order. Each batch has a row, and the rows are grouped
 // into chunks. A batch is addressed by its position in the index, which stays valid until rows are
-// replaced, merged or removed from the front. An operation on a range uses the summaries of the
-// chunks that it covers completely, so it loads from disk only the chunks at the ends of the range.
+// replaced, merged or removed from the front. Each chunk keeps a summary in memory, such as the
+// total size and greatest timestamp of its batches. An operation on a range uses these summaries,
+// so it loads from disk only the chunks at the ends of the range.
 
 import { assert } from '@klamm/base'
 import { BatchChunk, chunkRows } from './batch-chunk.ts'
@@ -13,8 +14,9 @@ import type { BatchInfo, StoredBatchHeader } from './store-api.ts'
 const rowBits = 10
 const rowMask = chunkRows - 1
 /**
- * A chunk of at most this many batch index rows may be merged with the next chunk, even if that
- * chunk is much smaller.
+ * The batch index is stored in chunks. A new chunk normally absorbs the preceding chunk only if
+ * that one is at most twice as large. A chunk that lists at most this many batches is exempt from
+ * the rule.
  */
 const smallChunkRows = 32
 
@@ -25,9 +27,9 @@ export class BatchIndex {
   #chunks: BatchChunk[] = []
 
   /**
-   * `pages` saves the index to disk and reports removed batches to the segment files that store
-   * them, so that unused files can be deleted. Without `pages`, the index stays in memory and
-   * removals are not reported.
+   * The `IndexPages` object saves this index to disk. It also lowers a segment file's count of
+   * batches in use when a batch is removed, so that unused files can be deleted. If `pages` is
+   * omitted, the index stays in memory and no counts are updated.
    */
   constructor(pages?: IndexPages, logNumber = 0) {
     this.#pages = pages
@@ -73,8 +75,8 @@ export class BatchIndex {
   }
 
   /**
-   * Adds the index row for a new batch, which has no disk location yet. Returns the chunk of index
-   * rows that now contains the row.
+   * Adds the index entry for a new batch, which has no disk location yet. Returns the chunk (group
+   * of consecutive entries) that now contains the entry.
    */
   append(header: StoredBatchHeader): BatchChunk {
     const chunk = this.#chunkForNext()
@@ -87,7 +89,7 @@ export class BatchIndex {
     this.#chunkForNext().appendStored(row, segmentId, sequence)
   }
 
-  /** Fills an empty index with chunks of index rows loaded from a checkpoint, in any order. */
+  /** Fills an empty index with the chunks (groups of entries) from a checkpoint, in any order. */
   restore(chunks: readonly BatchChunk[]): void {
     this.#chunks = chunks.toSorted((a, b) => a.summary.lastOffset - b.summary.lastOffset)
   }
@@ -328,8 +330,8 @@ export class BatchIndex {
   }
 
   /**
-   * Reports the batches in [from, to) as removed to the segment files that store them, so that
-   * unused files can be deleted. Call before removing the batches' index rows.
+   * Marks the batches at positions [from, to) as no longer in use, so that a segment file can be
+   * deleted once all its batches are unused. Call this before removing the batches from the index.
    */
   #release(from: number, to: number): void {
     const pages = this.#pages
@@ -361,7 +363,7 @@ export class BatchIndex {
     for (let row = chunk.first; row < to; row++) {
       assert(
         chunk.appended(row)?.isDurable !== false,
-        "cannot move a batch's index row to another index chunk before the batch is durable",
+        "cannot move a batch's index entry before the batch is durable",
       )
     }
     copy.appendCopies(chunk, chunk.first, to)

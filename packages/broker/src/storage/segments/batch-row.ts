@@ -1,14 +1,16 @@
-// The index row of one batch, in memory and on disk: 72 bytes, read and written in place, so that
-// an index of millions of batches is a few typed arrays and can be rebuilt by copying.
+// The layout of one batch's index entry (row): 72 bytes, read and written in place, so that an
+// index of millions of batches is a few typed arrays. Segment files store the same rows, so the
+// index can be rebuilt by copying them. Only bytes 24 to 31 and 52 to 55 differ between the two.
 //
-//   bytes  0  baseOffset f64      8 maxTimestamp f64   16 producerId f64
-//         24  memory: sequence f64, the key of the LMDB value holding the batch; -1 until assigned
-//             disk:   the log's numeric id u32, row type u32
-//         32  lastOffsetDelta i32  36 leaderEpoch i32    40 size u32        44 crc u32
-//         48  offsetInValue u32, the byte position of the batch within that LMDB value
-//         52  memory: segment id u32
-//             disk:   valueIndex u32, which of the values in one LMDB transaction holds the batch
-//         56  baseSequence i32     60 producerEpoch i32  64 attributes i32  68 recordCount i32
+//   byte   field
+//      0   baseOffset f64       8 maxTimestamp f64   16 producerId f64
+//     24   in the index:  sequence f64, the LMDB key of the value holding the batch; -1 until known
+//          in a segment:  the log's numeric id u32, then the row's kind u32 (see `rowKind`)
+//     32   lastOffsetDelta i32  36 leaderEpoch i32    40 size u32        44 crc u32
+//     48   offsetInValue u32, the byte position of the batch within its LMDB value
+//     52   in the index:  segment id u32
+//          in a segment:  valueIndex u32, which value of its LMDB transaction holds the batch
+//     56   baseSequence i32     60 producerEpoch i32  64 attributes i32  68 recordCount i32
 //
 // Numbers are in native byte order, like everything in an LMDB file. The crc is the batch's own: it
 // covers all but the batch's first 21 bytes, which are verified against the row's fields instead.

@@ -14,15 +14,15 @@ import { layOut } from './value-layout.ts'
 export interface Commit {
   readonly puts: readonly Put[]
   /**
-   * The encoded index record, which lists this storage commit's changes to each log. The first
-   * key-value write in `puts` stores it.
+   * An encoded list of the changes that this LMDB transaction makes to each log; see
+   * index-record.ts. It is also the value of the first element of `puts`.
    */
   readonly record: Uint8Array
-  /** Total size of all key-value writes in this storage commit. */
+  /** Total size of all key-value writes in this LMDB transaction. */
   readonly bytes: number
-  /** The queued batches and log changes that this storage commit makes durable, in order. */
+  /** The queued batches and log changes that this LMDB transaction makes durable, in order. */
   readonly queued: readonly Queued[]
-  /** Total size of the batches that this storage commit takes from the queue of pending writes. */
+  /** Total size of the batches that this LMDB transaction takes from the write queue. */
   readonly queuedBytes: number
   readonly isCheckpoint: boolean
 }
@@ -31,8 +31,8 @@ export class CommitBuilder {
   readonly #table: LogTable
   readonly #segments: Segments
   /**
-   * The next unused storage key. The next storage commit writes its index record (the list of its
-   * changes to each log) under this key.
+   * The next unused LMDB key; keys are consecutive numbers. The next write transaction uses it for
+   * its first entry, which lists the changes that the transaction makes to the logs.
    */
   #sequence: number
   #commitNumber: number
@@ -49,7 +49,7 @@ export class CommitBuilder {
   }
 
   /**
-   * Builds the storage commit that writes `queued` to `segment`. The first storage commit in a
+   * Builds the LMDB transaction that writes `queued` to `segment`. The first transaction in a
    * segment file starts with a checkpoint of the state of all logs.
    */
   build(queued: readonly Queued[], segment: Segment, isCheckpoint: boolean): Commit {

@@ -120,8 +120,8 @@ export class CommitQueue {
   }
 
   /**
-   * The serial number of the most recently queued write. When a batch is removed from a log, it
-   * must stay on disk until this write is durable, because the removal may itself still be queued.
+   * The serial number of the most recently queued write. Code that removes a batch from a log
+   * records this number, and keeps the batch on disk until the write with that number is durable.
    */
   get lastItem(): number {
     return this.#lastItem
@@ -154,7 +154,7 @@ export class CommitQueue {
     return done.promise
   }
 
-  /** Queues a replacement of batches. The returned promise behaves like that of `change`. */
+  /** Queues batches that replace an offset range, as in compaction. Resolves once durable. */
   replace(replacement: Omit<Replacement, 'kind' | 'done'>): Promise<void> {
     const done = newDone()
     this.#addQueuedBytes(bytesOf(replacement.batches))
@@ -447,9 +447,9 @@ function newDone(): PromiseWithResolvers<void> {
 }
 
 /**
- * Truncating or deleting a log drops its queued batches. If `item` (say, a new high watermark)
- * assumes that dropped batches are on disk, it must be written atomically with the operation that
- * dropped them. Returns that operation's serial number in the write queue, or 0 if there is none.
+ * Truncating or deleting a log cancels its queued batches. A queued change `item` may refer to
+ * those batches (a high watermark may point past them), so it must be written atomically with the
+ * truncation or deletion. Returns that operation's serial number in the queue, or 0 if none.
  */
 function undoneBy(item: Queued): number {
   if (item.kind === 'batch' || item.kind === 'create' || item.kind === 'delete') return 0

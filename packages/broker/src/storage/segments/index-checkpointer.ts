@@ -21,8 +21,9 @@ import type { LogSnapshot, SegmentStoreOptions } from './store-api.ts'
 /** An index checkpoint is due after this many bytes of batches, however few batches that is. */
 const checkpointBytes = 256 * 1024 * 1024
 /**
- * If the batch index is not on disk yet, closing the store saves it only if it is large enough: it
- * must have at least this fraction of the number of new entries that triggers an index checkpoint.
+ * The batch index is normally saved to disk after a threshold number of new entries. When the store
+ * closes, an index that was never saved is saved only if it has reached this fraction of the
+ * threshold.
  */
 const minRowsFractionAtClose = 1 / 16
 /**
@@ -174,8 +175,8 @@ export class IndexCheckpointer implements PagesListener {
     if (this.#isClosed) return
     void this.#unlessFailed(() => {
       pages.releaseDiscarded(stepPages)
-      // Bring the next index checkpoint forward by counting this work as new index rows. Until that
-      // checkpoint, a restart would have to load the deleted batches' index pages again.
+      // An index checkpoint is triggered when `#rows` reaches a threshold, so raise it to get one
+      // sooner. Until then, a restart would have to load the deleted batches' index pages again.
       this.#rows += pages.pageRows
       this.#options.queue.dropReleased()
       if (pages.hasDiscarded) this.onDiscarded()

@@ -1,13 +1,16 @@
 // The database `index` holds the batch indexes of all logs and the checkpoint loaded at start-up
 // (docs/decisions/0053-the-batch-index-on-disk.md). It is rebuilt from the segment files if it is
-// missing or does not match them. Every storage commit leaves it consistent. Indexes are stored in
-// pages of up to 1024 rows, one row per batch. A key consists of an entry type and a number:
+// missing or does not match them. Each write transaction leaves it consistent.
 //
-//   header  0             how far into the segment files the checkpoint reaches, and how many
-//                         batches in each file are still in use
+// An index has one row per batch, and is stored in pages of up to 1024 rows. Each page has two
+// entries: `page` holds its rows, and `chunk` summarizes them. A key is a type and a number:
+//
+//   type    number        value
+//   header  0             the position of the last segment write that the checkpoint includes, and
+//                         how many batches in each segment file are still in use
 //   log     log's number  the log's offsets, headers of deleted batches, and producer snapshot
-//   chunk   page id       a summary of the page: its offsets, size, greatest timestamp and checksum
-//   page    page id       the rows themselves, in their in-memory layout: see batch-row.ts
+//   page    page id       the page's rows, in their in-memory layout: see batch-row.ts
+//   chunk   page id       the page's offsets, size, greatest timestamp and checksum
 
 import { present } from '@klamm/base'
 import { type Environment, type Put, type StorageEngine, StorageError } from '@klamm/base/env'

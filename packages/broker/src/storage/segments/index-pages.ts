@@ -20,29 +20,28 @@ const defaultCacheBytes = 16 * 1024 * 1024
  */
 const pageOverheadBytes = 512
 /**
- * Before a checkpoint saves the batch index to disk, it merges small chunks of index rows into
- * larger ones. This limits the number of rows that one checkpoint copies for such merges; the
- * remaining merges are left to a later checkpoint. Without a limit, logs that grow at the same rate
- * would all do their large merges in the same checkpoint.
+ * Limits how many batch index entries (rows) one checkpoint may copy when it merges small chunks of
+ * the index into larger ones. The remaining merges are left to a later checkpoint. Without a limit,
+ * logs that grow at the same rate would all do their large merges in the same checkpoint.
  */
 const mergeRowLimit = { least: 262_144, perUnsavedRow: 6 }
 
 /** The callbacks through which `IndexPages` communicates with the running segment store. */
 export interface PagesListener {
   /**
-   * Returns the number of the newest item (an append or other log change) in the storage commit
-   * queue. When a batch is removed from its log, its segment file must be kept until the item that
-   * was newest at that time is durable.
+   * Returns the serial number of the latest write (an append or other log change) that was queued
+   * for the disk. Removing a batch from its log records this number. The batch's segment file is
+   * then kept until the write with that number is durable.
    */
   lastItem(): number
   /**
-   * Called when a chunk was removed from a batch index while its rows were not in memory. The
-   * listener must call `releaseDiscarded` later.
+   * Called when a run of batches was removed from a log while their index entries were only on
+   * disk, not in memory. The listener must call `releaseDiscarded` later to read those entries.
    */
   onDiscarded(): void
   /**
-   * Called when batch index rows were modified, or copied into a new chunk. These rows stay in
-   * memory until the next index checkpoint saves them.
+   * Called when `rowCount` entries of a batch index were modified or copied. These entries stay in
+   * memory until the index is next saved to disk.
    */
   onRewritten(rowCount: number): void
   onUnreadable(error: unknown): void
@@ -59,8 +58,8 @@ export class IndexPages implements PageSource {
   readonly pageRows: number
   listener = duringRecovery
   /**
-   * The id of the next new batch index page, and the number of saved pages. Each index checkpoint
-   * records both.
+   * The batch indexes are saved to disk in pages. These are the next unused page id and the number
+   * of saved pages. Each checkpoint of the indexes records both.
    */
   nextId = 1
   count = 0
@@ -68,20 +67,20 @@ export class IndexPages implements PageSource {
   readonly #segments: Segments
   readonly #maxCachedBytes: number
   /**
-   * The page cache: chunks of batch index rows that are both saved on disk and held in memory,
-   * oldest first, with their sizes in bytes.
+   * The page cache: the chunks (groups of batch index entries) that are both saved on disk and held
+   * in memory, oldest first, with their sizes in bytes.
    */
   readonly #cached = new Map<BatchChunk, number>()
   #cachedBytes = 0
   #loadCount = 0
   /**
-   * The chunks of batch index rows that the next save must write, because rows were added, modified
-   * or removed. Each maps to the index that it belongs to.
+   * The chunks (groups of consecutive batch index entries) that have changed, and that the next
+   * save must write to disk. Each maps to the index that it belongs to.
    */
   readonly #changed = new Map<BatchChunk, BatchIndex>()
   /**
-   * Chunks that were removed from a batch index while their rows were not in memory. `Segments`
-   * still counts the batches listed in these chunks as part of a log.
+   * Chunks (groups of consecutive entries) that were removed from a batch index while they were
+   * only on disk, not in memory. `Segments` still counts their batches as part of a log.
    */
   readonly #discarded = new Fifo<BatchChunk>()
   #freedIds: number[] = []
@@ -103,12 +102,12 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Reads a chunk of batch index rows from its page on disk. If the page is corrupt, this throws a
+   * Reads a chunk (a group of batch index entries) from disk. If the data is corrupt, this throws a
    * StorageError with the code `io` rather than `corrupt`, since the log's batches may still be
    * intact.
    */
   load(chunk: BatchChunk): Float64Array {
-    const page = present(chunk.page, 'cannot load an index chunk that was never saved')
+    const page = present(chunk.page, 'cannot load batch index entries that were never saved')
     try {
       const rows = this.#file.readPage(page)
       this.#loadCount += 1
@@ -121,16 +120,16 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Marks a chunk of batch index rows as needing to be saved. Call this for a new chunk, and when
-   * rows are removed from a chunk.
+   * Marks a chunk (a group of batch index entries) as needing to be saved. Call this for a new
+   * chunk, and when entries are removed from a chunk.
    */
   changed(chunk: BatchChunk, index: BatchIndex): void {
     this.#changed.set(chunk, index)
   }
 
   /**
-   * Marks a chunk of batch index rows as needing to be saved, and keeps it in memory until then.
-   * Call this after modifying its rows, or after building it from copies of other chunks' rows.
+   * Marks a chunk (a group of batch index entries) as needing to be saved, and keeps it in memory
+   * until then. Call this after modifying its entries, or after filling it with copied entries.
    */
   rewritten(chunk: BatchChunk, index: BatchIndex): void {
     this.#uncache(chunk)
@@ -139,8 +138,8 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Reports to `Segments` that the batches described by the chunk's index rows [first, end) are no
-   * longer part of any log.
+   * Reports to `Segments` that some batches are no longer part of any log. `chunk` is the part of
+   * the batch index that lists them, at positions [first, end).
    */
   release(chunk: BatchChunk, first: number, end: number): void {
     const change = this.listener.lastItem()
@@ -151,9 +150,9 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Call this when a chunk of rows is removed from a batch index. Reports to `Segments` that the
-   * batches listed in the chunk are no longer part of any log: immediately if the rows are in
-   * memory, and otherwise later, in `releaseDiscarded`.
+   * Call this when a whole chunk (a group of consecutive entries) is removed from a batch index.
+   * `Segments` must learn that the chunk's batches are no longer part of any log. If the chunk is
+   * in memory, that is reported now; otherwise `releaseDiscarded` reports it later.
    */
   discard(chunk: BatchChunk): void {
     if (chunk.isEvicted) {
@@ -167,9 +166,9 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Processes up to `maxPages` chunks that were removed from a batch index while not in memory.
-   * Reads each from disk to learn which batches it listed, and reports to `Segments` that those
-   * batches are no longer part of any log.
+   * Finishes the removal of batches whose index entries were only on disk when the batches left
+   * their log. Reads up to `maxPages` pages of such entries, and reports to `Segments` that the
+   * batches they list are no longer part of any log.
    */
   releaseDiscarded(maxPages = Number.POSITIVE_INFINITY): void {
     for (let i = 0; i < maxPages; i++) {
@@ -181,8 +180,8 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Stops tracking a chunk of rows that was removed from its batch index. The next save deletes the
-   * chunk's page from disk.
+   * Stops tracking a chunk (a group of entries) that was removed from its batch index. The next
+   * save deletes the chunk's copy on disk.
    */
   free(chunk: BatchChunk): void {
     this.#uncache(chunk)
@@ -191,8 +190,8 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Merges small unsaved chunks of batch index rows. Returns about how many bytes `save` will
-   * write.
+   * Prepares for `save` by merging each new chunk (a group of batch index entries) with small
+   * chunks before it. Returns about how many bytes `save` will write.
    */
   prepare(): number {
     const unsaved = [...this.#changed].filter(([chunk]) => chunk.page === undefined)
@@ -207,9 +206,9 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Adds to `puts` the writes that save every changed chunk of batch index rows. Must not be called
-   * while any batch in an index is still in the storage commit queue. After committing `puts`, and
-   * before the next save, call the returned function: it allows the saved chunks to be evicted from
+   * Saves all changes to the batch indexes by appending write operations to `puts`. Must not be
+   * called while any batch is still queued for writing to disk. After committing `puts`, and before
+   * the next save, call the returned function: it allows the saved index entries to be evicted from
    * memory.
    */
   save(puts: Put[]): () => void {
