@@ -17,17 +17,17 @@
 //
 //   row kind    fields            meaning
 //   log         start offset      creates the log; its id is at byte 32
-//   state       `RecordedState`   restates the log's offsets, `sum` and corruption flag
+//   state       `RecordedState`   sets the log's offsets, `sum` and corruption flag
 //   truncate    end offset, sum   sets the log end offset
-//   start       offset, sum       sets the log start offset; `retainedHeader` rows follow
+//   start       offset, sum       sets the log start offset; `retainedHeader` rows (below) follow
 //   replace     from, to, sum     the following `replacement` rows replace the batches in the range
 //   watermark   two offsets       sets the high watermark, and how far the log is compacted
 //   damage      none              marks the log as corrupt: it must no longer be served
 //   delete      none              permanently deletes the log
 //
 // `sum` is the sum of the log's batch fingerprints (hashes of offset and CRC) after the change.
-// A segment's first index record starts with a checkpoint: the `log`, `state` and `retainedHeader`
-// rows of every log. A segment thus needs no earlier one, and segments can be removed in any order.
+// A segment's first index record starts with a checkpoint: a `log` and a `state` row for every log,
+// and a `retainedHeader` row for each deleted batch whose header is kept to rebuild producer state.
 // A segment therefore needs no earlier segment, and whole segments can be removed in any order.
 
 import { constants } from '@klamm/base'
@@ -55,7 +55,7 @@ const checkpointFlag = 1
 export const rowKind = constants({
   batch: 1,
   replacement: 2,
-  /** The header of a deleted batch below the log start offset, retained without its records. */
+  /** The header of a deleted batch below the log start offset, kept to rebuild producer state. */
   retainedHeader: 3,
   log: 4,
   state: 5,
@@ -67,10 +67,15 @@ export const rowKind = constants({
   delete: 11,
 })
 
-/** The kinds of index record row that describe a batch written together with that index record. */
+/**
+ * The row kinds for batches whose data is written in this storage commit (storage engine
+ * transaction): appended batches, and batches that replace older ones.
+ */
 type BatchKind = 'batch' | 'replacement'
 
-/** The state of one log, as stored in an index record's row of kind `state`. */
+/**
+ * The offsets, checksum and corruption flag of one log, as saved at the start of each segment file.
+ */
 export interface RecordedState {
   readonly startOffset: number
   readonly endOffset: number
@@ -84,17 +89,17 @@ export interface RecordedState {
 }
 
 /**
- * The maximum length of a log id. The id and its length byte must fit into the fixed-size row that
- * creates the log in an index record.
+ * The maximum length of a log id, in bytes. The creation of a log is stored on disk as a fixed-size
+ * entry, which has space for one length byte and an id of this length.
  */
 export const maxLogIdBytes = 39
 
 const idAt = 32
 
 /**
- * An index record's row that describes a log change, such as a truncation, is read as an array of
- * 64-bit floats. These are the array indexes of its numeric fields. Index 3 is skipped, because
- * those bytes identify the log and the kind of change.
+ * A log change, such as a truncation, is stored as a fixed-size array of 64-bit floats. These are
+ * the array indexes of the change's numeric fields. Index 3 is skipped, because those bytes
+ * identify the log and the kind of change.
  */
 const numberAt = [0, 1, 2, 4, 5, 6] as const
 
@@ -109,15 +114,15 @@ export interface IndexRecordHeader {
   readonly valueCount: number
   readonly valueBytes: number
   /**
-   * The number of rows at the start of the index record that restate the state of all logs (the
-   * checkpoint). 0 except in a segment's first index record.
+   * The first index record of each segment file starts with a checkpoint: a table of the current
+   * state of all logs. This is the number of rows in that table; 0 in all other index records.
    */
   readonly checkpointRows: number
 }
 
 /**
- * Identifies an index record, which describes one storage commit. It thereby also identifies the
- * history of the store up to that storage commit.
+ * A point in the store's history: the location and CRC of an index record. Each storage engine
+ * transaction writes one index record, which lists the transaction's changes to the logs.
  */
 export interface RecordPosition {
   readonly segmentId: number
@@ -125,7 +130,10 @@ export interface RecordPosition {
   readonly crc: number
 }
 
-/** Returns the position of an encoded index record, whose bytes must be 8-byte aligned. */
+/**
+ * Reads an encoded index record's own segment id, key and CRC from its header. The bytes must be
+ * 8-byte aligned.
+ */
 export function positionOf({ buffer, byteOffset }: Uint8Array): RecordPosition {
   const [, crc = 0, segmentId = 0] = new Uint32Array(buffer, byteOffset, 3)
   return { segmentId, sequence: new Float64Array(buffer, byteOffset, 4)[3] ?? 0, crc }
@@ -135,7 +143,10 @@ export interface PlacedBatch extends ExpectedBatch {
   readonly offsetInValue: number
 }
 
-/** Writes an index record whose number of rows is known in advance. */
+/**
+ * Encodes an index record: a table with one row for each log change in a storage engine
+ * transaction. The number of rows must be known in advance.
+ */
 export class IndexRecordWriter {
   readonly #bytes: Uint8Array
   readonly #doubles: Float64Array
@@ -205,7 +216,9 @@ export class IndexRecordWriter {
   /** Returns the encoded index record. The writer must not be used afterwards. */
   finish(header: IndexRecordHeader): Uint8Array {
     if (this.#row !== this.#rowCount)
-      throw new RangeError(`index record must have ${this.#rowCount} rows, got ${this.#row}`)
+      throw new RangeError(
+        `index record was sized for ${this.#rowCount} entries, but ${this.#row} were written`,
+      )
     this.#words[0] = magic
     this.#words[2] = header.segmentId
     this.#words[3] = header.isCheckpoint ? checkpointFlag : 0
@@ -233,7 +246,10 @@ export class IndexRecordWriter {
   }
 }
 
-/** An index record that was read from disk and passed its checksum. */
+/**
+ * A table with one row for each log change in a storage engine transaction. The table was read from
+ * disk and has passed its checksum.
+ */
 export class IndexRecord {
   readonly header: IndexRecordHeader
   readonly rowCount: number
@@ -286,8 +302,8 @@ export class IndexRecord {
   }
 
   /**
-   * Returns a numeric field, such as an offset, of an index record row that describes a log change
-   * (a truncation, for example). The table at the top of this file lists each kind's fields.
+   * Returns a numeric field, such as an offset, of the log change (a truncation, for example) at
+   * position `row`. The table at the top of this file lists the fields of each kind of change.
    */
   number(row: number, which: 0 | 1 | 2 | 3 | 4 | 5): number {
     return this.#doubles[headerDoubles + row * rowDoubles + numberAt[which]] ?? Number.NaN
@@ -314,9 +330,7 @@ export class IndexRecord {
     return this.number(row, rowDouble.baseOffset)
   }
 
-  /**
-   * Returns the offset after the last record of the batch that this index record lists in `row`.
-   */
+  /** Returns the end offset (last offset + 1) of the batch described by `row`. */
   endOffset(row: number): number {
     return this.baseOffset(row) + (this.#word(row, rowWord.lastOffsetDelta) | 0) + 1
   }
@@ -330,8 +344,8 @@ export class IndexRecord {
   }
 
   /**
-   * For the batch that this index record lists in `row`, returns the key of the storage value that
-   * holds the batch. (A segment is a key-value database.)
+   * A segment is a key-value database. Returns the key under which the data of the batch described
+   * by `row` is stored.
    */
   valueSequence(row: number): number {
     return this.header.sequence + 1 + this.#word(row, rowWord.valueIndex)

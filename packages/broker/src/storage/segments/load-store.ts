@@ -28,8 +28,8 @@ const minCheckpointRows = 65_536
 const checkpointRowsPerLog = 16
 /**
  * While startup rebuilds the batch index from the segments, it limits memory use by saving the
- * index rows to disk at intervals. The interval is this many times the number of rows that normally
- * triggers an index checkpoint (`checkpointRowsOf`).
+ * index to disk after every N new index rows. N is this factor times the number of rows between two
+ * regular saves of the index (`checkpointRowsOf`).
  */
 const spillFactor = 4
 /**
@@ -203,7 +203,11 @@ function verify(recovered: Recovered, ids: readonly number[], segments: Segments
     count -= state.index.size
     bytes -= state.sizeBytes
   }
-  // A segment is removed when its count of batches still in a log reaches zero, so a wrong count
-  // must not survive a restart.
-  if (count !== 0 || bytes !== 0) throw unusable('has live batch counts that do not match its logs')
+  // Each segment file has a count of its undeleted batches, and is removed when that count reaches
+  // zero. A wrong count must therefore not survive a restart.
+  if (count !== 0 || bytes !== 0) {
+    throw unusable(
+      'is inconsistent: per-segment and per-log batch counts or sizes have different totals',
+    )
+  }
 }

@@ -105,7 +105,10 @@ export class LogState {
     return this.index.findPosition(this.#startOffset)
   }
 
-  /** The headers that are retained for some of the deleted batches below the log start offset. */
+  /**
+   * The headers of selected batches below the log start offset. The batches themselves are deleted,
+   * but their headers are needed to rebuild producer state.
+   */
   get retainedHeaders(): BatchIndex {
     return this.#retainedHeaders
   }
@@ -115,8 +118,8 @@ export class LogState {
   }
 
   /**
-   * The position of this log's deletion in the queue of storage writes, whose items are numbered
-   * consecutively. 0 if the log was not deleted.
+   * Changes to logs are numbered as they are queued for writing. This is the number of this log's
+   * deletion, or 0 if the log was not deleted.
    */
   get deletedBy(): number {
     return this.#deletedBy
@@ -167,7 +170,10 @@ export class LogState {
     if (this.snapshot !== undefined && this.snapshot.offset > endOffset) this.snapshot = undefined
   }
 
-  /** Advances the log start offset. Of the deleted batches, only `retainedHeaders` are kept. */
+  /**
+   * Advances the log start offset, which deletes the batches below it. `retainedHeaders` holds the
+   * headers of those deleted batches that are still needed to rebuild producer state.
+   */
   startAt(offset: number, retainedHeaders: BatchIndex): void {
     assert(
       offset >= this.#startOffset && offset <= this.#endOffset,
@@ -238,8 +244,9 @@ export class LogState {
       n = index.previous(n)
     ) {
       const appended = index.appended(n)
-      // Batches are evicted oldest first, so stop at the first one that is not in memory.
-      // Compaction can leave earlier batches in memory; the tail cache evicts those later.
+      // This loop walks backward. Batches are evicted oldest first, so once it finds an evicted
+      // batch, the older ones are normally evicted too. Compaction can leave older batches in
+      // memory, but those are evicted later, when the cache reaches its size limit.
       if (appended === undefined) return
       if (appended.isDurable) appended.evict()
     }

@@ -16,7 +16,7 @@ export interface RecordedLog extends RecordedState {
   cleanEndOffset: number
   fingerprint: number
   isDamaged: boolean
-  /** The headers that are retained for some of the deleted batches below the log start offset. */
+  /** Headers of deleted batches (below the log start offset), kept to rebuild producer state. */
   retainedHeaders: BatchIndex
 }
 
@@ -73,7 +73,10 @@ export class LogTable {
     return this.#logs.values()
   }
 
-  /** The number of rows that `writeCheckpoint` will add to the index record. */
+  /**
+   * The number of rows that `writeCheckpoint` will write: two per log (its id and its state), plus
+   * one per retained header of a deleted batch.
+   */
   get checkpointRows(): number {
     let rows = this.#logs.size * 2
     for (const { retainedHeaders } of this.#logs.values()) rows += retainedHeaders.size

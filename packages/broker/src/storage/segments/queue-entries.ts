@@ -29,9 +29,9 @@ export class Appended {
   readonly sizeInBytes: number
   isDurable = false
   /**
-   * 0 while the batch is in its log. Once a truncation or deletion of the log removes the batch,
-   * this is the position of that change in the queue of storage writes, and the batch's index entry
-   * (`row`) is unused or belongs to another batch.
+   * Changes to logs are numbered as they are queued for writing. This is the number of the
+   * truncation or log deletion that removed this batch, or 0 if the batch was not removed. Once it
+   * is nonzero, `row` no longer refers to this batch.
    */
   undoneBy = 0
   /**
@@ -95,9 +95,9 @@ export interface Change {
    */
   readonly offset: number
   /**
-   * If `kind` is `truncate` or `start` (a new log start offset): the amount to subtract from the
-   * log's checksum, which is the sum of a hash (fingerprint) of each batch. The amount covers the
-   * removed batches. A truncation excludes those still queued, because they are never written.
+   * A log's checksum is the sum of the hashes of its batches. If `kind` is `truncate` or `start` (a
+   * new log start offset), this is the sum for the removed batches, to be subtracted from the
+   * checksum. A truncation omits batches still waiting to be written: they never reach the disk.
    */
   readonly removed: number
   /**
@@ -107,7 +107,7 @@ export interface Change {
   readonly cleanEndOffset: number
   /**
    * If `kind` is `start` (a new log start offset): the headers of deleted batches that the caller
-   * of `setLogStartOffset` wants to keep.
+   * of `setLogStartOffset` keeps in order to rebuild producer state.
    */
   readonly retainedHeaders: BatchIndex
   /**

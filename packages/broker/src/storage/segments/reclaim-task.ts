@@ -43,8 +43,8 @@ export class ReclaimTask implements AsyncDisposable {
   readonly #options: ReclaimOptions
   readonly #scope: TaskScope
   /**
-   * The current measurement of the append rate: how long this task has slept since it last reported
-   * to the store whether the rate is low, and the bytes appended while it slept.
+   * The current sample of the store's append rate: the time this task has slept, and the bytes
+   * appended during that time. Reset each time the rate is evaluated.
    */
   #sample = { ms: 0, bytes: 0 }
 

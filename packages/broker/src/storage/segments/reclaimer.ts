@@ -15,14 +15,15 @@ import type { StoredLog } from './stored-log.ts'
  */
 const stepBytes = 1024 * 1024
 /**
- * The maximum number of index records (one per storage commit) that one step scans for batches to
- * move out of a segment. A scan of this length occupies the event loop for a few ms.
+ * A segment file is emptied in steps, by moving its undeleted batches elsewhere. To find them, one
+ * step scans the batch lists of at most this many storage engine transactions. Such a scan occupies
+ * the event loop for a few ms.
  */
 const stepRecords = 1_000
 /**
- * The maximum number of batch index pages that one step of emptying a segment loads from disk. The
- * step looks up each of the segment's batches in its log's index, so with many logs, every batch
- * may require a different page.
+ * Limits the batch index pages loaded from disk per step when batches are moved out of an old
+ * segment file. Each batch must be looked up in its own log's index. Many logs share a segment, so
+ * every batch may require a different page.
  */
 const stepPages = 64
 
@@ -30,8 +31,9 @@ const stepPages = 64
 interface Victim {
   readonly segment: Segment
   /**
-   * Where the search for batches to move continues. Each storage commit lists its batches as the
-   * rows of an index record; these are the key of the next such record, and the next row in it.
+   * Where the scan for batches to move out of the segment continues. The segment stores lists of
+   * its batches (index records): `sequence` is the key of the next list, and `row` is the next
+   * position in that list.
    */
   sequence: number
   row: number
@@ -66,8 +68,8 @@ const mostlyDeadBytes = 8 * 1024 * 1024
  * Selects the next segment to empty, if any: the one with the smallest share of live (not deleted)
  * batches. Over all segments, the size of the deleted batches must exceed:
  * - the size of the live batches, so that more is freed than moved;
- * - the size of one segment, because the segment that retention removes next normally fills up with
- *   deleted batches first.
+ * - the size of one segment. Retention deletes the oldest batches gradually, so up to one segment
+ *   of deleted batches is normal, and that space is soon freed without moving anything.
  *
  * `availableBytes` is set when the disk is full. Then only segments whose live batches fit into
  * that space are considered, and a smaller amount of deleted data suffices (see `isWasteful`).
@@ -120,21 +122,21 @@ export class Reclaimer {
   }
 
   /**
-   * Moves a few batches out of one of the given sealed segments. See `worstSegment` for
-   * `availableBytes`. If `isQuiet` is true (little is being appended), any segment that consists
-   * mostly of deleted batches qualifies too. Resolves to true if there may be more to do.
+   * Moves a few undeleted batches from an old segment to the newest one, so that the old segment
+   * can eventually be removed. `worstSegment` selects it from `segments`, given `availableBytes`.
+   * If that finds none and `isQuiet` is true (little is being appended), a segment with mostly
+   * deleted batches is selected. Resolves to true if there may be more to do.
    */
   async step(segments: readonly Segment[], availableBytes: number | undefined, isQuiet: boolean) {
-    // Some batches were deleted, but are not yet subtracted from their segments' counts of
-    // remaining batches. Wait until they are. Otherwise a segment could be chosen for emptying
-    // although it has no batch left to move to the newest segment.
+    // Wait until recently deleted batches have been subtracted from the segments' batch counts.
+    // With stale counts, this method could try to copy batches out of a segment that has none left.
     if (this.#options.pages.hasDiscarded) return false
     const victim = this.#victimOf(segments, availableBytes, isQuiet && availableBytes === undefined)
     if (victim === undefined) return false
-    // Pause if copies of the segment's remaining batches no longer fit into the free disk space.
-    // That space may shrink, for example because other brokers on this disk are emptying segments
-    // too. Pausing leaves those brokers enough space to finish, which frees more space for this
-    // broker.
+    // To remove a segment file, its undeleted batches must first be copied to the newest segment.
+    // Pause the copying if they no longer fit into the free disk space, for example because other
+    // brokers on this disk are copying too. Those brokers then have enough space to finish and
+    // remove their old segments, which frees space for this broker.
     if (victim.segment.liveBytes > (availableBytes ?? Number.POSITIVE_INFINITY)) return false
     try {
       const moves = findMoves(victim, this.#options)
@@ -159,9 +161,10 @@ export class Reclaimer {
   }
 
   /**
-   * Called when the scan for batches to move reaches the end of the segment. Restarts the scan,
-   * because logs may have changed meanwhile and the segment may still hold some of their batches.
-   * Abandons the segment if the scan moved nothing.
+   * Before an old segment file can be removed, it is scanned and its undeleted batches are moved to
+   * the newest segment. This method is called at the end of a scan. It starts another, because
+   * concurrent log changes may have left batches behind. If the scan moved nothing, the segment is
+   * excluded from further attempts instead.
    */
   #restartScan(victim: Victim): void {
     if (!victim.hasMoved) this.#skipSegment(victim, undefined)
@@ -203,9 +206,9 @@ function findMoves(victim: Victim, options: ReclaimerOptions): Moves | undefined
 }
 
 /**
- * `record` lists the batches of one storage commit, one per row. From `firstRow` on, adds to
- * `moves` those that a log still stores in this segment. May stop early to limit the work done at
- * once; returns the row at which the next call should continue.
+ * Collects in `moves` the batches that must be copied out of a segment before it can be removed.
+ * Checks the batches listed in `record`, from `firstRow` on, and skips those already deleted or
+ * moved. May stop early to limit the work per call; returns the row at which to continue.
  */
 function addMoves(
   moves: Moves,

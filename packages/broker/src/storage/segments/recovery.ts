@@ -3,9 +3,9 @@
 // and checks that none is missing. A log that lacks batches is reported as corrupt. If the newest
 // storage commits are missing, recovery sets `lostTail`, since any log may then have lost its end.
 //
-// Storage commits are atomic and become durable in order, so a crash leaves a prefix of them and no
-// torn write: an index record is either complete or corrupt. After a corrupt one, the rest of its
-// segment is skipped. The next segment starts with every log's state, which reveals affected logs.
+// Storage commits are atomic and become durable in order, so a crash never leaves a partial index
+// record: an invalid one means corruption. Recovery then skips the rest of that segment. The next
+// segment starts with every log's offsets and checksum, which show which logs have lost batches.
 
 import { type Environment, StorageError } from '@klamm/base/env'
 import { BatchIndex } from './batch-index.ts'
@@ -33,12 +33,12 @@ export interface Recovered {
   readonly logs: readonly RecoveredLog[]
   readonly damagedSegments: readonly DamagedSegment[]
   /**
-   * Set if the newest storage commits are missing: logs are consistent, but may lack their latest
-   * records.
+   * Set if the most recent writes to disk are missing: logs are consistent, but may lack their
+   * latest records.
    */
   readonly lostTail: StorageError | undefined
   /**
-   * The newest non-empty segment, or undefined if its last storage commits are corrupt or missing.
+   * The newest non-empty segment, or undefined if the last writes to it are corrupt or missing.
    */
   readonly active: Segment | undefined
   /** The id of the next segment, if it was opened in advance. */
@@ -54,23 +54,25 @@ export interface Recovered {
 }
 
 /**
- * The store numbers its storage commits, and the keys of the key-value entries that they write,
- * consecutively. After losing its newest storage commits, it cannot know which numbers they used,
- * so it advances both counters by this amount, which is more than any one segment uses.
+ * The store has two counters: one for storage engine transactions, and one for the keys that they
+ * write. If the newest transactions are lost, the last values of the counters are unknown. To avoid
+ * reusing a value, both are advanced by this amount, which is more than they can advance while one
+ * segment file is written.
  */
 export const keysSkippedAfterLoss = 2 ** 32
 
 /**
- * Returns an error if the store has lost data: the error for its missing newest storage commits, or
- * that of the first corrupt log.
+ * Returns an error if the store has lost data. Loss of the most recent writes is reported first;
+ * otherwise the result is the error of the first corrupt log, if any.
  */
 export function lossOf({ lostTail, logs }: Recovered): StorageError | undefined {
   return lostTail ?? logs.find(({ error }) => error !== undefined)?.error
 }
 
 /**
- * The logs as of the storage commit at `position`, loaded from the saved batch index. Their
- * segments are already added to `Segments`.
+ * The state of the logs, as loaded from the saved batch index. It includes all writes up to
+ * `position`. The caller must already have registered the segment files of those writes in
+ * `Segments`.
  */
 export interface RestoredLogs {
   readonly position: RecordPosition
@@ -84,7 +86,7 @@ export interface RecoveryOptions {
   readonly pages: IndexPages
   /**
    * The store writes its key-value entries under consecutive numeric keys. This is a number that
-   * the key counter is known to have reached. If recovery ends below it, storage commits were lost.
+   * the key counter is known to have reached. If recovery ends below it, writes were lost.
    */
   readonly minEndSequence: number
   /**
@@ -156,9 +158,9 @@ class Recovery {
     }
     const segment = this.#segments.add(id, first ?? 0)
     const mayJump = first !== this.#nextSequence
-    // When recovery starts from the saved batch index, missing storage commits are an error. One of
-    // them may have truncated a log, which would invalidate the snapshot of that log's producer
-    // state that was saved with the index.
+    // When recovery starts from the saved batch index, a gap in the later writes is an error. A
+    // producer state snapshot was saved with the index for each log, and a missing write may have
+    // truncated the log, which would invalidate that snapshot.
     const isGap = mayJump && this.#options.restored !== undefined
     if (first === undefined || first < this.#nextSequence || isGap) {
       throw corruptSegmentError(id, `does not start at the expected key ${this.#nextSequence}`)
@@ -169,8 +171,8 @@ class Recovery {
   }
 
   /**
-   * Replays the rest of a segment, starting after the last storage commit that the saved batch
-   * index already includes.
+   * The saved batch index covers this segment only up to the given position. Replays the writes
+   * that follow that position.
    */
   async #resume({ segmentId, sequence, crc }: RecordPosition): Promise<void> {
     const stored = this.#segments.environment(segmentId).get(sequenceKey(sequence))
@@ -178,7 +180,7 @@ class Recovery {
     if (record?.position.crc !== crc) {
       throw corruptSegmentError(
         segmentId,
-        `lacks the last storage commit that the saved batch index includes (at key ${sequence})`,
+        `lacks the last write covered by the saved batch index (database key ${sequence})`,
       )
     }
     this.#advancePast(record)
@@ -197,7 +199,7 @@ class Recovery {
   finish(minEndSequence: number): Recovered {
     const logs = this.#finishedLogs()
     if (this.#lostTail === undefined && this.#nextSequence < minEndSequence) {
-      this.#lostTail = new StorageError('corrupt', 'the newest storage commits are missing')
+      this.#lostTail = new StorageError('corrupt', 'the most recent writes to disk are missing')
       this.#active = undefined
     }
     if (this.#lostTail !== undefined) {
@@ -232,8 +234,8 @@ class Recovery {
   }
 
   /**
-   * Pass `mayJump` if segments before this one are missing: the numbering of storage commits may
-   * then have a gap.
+   * Replays a segment's storage engine transactions, which are numbered consecutively. Pass
+   * `mayJump` if segments before this one are missing: the numbering may then have a gap.
    */
   async #readRecords(segment: Segment, mayJump: boolean): Promise<void> {
     const { spill, spillBytes = Number.POSITIVE_INFINITY } = this.#options
@@ -300,8 +302,9 @@ class Recovery {
   }
 
   /**
-   * Applies the checkpoint at the start of a segment. It lists all existing logs and overrides the
-   * state from earlier index records, but the batches that those records added are kept.
+   * Applies the checkpoint at the start of a segment. The checkpoint lists all existing logs, and
+   * overrides the log state recovered from earlier segments. The batches recovered from those
+   * segments are kept.
    */
   #applyCheckpoint(record: IndexRecord, rowCount: number): void {
     const listed = new Set<number>()
@@ -322,9 +325,9 @@ class Recovery {
   }
 
   /**
-   * Returns the log that recovery has already found under the number given in this row of the index
-   * record, if any. Lost storage commits can cause a number to be reused for a different log; in
-   * that case, deletes the old log and returns undefined.
+   * The entry at `row` gives a log's numeric id and its string id. Returns the log already
+   * recovered under that numeric id, if any. After lost writes, a numeric id can be reused for a
+   * different log; if the string ids differ, deletes the old log and returns undefined.
    */
   #findKnownLog(record: IndexRecord, row: number): RecordedLog | undefined {
     const number = record.logNumber(row)
@@ -357,11 +360,12 @@ class Recovery {
 }
 
 /**
- * Replays one change to a log, such as an append or a truncation, which `record` stores in `row`.
- * Changes are replayed in order, and a later one replaces any batches that older segments still
- * have at the same offsets. Segments can therefore be removed in any order, even a segment that
- * recorded the truncation or replacement of batches stored in other segments. At the end, recovery
- * verifies each log's batches against the log's stored checksum (`fingerprint`).
+ * Replays the log change at position `row` of `record`, such as an append or a truncation.
+ *
+ * A segment that recorded a truncation or replacement may have been removed, while an older segment
+ * still holds the obsolete batches. This is safe, because changes are replayed in order, and each
+ * one overrides older batches at the same offsets. Segments can thus be removed in any order. At
+ * the end, recovery verifies each log's batches against its stored checksum (`fingerprint`).
  */
 function applyRow(
   record: IndexRecord,
