@@ -5,8 +5,9 @@ import type { Admin, ConfigResourceType } from '@klamm/client'
 import { printStatus } from './output.ts'
 
 /**
- * Timeout of the DescribeConfigs request, in ms. The configs have already been changed by then, so
- * a timeout only means that no notice is printed.
+ * Timeout, in ms, of the DescribeConfigs request that finds out which configs the broker ignores.
+ * The configs have already been changed by then, so a timeout only means that the user is not
+ * warned about ignored configs.
  */
 const timeoutMs = 3_000
 

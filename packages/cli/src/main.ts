@@ -6,9 +6,9 @@ import { openCompileCache } from '@klamm/base/compile-cache'
 // Open the compile cache before any other module is loaded. The cache makes startup from source
 // three times faster.
 openCompileCache()
-// Enlarge libuv's thread pool, which LMDB flushes, file deletion and compression share. libuv reads
-// the size when the pool is first used. On macOS the default size is kept, because a process there
-// can have only ten LMDB commits in progress; see lmdb-environment.ts.
+// Enlarge libuv's thread pool, because it is shared by LMDB's disk flushes, file deletion and
+// compression. libuv reads the size when the pool is first used. On macOS the default size is kept,
+// because a process there can have only ten LMDB commits in progress; see lmdb-environment.ts.
 if (process.platform !== 'darwin') process.env.UV_THREADPOOL_SIZE ??= '16'
 
 /** A second error listener on standard output means that `consume` handles the errors itself. */

@@ -60,7 +60,7 @@ export function printResult(
     printStatus(`klamm: no ${unitOf(run)} were completed during the measurement`)
   if (result.unsent > 0) {
     const unsent = `${result.unsent} ${unitOf(run)}`
-    const effect = 'the latencies include how overdue each of them was when the run ended'
+    const effect = 'their waiting time until the end of the run is counted as latency'
     printStatus(`--rate ${run.rate} was not reached: ${unsent} were never sent; ${effect}`)
   }
   for (const { code, count, message } of result.errors) {

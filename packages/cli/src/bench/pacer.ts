@@ -33,9 +33,9 @@ const earlyMs = 1
 /** Limits for one `send` call. Larger calls would not reduce the time per record any further. */
 const maxSend = { records: 1_000, bytes: 256 * 1_024 }
 /**
- * Limits the work of recording latencies for many consecutive records at once, such as all those
- * still unsent when the run ends. They are split into at most this many groups, and one latency is
- * computed per group instead of per record.
+ * A record that is still unsent when the run ends has its waiting time recorded as its latency, and
+ * there can be very many such records. To save work, a range of records is split into at most this
+ * many groups, and one latency is computed per group.
  */
 const maxGroups = 10_000
 

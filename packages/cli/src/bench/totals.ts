@@ -40,7 +40,7 @@ export class Totals {
   readonly #latencies = newHistogram()
   readonly #errors = new Map<string, ErrorCount>()
   readonly #timeline: TimelinePoint[] = []
-  /** The intervals that some threads have not reported yet, keyed by the interval's end time. */
+  /** Measurements of time intervals that not all threads have reported yet, keyed by end time. */
   readonly #incomplete = new Map<number, Interval[]>()
   /** Sums over all threads. */
   readonly #measured = { ms: 0, records: 0, bytes: 0, unsent: 0 }
@@ -49,7 +49,10 @@ export class Totals {
     this.#threads = threads
   }
 
-  /** Adds one thread's interval. Returns a timeline point once all threads have reported it. */
+  /**
+   * Adds one thread's measurements for one time interval. Returns the interval's combined
+   * measurements once all threads have reported theirs.
+   */
   add(interval: Interval): TimelinePoint | undefined {
     const { phase, endMs } = interval
     const measured = this.#measured

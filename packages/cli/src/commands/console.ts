@@ -45,7 +45,8 @@ export function consoleCommand(): Command {
     )
     .option(
       '--no-token',
-      'if users must log in, do not also require the access token (random, or KLAMM_CONSOLE_TOKEN)',
+      'if users must log in, do not also require the access token; by default a token is ' +
+        'required, which is read from KLAMM_CONSOLE_TOKEN or else generated at random',
     )
     .option(
       '--allowed-host <name>',

@@ -35,7 +35,7 @@ test('the summary counts later lines that were stored, and those in doubt', asyn
   expect(sender.failure).toMatchObject({ line: 3, error: { message: 'denied' } })
   expect(sender.summary('t', 3)).toBe(
     'stopped at line 3: 3 records were stored in t, including later lines that were already ' +
-      'sent, up to line 4, and 1 more may have been stored',
+      'sent, up to line 4, and 1 more record may have been stored',
   )
 })
 

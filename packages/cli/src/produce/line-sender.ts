@@ -31,11 +31,11 @@ const maxPendingRecords = 10_000
 const maxPendingBytes = 8 * 1024 * 1024
 
 /**
- * A record that is larger than any acknowledged so far may exceed the topic's size limit, so it is
- * sent alone, which costs a round trip. If each input line is longer than the previous one, that
- * happens for every line. So once `maxSoloSends` records have been sent alone, records of up to
- * twice the largest acknowledged size (at most `presumedBytes`) are pipelined too. Input with line
- * lengths in random order rarely reaches this count.
+ * A record that is larger than all earlier ones may exceed the topic's size limit, so it is sent
+ * alone instead of pipelined. That is slow if the input lines keep getting longer. After this many
+ * records have been sent alone, the sender therefore also pipelines records of up to twice the
+ * largest acknowledged size. `presumedBytes` caps that doubled size. If line lengths are in random
+ * order, the sender rarely has to send this many records alone.
  */
 const maxSoloSends = 32
 
@@ -79,8 +79,12 @@ export class LineSender {
     ]
     if (this.#lastStoredLine > line) {
       parts.push(`including later lines that were already sent, up to line ${this.#lastStoredLine}`)
-    } else if (this.#unconfirmed === 0) parts.push('and nothing was stored from that line on')
-    if (this.#unconfirmed > 0) parts.push(`and ${this.#unconfirmed} more may have been stored`)
+    } else if (this.#unconfirmed === 0) {
+      parts.push(`and nothing from line ${line} onward was stored`)
+    }
+    if (this.#unconfirmed > 0) {
+      parts.push(`and ${counted(this.#unconfirmed, 'more record')} may have been stored`)
+    }
     return `stopped at line ${line}: ${parts.join(', ')}`
   }
 

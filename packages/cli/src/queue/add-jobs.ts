@@ -117,7 +117,7 @@ class JobAdder {
       if (problem === undefined) continue
       printStatus(`klamm: line ${this.#line} is ${problem}`)
       const added = `added ${counted(this.#added, 'job')} to ${name}`
-      printStatus(`klamm: ${added}, and no job was added from that line on`)
+      printStatus(`klamm: ${added}; line ${this.#line} and all later lines were not added`)
       throw new Exit('failed')
     }
     printStatus(`added ${counted(this.#added, 'job')} to ${name}`)

@@ -205,8 +205,9 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
 
   /**
    * Returns the identity with which a transactional producer commits this consumer's offsets
-   * (KIP-447). The method waits while the member is rejoining the group. It does not wait during a
-   * revocation, which itself waits for running handlers, so a handler can safely await it.
+   * (KIP-447). Waits while the member is rejoining the group. A message handler can await this
+   * method without deadlock: a partition revocation waits for running handlers, but this method
+   * does not wait for the revocation.
    */
   async groupMetadata({ of, signal }: GroupMetadataOptions = {}): Promise<ConsumerGroupMetadata> {
     // Also works during `close`, because running handlers still commit their transactions.
@@ -380,9 +381,9 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * When a handler calls `stop`, the consumer finishes stopping only after that handler returns, so
-   * the handler cannot wait for that. Instead, `run` or the iterator calls this method to wait
-   * until the consumer has stopped.
+   * If a message handler has called `stop`, waits until the consumer has fully stopped. `run` and
+   * the iterators call this before they end. The handler's own `stop` call resolves too early for
+   * this purpose, because the consumer cannot finish stopping until the handler has returned.
    */
   async #finishStopOfHandler(engine: Engine<K, V>): Promise<void> {
     if (this.#engine === engine && engine.handlers.hasCalledStop) await this.stop()

@@ -14,8 +14,8 @@ const flushDelayMs = 1_000
 /** How far the store had written when a storage commit completed. */
 export interface CommitPosition {
   /**
-   * The newest segment whose first storage commit, which records the state of every log, has been
-   * written.
+   * The newest segment that has received its first storage commit (LMDB transaction). That
+   * transaction records the state of every log.
    */
   readonly segmentId: number
   /**

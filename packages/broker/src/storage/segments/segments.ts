@@ -23,8 +23,8 @@ export function segmentIdOf(name: string): number | undefined {
 }
 
 /**
- * Returns the ids of the segments among these names of storage environments (database files), in
- * ascending order. Other names are ignored.
+ * Takes the names of database files and returns the ids of those that are segments, in ascending
+ * order.
  */
 export function segmentIds(names: readonly string[]): number[] {
   const ids = names.map(name => segmentIdOf(name))
@@ -61,7 +61,7 @@ export interface Segment {
    * that lists the contents of the segment's first storage commit.
    */
   readonly firstSequence: number
-  /** The total size of the segment's storage values: batches and the records that index them. */
+  /** The total size of the data stored in the segment: record batches and their index entries. */
   bytes: number
   /**
    * The number and total size of the segment's batches that are still part of any of the logs that
@@ -70,9 +70,9 @@ export interface Segment {
   liveCount: number
   liveBytes: number
   /**
-   * Identifies the last log change (such as a truncation) that removed one of this segment's
-   * batches from a log, by the change's sequence number in the store's write queue. The segment is
-   * not removed until that change is durable.
+   * The store numbers all log changes in write order. This is the number of the last change (such
+   * as a truncation) that deleted a batch of this segment. The segment is not removed until that
+   * change is durable.
    */
   releasedBy: number
 }
@@ -83,7 +83,7 @@ export class Segments {
   readonly #segments = new Map<number, Segment>()
   readonly #open = new Map<number, Environment>()
   readonly #expectedBytes: number
-  /** Segments none of whose batches is still part of a log. */
+  /** Candidates for removal: segments whose batches have all been deleted from their logs. */
   readonly #released = new Set<Segment>()
   readonly #key = new Uint8Array(8)
   #dropping: Promise<void> = Promise.resolve()
@@ -115,8 +115,8 @@ export class Segments {
   }
 
   /**
-   * Stops tracking a segment that the batch index saved on disk still lists, but whose file has
-   * since been removed.
+   * Stops tracking a segment whose file no longer exists. At startup, the saved batch index can
+   * still list such a segment.
    */
   forget(segment: Segment): void {
     this.#segments.delete(segment.id)
@@ -143,14 +143,15 @@ export class Segments {
     const segment = this.get(id)
     segment.liveCount += 1
     segment.liveBytes += sizeInBytes + rowBytes
-    // The active segment is in `#released` if none of its batches was part of a log until now.
+    // The segment is in use, so it is no longer a candidate for removal. The active segment can be
+    // such a candidate if all its earlier batches were deleted.
     this.#released.delete(segment)
   }
 
   /**
-   * Records that a batch of this segment is no longer part of its log. `change` identifies the log
-   * change that removed the batch (such as a truncation), by its sequence number in the store's
-   * write queue.
+   * Records that a batch of this segment is no longer part of its log. The store numbers all log
+   * changes in write order; `change` is the number of the change (such as a truncation) that
+   * deleted the batch.
    */
   release(id: number, sizeInBytes: number, change: number): void {
     const segment = this.get(id)
@@ -219,7 +220,7 @@ export class Segments {
   }
 
   /**
-   * Copies part of a storage value into `target`, like `Environment.copy`, but throws StorageError
+   * Copies part of an LMDB value into `target`, like `Environment.copy`, but throws StorageError
    * `corrupt` on failure, because a value that the batch index refers to must exist.
    */
   copy(id: number, sequence: number, from: number, target: Uint8Array, where: string): void {

@@ -176,9 +176,9 @@ export interface SegmentStore {
   /** Bytes appended since the store was opened, durable or not. */
   readonly appendedBytes: number
   /**
-   * The store's write position: the sequence number that the next key-value entry written to a
-   * segment will get as its key. After `close` the position is final, and can be passed as
-   * `minEndSequence` when the store is opened again.
+   * The store's write position. Segments are key-value databases whose keys are increasing sequence
+   * numbers, and this is the next key to be written. After `close` the position is final, and can
+   * be passed as `minEndSequence` when the store is opened again.
    */
   readonly endSequence: number
   /** Waits until everything appended is durable, then closes. */

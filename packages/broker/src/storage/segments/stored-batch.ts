@@ -67,10 +67,9 @@ function fromSegments(
 }
 
 /**
- * Finds how many bytes can be read with one copy. `rows` lists batches by their position in the
- * batch index. Starting at `rows[first]`, follows the batches that are stored back to back in the
- * same key-value entry, and returns the byte position in that entry's value at which the last of
- * them ends.
+ * Finds the end of a run of batches that are adjacent on disk, so that the run can be read in one
+ * operation. `rows` lists batches by their position in the batch index, and the run starts at
+ * `rows[first]`. A run lies within one LMDB value; the result is a byte position in that value.
  */
 function endOfRun(index: BatchIndex, rows: readonly number[], first: number): number {
   const sequence = index.sequence(rows[first] as number)

@@ -401,9 +401,9 @@ function checkWithin(batches: readonly Appended[], fromOffset: number, toOffset:
 }
 
 /**
- * Copies the headers of the batches with these base offsets, so that the headers can be kept after
- * the batches are deleted. Each batch is looked up in the log's index, and then among the headers
- * kept from batches that were deleted earlier.
+ * Copies the headers of the batches with these base offsets, so that producer state can still be
+ * rebuilt after the batches are deleted. Each batch is looked up in the log's index, and then among
+ * the headers kept from batches that were deleted earlier.
  */
 function headersOf(
   { index, retainedHeaders }: LogState,
@@ -417,7 +417,7 @@ function headersOf(
     })
     assert(
       source !== undefined,
-      'cannot keep the header of a deleted batch: no batch has this base offset',
+      'cannot keep a batch header for producer state recovery: no batch has this base offset',
       () => `${offset}`,
     )
     headers.appendCopy(source, source.findPosition(offset))

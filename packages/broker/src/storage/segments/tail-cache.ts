@@ -6,10 +6,9 @@ import type { Appended } from './queue-entries.ts'
 
 /**
  * Invariant: the cache holds every batch that is not yet durable, regardless of size. It holds a
- * durable batch only if the batch is among the last `maxBytes` appended. Batches that a log has
- * already evicted (see `PartitionLog.uncache`) still count toward `maxBytes`. If they did not, the
- * cache would fill more slowly, and the other batches would stay long enough to reach V8's old
- * generation, which is costly to collect.
+ * durable batch only if the batch is among the last `maxBytes` appended. Evicting a batch early
+ * (see `PartitionLog.uncache`) deliberately does not make room for more batches. With more room,
+ * batches would stay cached long enough to reach V8's old generation, which is costly to collect.
  */
 export class TailCache {
   readonly #maxBytes: number

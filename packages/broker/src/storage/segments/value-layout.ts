@@ -1,36 +1,36 @@
-// Decides which batches of a storage commit (one LMDB transaction) are packed into the value of the
-// same key-value entry. LMDB rounds each value up to whole pages, so fewer, larger values waste
-// less space. But LMDB reads only whole values, so a value that mixes several logs makes reads of
-// one log more expensive (decision 22).
+// Packs the record batches of one LMDB transaction into LMDB values; a value can hold several
+// batches. LMDB rounds each value up to whole pages, so fewer, larger values waste less space. But
+// LMDB reads only whole values, so a value that mixes several logs makes reads of one log more
+// expensive. See docs/decisions/0022-batch-packing.md.
 
 import { uninitialized } from '../uninitialized.ts'
 import type { Appended } from './queue-entries.ts'
 
 /**
- * A batch of at least this size gets its own key-value entry. Packing it with other batches would
+ * A batch of at least this size gets its own LMDB value. Packing it with other batches would
  * save the padding up to a whole LMDB page, but the copy costs more than that saving is worth.
  */
 const standaloneBatchBytes = 16 * 1024
 /**
- * If one log's small batches in a storage commit total at least this size, they are not packed into
- * a key-value entry together with batches of other logs. One full batch at Kafka's default
- * batch.size, a little under 16 KiB, reaches this size.
+ * If one log's small batches in an LMDB transaction total at least this size, they do not share an
+ * LMDB value with batches of other logs. One full batch at Kafka's default batch.size, a little
+ * under 16 KiB, reaches this size.
  */
 const unsharedValueBytes = 14 * 1024
 /**
- * The maximum size of a key-value entry's value that holds several batches: `own` if they all
- * belong to one log, `shared` if they belong to several logs.
+ * Small batches are packed together into LMDB values of at most this size. `own` applies if the
+ * batches all belong to one log, `shared` if they belong to several logs.
  */
 const blockBytes = { own: 128 * 1024, shared: 64 * 1024 }
 
-/** The fields of a batch that are read and set when batches are packed into key-value entries. */
+/** The fields of a batch that are read and set when batches are packed into LMDB values. */
 export interface PackableBatch extends Pick<Appended, 'bytes' | 'valueIndex' | 'offsetInValue'> {
   readonly state: { readonly number: number }
 }
 
 /**
- * Packs the batches into buffers, each to be stored as the value of one key-value entry, and
- * returns the buffers. Sets `valueIndex` and `offsetInValue` of each batch to its position in them.
+ * Packs the batches into buffers, each to be stored as one LMDB value, and returns the buffers.
+ * Sets `valueIndex` and `offsetInValue` of each batch to its position in them.
  */
 export function layOut(batches: readonly PackableBatch[]): Uint8Array[] {
   const values: Uint8Array[] = []

@@ -53,9 +53,9 @@ export class AutoCommit {
     )
     const offsets = [...due.values()].map(({ topic, partition, fetch }) => {
       const { topicId, position: offset, positionEpoch } = fetch
-      // An empty partition has no leader epoch yet. Commit epoch 0 rather than -1, because
-      // `NewPartitions.infer` assumes that an offset without a leader epoch was not committed by a
-      // consumer like this one, but by an administrator or by KafkaJS.
+      // An empty partition has no leader epoch yet, but commit epoch 0 rather than -1.
+      // `NewPartitions.infer` uses committed offsets to detect partitions that were added to a
+      // topic, and does so only if at least one of the offsets has a leader epoch.
       const leaderEpoch = offset === 0 ? Math.max(0, positionEpoch) : positionEpoch
       return { topic, topicId, partition, offset, leaderEpoch }
     })

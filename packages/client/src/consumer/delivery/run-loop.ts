@@ -161,10 +161,11 @@ export class RunLoop<K, V> {
       }
       if (fetch.version === version) fetch.done(message.offset + 1, message.leaderEpoch)
       if (yielder.isDue()) await yielder.yieldNow()
-      // `stop` uses the async context to detect whether the running handler called it. Enter a new
-      // context, so that a timer set by an earlier handler call does not count as part of the next
-      // call. Doing this for each message would reduce throughput, so it is done at most about once
-      // per millisecond, which is how often `hasReadClock` is true.
+      // `stop` uses the async context to detect whether the running handler called it. Timers
+      // inherit that context, so renew it: otherwise a `stop` call from an earlier handler's timer
+      // would seem to come from the running handler. Renewing it for each message would reduce
+      // throughput, so `hasReadClock`, which is true about once per millisecond, serves as a rate
+      // limit.
       if (yielder.hasReadClock) task.enter()
     }
   }

@@ -23,8 +23,9 @@ export interface Handler {
    */
   willReturn(): boolean
   /**
-   * Whether we can detect what the handler is awaiting. False for the body of a `for await` loop,
-   * which runs inside an application function that we cannot identify.
+   * Whether the handler can be found in V8's async stack trace, which shows whether it is awaiting
+   * `stop`. False for the body of a `for await` loop, because the application runs that code itself
+   * and the consumer cannot wrap it in a recognizable stack frame.
    */
   readonly isTraceable: boolean
 }
@@ -34,8 +35,9 @@ export interface Caller {
   readonly partition: HandledPartition
   readonly willReturn: boolean
   /**
-   * Whether the handler is awaiting the async function that calls this method. Always true for the
-   * body of a `for await` loop, because we cannot detect what a loop body is awaiting.
+   * Whether the handler is blocked awaiting its `stop` call. This is read from V8's async stack
+   * trace, so call this method from code that `stop` awaits. If the handler is the body of a `for
+   * await` loop over messages, the trace cannot identify it, and the result is always true.
    */
   isAwaiting(): boolean
 }

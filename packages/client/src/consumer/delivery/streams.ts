@@ -85,9 +85,10 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
       )
     }
     this.#source.finish()
-    // The consumer's `stop` uses the async context to detect whether the body of the application's
-    // `for await` loop called it. Enter a new context, as `RunLoop` does, so that a timer set by an
-    // earlier iteration does not count as part of the next iteration.
+    // To avoid a deadlock, the consumer's `stop` uses the async context to detect whether the
+    // application's `for await` loop body called it. Timers inherit that context, so renew it:
+    // otherwise a `stop` call from an earlier iteration's timer would seem to come from the current
+    // iteration.
     if (this.#yielder.hasReadClock) this.#enterAgain()
     if (!this.#abort.signal.aborted && !this.#isEnded && !this.#yielder.isDue()) {
       try {
@@ -124,11 +125,10 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
   }
 
   /**
-   * Returns an iterator result whose `value` getter marks the async context of the code that reads
-   * the value: the body of the application's `for await` loop. The consumer's `stop` uses the mark
-   * to avoid waiting for its own caller. Setting the mark in the first `next` call would be wrong:
-   * that call runs before the loop's first await, so it would also mark code that started the loop
-   * without awaiting it.
+   * Returns an iterator result whose `value` getter tags the application's `for await` loop with an
+   * async context. If the loop body calls the consumer's `stop`, the tag shows `stop` that waiting
+   * for the body to finish would deadlock. The first `next` call cannot set the tag: it runs before
+   * the loop's first await, so the tag would leak to the code that started the loop.
    */
   #trackedResult(value: T): IteratorYieldResult<T> {
     const read = (): T => {

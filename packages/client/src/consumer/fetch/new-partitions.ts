@@ -36,8 +36,9 @@ export class NewPartitions {
       const isAdded = matches(wanted, topic.name) && !matches(this.#subscribed, topic.name)
       if (!isAdded) continue
       this.#initial.set(topic.name, topic)
-      // The consumer subscribes to this topic only now, so partitions that were created during an
-      // earlier subscription no longer count as newly added.
+      // The topic has just been added to the subscription. Forget which of its partitions were
+      // created during an earlier subscription, so that they are no longer read from the beginning
+      // by default.
       this.#firstNewInGroup.delete(topic.topicId)
     }
     this.#subscribed = wanted
@@ -55,11 +56,12 @@ export class NewPartitions {
   }
 
   /**
-   * Infers new partitions from the group's committed offsets. An auto-committing consumer commits
-   * all its partitions, so partitions numbered above the highest one with a committed offset were
-   * added later. Offsets without a leader epoch are no evidence of this, because they were
-   * committed by an administrator or by KafkaJS. For the cases in which an old partition is
-   * mistaken for a new one, see docs/decisions/0028-start-offsets-of-new-partitions.md.
+   * Infers from the group's committed offsets which partitions were added to the topic after the
+   * group subscribed. An auto-committing consumer commits all its partitions, so if only partitions
+   * 0 to N have offsets, the rest were added later. At least one offset must have a leader epoch;
+   * otherwise the offsets may come from an administrator or from KafkaJS, and prove nothing. For
+   * the cases in which an old partition is mistaken for a new one, see
+   * docs/decisions/0028-start-offsets-of-new-partitions.md.
    */
   infer(topicId: Uuid, committed: readonly CommittedOffset[]): void {
     const count = committed.findLastIndex(({ offset }) => offset >= 0) + 1
@@ -70,9 +72,10 @@ export class NewPartitions {
   }
 
   /**
-   * Returns the user data that the group leader adds to each assignment, or null if no partition is
-   * new. The data has the layout of the sticky assignor's user data, because a member that uses the
-   * sarama client sends this data back in its next subscription.
+   * Encodes which partitions were created after the subscription, or returns null if there are
+   * none. The group leader sends the result as the user data of each assignment. The sarama client
+   * copies that data into its next subscription, where a sticky assignor would parse it, so the
+   * data uses the sticky assignor's format.
    */
   encode(topics: readonly Topic[]): Uint8Array | null {
     const firsts = new Map<string, number[]>()
@@ -93,7 +96,10 @@ export class NewPartitions {
     this.#firstNewInGroup = new Map([...firsts].map(([topicId, [first = 0]]) => [topicId, first]))
   }
 
-  /** The number of the topic's first new partition; Infinity if this consumer knows of none. */
+  /**
+   * The number of the topic's first partition that was created after the subscription; Infinity if
+   * this consumer knows of none.
+   */
   #firstNew(name: string, topicId: Uuid): number {
     const inGroup = this.#firstNewInGroup.get(topicId) ?? Number.POSITIVE_INFINITY
     if (!matches(this.#subscribed, name)) return inGroup

@@ -66,10 +66,9 @@ export class FetchPartition {
   /** The id of the in-flight fetch that includes this partition, if any. */
   inFlightFetchId: number | undefined
   /**
-   * While a long-polling fetch is in flight, partitions that it omits are read with extra,
-   * non-waiting fetches (`FetchPlan.isExpress`). If one finds no new records for this partition,
-   * this field is set to the id of the long-polling fetch. The partition is then omitted from the
-   * extra fetches until that fetch completes.
+   * Set to the id of the in-flight long-polling fetch when an express fetch finds no new records
+   * for this partition. Express fetches are extra, non-waiting fetches for the partitions that the
+   * long poll omits. They skip this partition until the long poll completes.
    */
   caughtUpDuring: number | undefined
   /** The size of the next batch, if it did not fit in the last fetch. */
@@ -211,8 +210,8 @@ export class FetchPartition {
   /** Marks all offsets before `offset` as processed. */
   done(offset: number, leaderEpoch: number): void {
     if (!this.hasPosition || offset < this.position) return
-    // After a rewind, `offset` may lie beyond records that were going to be redelivered. Those
-    // records now count as processed, so skip ahead to `offset`.
+    // The application can commit a message after `rewind` has moved the position back to redeliver
+    // it. Everything before `offset` is then processed, so skip ahead instead of redelivering it.
     if (offset > this.takenOffset) this.#goTo(offset, leaderEpoch)
     this.position = offset
     this.positionEpoch = leaderEpoch

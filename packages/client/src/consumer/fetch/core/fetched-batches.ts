@@ -15,7 +15,10 @@ import {
 
 /** A batch to deliver, or a range of offsets with nothing to deliver. */
 export interface FetchedBatch {
-  /** The whole batch as received; undefined if there is nothing to deliver up to `nextOffset`. */
+  /**
+   * The whole batch as received. Undefined if this object stands for skipped batches, such as
+   * transaction markers or aborted records, and only advances the position to `nextOffset`.
+   */
   readonly bytes: Uint8Array | undefined
   readonly header: BatchHeader | undefined
   /** The offset after the batch. */
