@@ -53,11 +53,17 @@ const plain = (name: string): Channel => channel(`${prefix}${name}`)
 export const diagnostics = {
   /** Traces one request until its response: see `RequestTrace`. */
   request: tracing('request'),
-  /** A connection is ready for requests: { clientId, brokerId, address, lane }. */
+  /**
+   * A connection is ready for requests: { clientId, brokerId, address, lane }. `lane` is the type
+   * of traffic that the connection carries: 'main', 'produce', 'fetch' or 'coordinator'.
+   */
   connect: plain('connect'),
-  /** Either side closed a connection: { clientId, brokerId, address, lane, error }. */
+  /** Either side closed a connection. The event has the fields of `connect`, plus `error`. */
   disconnect: plain('disconnect'),
-  /** The client was throttled (KIP-219): { clientId, brokerId, address, lane, throttleTimeMs }. */
+  /**
+   * The client was throttled (KIP-219). The event has the fields of `connect`, plus
+   * `throttleTimeMs`.
+   */
   throttle: plain('throttle'),
   /**
    * Traces one `send` call until all its records are acknowledged:

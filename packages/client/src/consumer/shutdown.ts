@@ -22,8 +22,8 @@ const workShare = 0.9
 const callerCheckMs = 100
 
 /**
- * How long to wait for a handler that called `stop` to return, in ms. After that, the handler is
- * assumed to be awaiting its `stop` call in a way that cannot be detected.
+ * How long `stop` waits for the message handler that called it to return, in ms. The limit prevents
+ * a deadlock when the handler is itself awaiting `stop` and the consumer fails to detect that.
  */
 const callerLimitMs = 2_000
 
@@ -158,8 +158,9 @@ function commitIfAllowed<K, V>(
 
 /**
  * Resolves when every handler that called `stop` has returned or is blocked in `await stop()`, or
- * after `limitMs`. Await the returned promise in only one place: `isAwaiting` looks for the handler
- * in V8's async stack trace, which ends at a promise with several listeners.
+ * after `limitMs`. A blocked handler is detected by finding it in V8's async stack trace. V8 cannot
+ * continue that trace past a promise that is awaited in several places, so await the returned
+ * promise in only one place.
  */
 async function whenReturnedOrAwaiting(
   callers: readonly Caller[],

@@ -241,8 +241,8 @@ export class KafkaJSDeleteGroupsError extends KafkaJSError {
 
   constructor(given: ErrorInput = '', groups: KafkaJSDeleteGroupsErrorGroups[] = []) {
     super(given)
-    // KafkaJS's types accept any error in the constructor but declare a protocol error on the
-    // field.
+    // The cast mirrors KafkaJS's type declarations: a group's `error` is any `KafkaJSError` in the
+    // constructor argument, but a `KafkaJSProtocolError` in the `groups` field.
     this.groups = groups as DeleteGroupsResult[]
   }
 }

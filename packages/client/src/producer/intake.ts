@@ -127,7 +127,10 @@ export class Intake implements Disposable {
     this.removeFinished()
   }
 
-  /** Removes from the waiting lists the `send()` calls that have no records left to append. */
+  /**
+   * Removes finished `send()` calls from the lists of calls that wait for topic metadata or buffer
+   * space. A call is finished when it has no records left to append.
+   */
   removeFinished(): void {
     for (const { waiting } of this.#topics.values()) this.#removeFinishedFrom(waiting)
     this.#removeFinishedFrom(this.#queue)

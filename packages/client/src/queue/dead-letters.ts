@@ -23,9 +23,10 @@ import type { DeadLetter, ListOptions } from './types.ts'
 export type DeadLetterSelection = { readonly ids: readonly string[] } | { readonly all: true }
 
 /**
- * A record header in the queue's control topic, which stores the offset ranges of the dead letters
- * that were redriven or removed. The header's value is an offset in that topic: the record repeats
- * the ranges from all records below that offset.
+ * A header of the records that list which dead letters were redriven or removed. These records are
+ * stored in the queue's `.job-control` topic, and the header's value is an offset in that topic.
+ * The record's list includes everything listed by the records below that offset, so a reader can
+ * skip them.
  */
 const includesHeader = 'klamm.includes'
 
@@ -103,8 +104,9 @@ export class DeadLetters<Data = unknown> {
     })
     const [first] = refused
     if (first === undefined) return count
-    const problem = `redrove ${count} dead letters of queue ${name}, but others were rejected`
-    const message = `${problem}: ${first.message}; delete them with deadLetters.remove()`
+    const problem = `added ${count} dead letters back to queue ${name}, but others were rejected`
+    const advice = 'delete the rejected dead letters with deadLetters.remove()'
+    const message = `${problem}: ${first.message}; ${advice}`
     throw new KafkaError(first.code, message, { errors: refused })
   }
 
@@ -185,8 +187,9 @@ async function readState(context: QueueContext): Promise<DeadLetterState> {
   // collapses all ranges below that offset into one.
   let handled: OffsetRange[] = [{ start: 0, end: all.start }]
   /**
-   * Reads the control topic's records from `from` to `until`, and merges the offset ranges that
-   * they contain into `handled`. Resolves with the `klamm.includes` header of the last record.
+   * Reads offsets `from` to `until` of the queue's `.job-control` topic. Each record lists the
+   * offset ranges of redriven or removed dead letters, which are merged into `handled`. Resolves
+   * with the offset below which the last record read already includes all earlier records' ranges.
    */
   const merge = async (from: number, until: number): Promise<number> => {
     let includes = 0

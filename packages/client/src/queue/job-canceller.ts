@@ -50,9 +50,10 @@ export class JobCanceller {
   }
 
   /**
-   * Writes a cancellation to the control topic. Rejects if there are more cancellations of waiting
-   * jobs than a worker keeps in memory, because the worker would then have to reread all
-   * cancellations for each of those jobs.
+   * Writes a job cancellation to the queue's `.job-control` topic. Rejects if the cancellations
+   * written since the oldest waiting job was added already fill a worker's cache. Beyond that
+   * limit, a worker would evict cancellations that it still needs, and would have to reread them
+   * from the topic before starting each waiting job.
    */
   async #request(event: NewEvent): Promise<void> {
     const { name, topics } = this.#context
@@ -64,8 +65,8 @@ export class JobCanceller {
     }
     if (this.#isFull) {
       const problem =
-        `the limit of ${rememberedJobs} cancellations since the queue's oldest waiting job was ` +
-        'added has been reached'
+        `the queue has reached its limit of ${rememberedJobs} cancellations, counted from when ` +
+        'its oldest waiting job was added'
       const message =
         `cannot cancel more jobs of queue ${name}: ${problem}; ` +
         'run a worker so that the cancelled jobs are removed'

@@ -13,8 +13,9 @@ export const maxPayloadBytes = 1_000_000
 export const maxLabelLength = 256
 
 /**
- * `max.message.bytes` of the topics to which brokers copy jobs. It leaves room for the headers that
- * brokers add to the copy.
+ * `max.message.bytes` of a queue's schedule topic and dead letter topic. Brokers copy a failed job
+ * to the former to retry it later, or to the latter if it has failed permanently. The limit leaves
+ * room for the headers that brokers add to the copy.
  */
 export const maxCopyBytes = 2 * 1024 * 1024
 
@@ -23,8 +24,8 @@ export const eventRetentionMs = hourMs
 export const eventRetentionBytes = 64 * 1024 * 1024
 
 /**
- * The retention time of the control topic. The topic must retain a cancellation until a worker
- * fetches the cancelled job.
+ * The retention time of a queue's `.job-control` topic. The topic must retain a job cancellation
+ * until a worker fetches the cancelled job.
  */
 export const controlRetentionMs = 30 * dayMs
 
@@ -35,7 +36,7 @@ export const defaultDedupMs = dayMs
 /**
  * After a dead letter is redriven, the brokers drop further redrives of it as duplicates for this
  * long. This period only has to cover redrives that ran concurrently or were interrupted; completed
- * redrives are recorded in the control topic.
+ * redrives are recorded in the queue's `.job-control` topic.
  */
 export const redriveDedupMs = 7 * dayMs
 
@@ -61,8 +62,8 @@ export const rememberedBytes = 16 * 1024 * 1024
 export const idleReaderMs = 30_000
 
 /**
- * How long a worker postpones running jobs while it cannot read cancellations from the control
- * topic. This period is longer than a broker failover takes.
+ * How long a worker postpones running jobs while it cannot read job cancellations from the queue's
+ * `.job-control` topic. This period is longer than a broker failover takes.
  */
 export const cancellationWaitMs = 20_000
 

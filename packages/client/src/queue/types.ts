@@ -192,7 +192,10 @@ export interface ListOptions {
 export interface JobCounts {
   readonly waiting: number
   readonly active: number
-  /** Includes jobs that wait for a retry, but not schedulers. */
+  /**
+   * The number of delayed jobs, including jobs that wait for a retry. Recurring schedules created
+   * with `upsertJobScheduler` are not counted.
+   */
   readonly delayed: number
   readonly dead: number
   /** The timestamp of the oldest waiting job. */

@@ -1,6 +1,7 @@
 // Turns one partition of a ShareFetch response into messages. The response contains whole record
 // batches and a list of the offsets that this member acquired. Records at other offsets are
-// skipped. Every acquired offset is reported exactly once: as a record, a gap or a failure.
+// skipped. Every acquired offset is passed to the `AcquiredSink` callbacks exactly once: as a
+// record, a gap or a failure.
 
 import {
   type BatchHeader,
@@ -87,9 +88,12 @@ function readBatch(
   }
 }
 
-/** The acquired offsets that have not been reported yet, in ascending order. */
+/**
+ * The offsets that this member acquired in a ShareFetch response and that have not yet been passed
+ * to the `AcquiredSink` callbacks, in ascending order.
+ */
 class AcquiredOffsets {
-  /** The next offset to report, or Infinity if none is left. */
+  /** The next offset to pass to the `AcquiredSink` callbacks, or Infinity if none is left. */
   next: number
   readonly #ranges: readonly AcquiredRange[]
   #index = 0

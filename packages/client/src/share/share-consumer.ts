@@ -99,7 +99,8 @@ export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
         yield message
         isLeaving = false
       } finally {
-        // `release` rejects if the loop has already acknowledged the message in another way.
+        // `release` rejects if the body of the application's `for await` loop has already
+        // acknowledged the message in another way.
         if (isLeaving) message.release().catch(() => {})
         const closed = isLeaving ? this.close() : undefined
         done()

@@ -1,5 +1,6 @@
 // Connects the parts of a running share consumer. The group assignment and the metadata determine
-// where to fetch, the free handler slots determine how much, and `#poll` sends the due requests.
+// where to fetch. The number of handlers that can still be started determines how much to fetch.
+// `#poll` sends the due requests.
 
 import { NextTurn, Notifier, type Timer } from '@klamm/base/env'
 import type { EventHub } from '../consumer/events.ts'
@@ -41,8 +42,8 @@ export class ShareEngine<K, V> {
   #timer: Timer | undefined
   #timerAtMs = Number.POSITIVE_INFINITY
   /**
-   * The time at which fetched messages that still wait for a free handler slot are released back to
-   * the broker for redelivery.
+   * The time at which fetched messages that still wait for their handler to start are released back
+   * to the broker for redelivery.
    */
   #surplusAtMs = Number.POSITIVE_INFINITY
   /** When to refresh metadata again for assigned partitions whose topic or leader is unknown. */
@@ -248,9 +249,10 @@ export class ShareEngine<K, V> {
   }
 
   /**
-   * Releases messages that have waited too long for a handler slot. Apache Kafka counts a release
-   * toward the record's delivery limit, so with Kafka brokers the waiting messages are released
-   * only when the consumer stops.
+   * Releases fetched messages that have waited too long because the maximum number of handlers is
+   * already running. Only Klamm brokers can release a record without counting a delivery attempt.
+   * With Apache Kafka brokers, the waiting messages are therefore released only when the consumer
+   * stops.
    */
   #releaseSurplus({ isKlamm }: Member, nowMs: number): void {
     if (this.#stopAtMs !== undefined || nowMs >= this.#surplusAtMs) this.slots.releaseWaiting()

@@ -287,9 +287,11 @@ export class OpenTransaction<K, V> implements Transaction<K, V> {
   }
 
   #unknown(cause: KafkaError): KafkaError {
-    const what = `it is unknown whether the transaction of ${this.#driver.settings.transactionalId}`
-    const advice = 'create a new producer, and check the output or the offsets before repeating it'
-    const message = `${what} committed (${cause.message}); ${advice}`
+    const { transactionalId } = this.#driver.settings
+    const message =
+      `the transaction of ${transactionalId} may or may not have committed (${cause.message}); ` +
+      'create a new producer, and repeat the transaction only after checking whether its ' +
+      'records or consumer offsets were committed'
     return new KafkaError('ERR_COMMIT_UNKNOWN', message, { cause, fatal: true, mayBeStored: true })
   }
 }

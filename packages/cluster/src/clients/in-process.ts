@@ -10,7 +10,10 @@ import {
   NetworkError,
 } from '@klamm/base/env'
 
-/** The network of an in-process client: maps advertised addresses to the in-process network. */
+/**
+ * The `Network` used by a client that runs in the cluster's own process. It maps a broker's
+ * advertised address to the broker id, and connects to that broker without a socket.
+ */
 export class InProcessNetwork implements Network {
   readonly #inProcessNetwork: Network
   readonly #brokerIdAt: (address: Address) => number | undefined

@@ -2,9 +2,9 @@
 // directory, or the sockets of broker processes. Also removes the directories that a killed
 // process left behind.
 //
-// The owner locks its directory and only then writes a marker file. A marked directory whose lock
-// is free is therefore abandoned, even if its owner was in another container. The marker file is
-// deleted last, so that the next cleanup repeats an interrupted removal.
+// The owner locks its directory and only then writes a marker file that flags it as temporary. A
+// flagged directory whose lock is free is therefore abandoned, even if its owner was in another
+// container. The marker file is deleted last, so the next cleanup repeats an interrupted removal.
 
 import { readdirSync, rmSync } from 'node:fs'
 import { lstat, mkdtemp, opendir, readdir, rm, writeFile } from 'node:fs/promises'
@@ -61,9 +61,10 @@ export class TemporaryDirectory implements AsyncDisposable {
   }
 
   /**
-   * Deletes the marker file and releases the lock, so that another process can take over the
-   * directory. The marker must be deleted because that process may run a Klamm version that does
-   * not lock the directory, and an unlocked directory with a marker file looks abandoned.
+   * Releases the directory's lock so that another process can take over the directory. First
+   * deletes the marker file that flags the directory as temporary, because the cleanup of abandoned
+   * directories removes any flagged directory that is not locked. The new owner may run a Klamm
+   * version that never takes the lock.
    */
   async disown(): Promise<void> {
     await rm(join(this.path, markerFileName), recursiveRemoval)

@@ -10,7 +10,10 @@ export interface Mover {
   readonly clock: Clock
 }
 
-/** How long a broker may take to be unfenced, and then to be elected, in ms. */
+/**
+ * How long to wait for the target broker to be unfenced, and for it to be elected partition leader,
+ * in ms. The limit applies to each of the two waits separately.
+ */
 const waitLimitMs = 30_000
 
 const pollMs = 50
@@ -30,13 +33,13 @@ export async function moveLeader(
       `${topic} has no partition ${partition}: its partition count is ${partitions.length}`,
     )
   }
-  await waitFor(mover, `${action}: the broker is fenced`, async () => {
+  await waitFor(mover, `${action}: the broker is still fenced`, async () => {
     const { brokers } = await admin.describeCluster({ includeFenced: true })
     return brokers.some(({ brokerId, isFenced }) => brokerId === to && !isFenced)
   })
   const others = replicas.filter(id => id !== to).slice(0, replicas.length - 1)
   await movePartitions(admin, [{ topic, partition, replicas: [to, ...others] }])
-  await waitFor(mover, `${action}: the broker is not in sync`, async () => {
+  await waitFor(mover, `${action}: the broker is still not in sync`, async () => {
     if ((await describe())[partition]?.leaderId === to) return true
     await admin.electLeaders({ partitions: [{ topic, partition }] }, { failures: 'return' })
     return false

@@ -27,10 +27,12 @@ export type Step = 'ask' | 'note' | 'start' | 'join'
 
 /**
  * Decides the next bootstrap step. `others` holds the last known bootstrap state of each other
- * voter, or undefined for a voter that has not responded. Outdated states are safe to use: if this
- * voter has lost its data, it observed all these states after the loss. So a voter that it saw as
- * `empty` or `waiting` had not started before the loss, and cannot be relying on a vote or
- * acknowledgement that this voter has lost.
+ * voter, or undefined for a voter that has not responded.
+ *
+ * The states in `others` may be outdated. That is safe even if the local voter has lost its disk,
+ * because they were all observed after the loss. A peer seen as `empty` or `waiting` had not yet
+ * started Raft at the time of the loss. That peer therefore cannot be relying on a vote or
+ * acknowledgement that the local voter has forgotten.
  */
 export function nextStep(
   own: Exclude<BootstrapState, 'started'>,

@@ -1,4 +1,4 @@
-// Runs a node in a child process, controlled by the process that owns the cluster.
+// Runs a broker in a child process, controlled by the process that owns the cluster.
 
 import { once } from 'node:events'
 import { dirname } from 'node:path'
@@ -51,8 +51,9 @@ export async function runProcess(): Promise<void> {
     leave: () => void lastMessageSent.then(() => exit(data)),
   }
 
-  // If the parent has already exited, the other brokers may have removed the directories. Exit
-  // without creating them again.
+  // If the parent has already exited, the other brokers may have cleaned up its temporary data and
+  // socket directories as they stopped. Exit now, so that this broker does not create those
+  // directories again.
   await nodeClock.sleep(0)
   if (!process.connected) await exit(data)
 

@@ -129,8 +129,8 @@ const replication: Metrics = {
     ({ lastStableOffsetLag }) => lastStableOffsetLag,
   ),
   kafka_server_replicamanager_partitionswithlatetransactionscount: countLed(
-    'Partitions that the broker leads with a transaction open for 5 minutes ' +
-      'longer than transaction.max.timeout.ms',
+    'Partitions led by this broker in which an open transaction has exceeded ' +
+      'transaction.max.timeout.ms by more than 5 minutes',
     ({ hasLateTransaction }) => hasLateTransaction,
   ),
   kafka_log_log_size: perBroker('gauge', 'Bytes of records in the log of a replica', report =>

@@ -21,9 +21,10 @@ export class PartitionHistory {
   readonly #options: Options
   readonly #newPartitions: NewPartitions
   /**
-   * The ids of the topics that have been checked for added partitions, by comparing their
-   * partitions with the group's committed offsets. Each topic is checked only once, because a later
-   * check could run while members are still committing their start offsets.
+   * The ids of the topics that have been checked for added partitions. The check treats partitions
+   * without a committed offset as newly added, so it runs only once per topic. A later check could
+   * run when only some members have made their first offset commit, and would mistake the other
+   * members' partitions for new ones.
    */
   #compared: ReadonlySet<Uuid> = new Set()
 

@@ -44,8 +44,8 @@ export type BatchState = 'open' | 'closed' | 'inFlight' | 'waiting' | 'settled'
 /**
  * Why a batch may be in the log even though the broker returned a sequence error:
  * - `timeout`, `failure`: another batch of the partition timed out or failed with an unknown
- *   outcome. A request delayed on an old connection can still arrive and fill the sequence gap, so
- *   that both batches are stored.
+ *   outcome. That batch may still arrive on an old connection and fill the sequence gap. The broker
+ *   would then also accept a delayed earlier attempt of this batch.
  * - `split`: the batch is part of a larger batch that may be stored as a whole, and brokers only
  *   recognize whole batches as duplicates.
  */

@@ -236,8 +236,9 @@ export class PartitionQueue<S extends RecordSink, T> {
   }
 
   /**
-   * Replaces a batch with smaller batches. These keep the original sequence numbers if no record is
-   * missing (`isComplete`). `parts` must not be empty.
+   * Replaces a batch with the smaller batches `parts`, which must not be empty. `isComplete` is
+   * true if they hold all of the batch's records, and false if records that the broker rejected
+   * were left out. The records keep their sequence numbers only if `isComplete` is true.
    */
   replace(batch: Batch<S, T>, parts: readonly Batch<S, T>[], isComplete: boolean): void {
     this.#removeInFlight(batch)
@@ -306,8 +307,8 @@ export class PartitionQueue<S extends RecordSink, T> {
     const { identity } = rules
     if (identity === undefined) return undefined
     if (identity.isTransactional === true) {
-      // After a gap in the sequence numbers, other producers must raise their epoch, but a
-      // transactional producer can just clear `#nextFollowsGap`. If a dropped batch really left a
+      // After a gap in the sequence numbers, a non-transactional producer must raise its epoch. A
+      // transactional producer can just clear `#nextFollowsGap`: if a dropped batch really left a
       // gap, the transaction is aborted, and the next transaction has a new epoch.
       if (identity !== this.#identity) this.#restart(identity)
       this.#nextFollowsGap = false

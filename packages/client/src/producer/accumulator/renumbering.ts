@@ -60,9 +60,10 @@ export function noteUnknownOutcome(others: readonly AnyBatch[], hasTimedOut: boo
  * Returns undefined if the batch can be resent with a new sequence number without causing
  * duplicates or reordering. Otherwise returns the failure to report.
  *
- * UNKNOWN_PRODUCER_ID is treated as a sequence error only if the producer was idle before this
- * batch (`wasIdle`). Otherwise the broker has only just lost the producer's state, possibly after
- * storing the batch.
+ * UNKNOWN_PRODUCER_ID means that the broker has no state for this producer. If the producer was
+ * idle before this batch (`wasIdle`), the state is assumed to have expired, and the error is
+ * treated as a sequence error. Otherwise the broker may have stored an earlier attempt of the batch
+ * and then lost the state, so a resend could create a duplicate.
  */
 export function renumberingFailure(
   batch: AnyBatch,

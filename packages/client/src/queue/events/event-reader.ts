@@ -34,7 +34,10 @@ export class EventReader {
   #tail: Tail | undefined
   #current = new Generation()
   #previous = new Generation()
-  /** The offset and time at which the events in `#current` start. */
+  /**
+   * The offset and time from which the cache is complete: no event from this point on has been
+   * skipped or evicted, although the newest events may not have been read yet.
+   */
   #currentStart = { offset: 0, timeMs: 0 }
   /** Every event at or after this offset or time is either cached or has yet to be read. */
   #from = { offset: never, timeMs: never }
@@ -132,9 +135,8 @@ export class EventReader {
       const events = generation.jobs.get(event.id) ?? {}
       events[event.type] = event
       generation.jobs.set(event.id, events)
-      // In the cache's memory estimate, count only the part of a job id beyond the usual maximum id
-      // length, `maxLabelLength`. The limit on the number of cached jobs already bounds the memory
-      // used by ids up to that length.
+      // The first `maxLabelLength` characters of a job id do not count toward the cache's byte
+      // limit, because the limit on the number of cached jobs already bounds their memory.
       generation.bytes += Math.max(0, event.id.length - maxLabelLength)
       generation.bytes += (event.value?.length ?? 0) + (event.error?.length ?? 0)
       onEvent(event)

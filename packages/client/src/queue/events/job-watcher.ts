@@ -151,10 +151,10 @@ export class JobWatcher<Result> {
       if (!isCovered || addedAt === undefined) await readers[name].cover(sinceMs)
     })
     await Promise.all(covering)
-    // Callers compare `addedAt` with the times in events, to ignore the events of an earlier job
-    // with the same id. Omit it for an automatically generated id, so that times from different
-    // clocks are not compared. No earlier job has such an id, unless a caller reuses it as a
-    // `jobId`.
+    // Callers use `addedAt` to ignore the events of an earlier job with the same id. An
+    // automatically generated id has no earlier job, unless an application reuses it as a `jobId`.
+    // So omit `addedAt` for such an id. This avoids comparing the time in the id with times in
+    // events, which may come from another client's clock.
     return { addedAt: addedAt === generatedAt ? undefined : addedAt }
   }
 

@@ -11,7 +11,7 @@ import { controlPartitions } from '../topics.ts'
 
 export interface CancellationListener {
   onCancel(event: JobEvent): void
-  /** Called when the cancellations cannot be read, temporarily or permanently. */
+  /** Called when the job cancellations cannot be read, temporarily or permanently. */
   onError(error: unknown): void
 }
 
@@ -37,10 +37,10 @@ export class Cancellations {
   }
 
   /**
-   * Reads the cancellations since `sinceMs`. Returns undefined if they have already been read, and
-   * otherwise a promise that never rejects. The listener is called for each cancellation as it is
-   * read, because the cancellation may be evicted from the cache, and so be unknown to `has()`,
-   * before the promise resolves.
+   * Reads the job cancellations written since `sinceMs`. Returns undefined if they have already
+   * been read, and otherwise a promise that never rejects. Each cancellation is passed to the
+   * listener's `onCancel` as it is read. Calling `has()` afterwards is no substitute, because
+   * `has()` checks a bounded cache that may already have evicted the cancellation.
    */
   catchUp(sinceMs: number): Promise<void> | undefined {
     if (this.#state !== 'available' || this.#reader.covers(sinceMs)) return undefined

@@ -34,7 +34,10 @@ export class Acquisition<M> {
    * How the application acknowledged the record; undefined while it is still processing the record.
    */
   acknowledgement: Acknowledgement | undefined
-  /** The acknowledgement that the request in flight carries for this lock. */
+  /**
+   * The acknowledgement for this acquisition lock that has been sent to the broker and is awaiting
+   * a response.
+   */
   sent: Acknowledgement | undefined
   isQueued = false
   /** True once the acknowledgement was confirmed or `loss` is set. */

@@ -7,9 +7,9 @@ export const renewalFraction = 1 / 3
 export const renewalSlackFraction = 1 / 12
 
 /**
- * How long free handler slots stay reserved for the records of a fetch that asks the broker to
- * respond immediately, in ms. After this time, fetches from other leaders may fill the slots, so
- * that a hung leader does not stall the consumer.
+ * How long a non-waiting fetch (`maxWaitMs` 0) reserves handler slots for the records that it
+ * requested, in ms. A handler slot is the capacity to process one message. After this time, fetches
+ * from other leaders may use the slots, so that a hung leader does not stall the consumer.
  */
 export const reservationMs = 200
 
@@ -22,9 +22,9 @@ export const reservationMs = 200
 export const waitWithLocksMs = 50
 
 /**
- * How long a record may wait for a free handler slot before it is released to other consumers, in
- * ms. Records have to wait when long-polling fetches to several leaders together return more
- * records than there are free slots.
+ * How long a fetched record may wait for its handler to start before it is released to other
+ * consumers, in ms. Records have to wait when long-polling fetches to several leaders together
+ * return more records than the consumer can process concurrently.
  */
 export const maxSurplusWaitMs = 100
 

@@ -1,5 +1,5 @@
 // Decides which requests a share consumer sends to which partition leader, and divides the
-// consumer's free handler slots among the leaders.
+// consumer's free handler slots (how many more records it can process now) among the leaders.
 
 import type { Acquisition, LossReason, SharePartitionId } from './acquisition.ts'
 import { type SessionOptions, type SharePlan, ShareSession } from './share-session.ts'
@@ -61,10 +61,12 @@ export class ShareFetcher<M> {
   }
 
   /**
-   * Returns the requests to send now, in order. Leaders that have a backlog get fetches that
-   * together request exactly as many records as there are unreserved free handler slots. Every
-   * other leader gets a long-polling fetch for an equal share of the free slots. A long-polling
-   * fetch reserves no slots, because it usually returns nothing.
+   * Returns the requests to send now, in order. `freeSlots` is the number of additional records
+   * that the consumer can process now.
+   *
+   * A fetch from a leader with a backlog reserves one slot per requested record, and such fetches
+   * divide up all slots that are not yet reserved. Every other leader gets a long-polling fetch for
+   * an equal share of `freeSlots`. That fetch reserves no slots, as it usually returns nothing.
    */
   takeRequests(freeSlots: number, nowMs: number): SharePlan<M>[] {
     let unreserved = freeSlots

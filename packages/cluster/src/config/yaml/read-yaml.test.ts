@@ -141,7 +141,7 @@ test.each([
 
 test('a file of another kind is named, with the place for its keys', () => {
   const server = '# Kafka\n\nnode.id=1\nlisteners=PLAINTEXT://127.0.0.1:9092\nlog.dirs=./data\n'
-  expect(() => readBrokerFile(server)).toThrow(/server\.properties.*log\.dirs to data/)
+  expect(() => readBrokerFile(server)).toThrow(/server\.properties.*log\.dirs with 'data'/)
   expect(() => parseProvision(server)).toThrow(/server\.properties.*access\.listeners/)
   expect(() => readBrokerFile('listeners = PLAINTEXT://:9092\n')).toThrow('server.properties')
   expect(() => readBrokerFile('security.protocol=SSL\n')).toThrow('--command-config')

@@ -9,12 +9,13 @@ type FileKind = 'broker' | 'cluster'
 
 const serverProperties: Readonly<Record<FileKind, string>> = {
   broker:
-    'In a broker file, node.id goes to id, broker.rack to zone, log.dirs to data, listeners to ' +
-    'clients.listen and peers.listen, controller.quorum.voters to voters, and other configs ' +
-    "under config, as 'name: value' (see docs/hosts.md)",
+    "To convert it to a broker file, replace node.id with 'id', broker.rack with 'zone', " +
+    "log.dirs with 'data', and controller.quorum.voters with 'voters'. Replace listeners with " +
+    "'clients.listen' and 'peers.listen'. Put other configs under 'config', as 'name: value' " +
+    '(see docs/hosts.md)',
   cluster:
-    'In a cluster.yaml, listeners go to access.listeners, and other broker configs under ' +
-    "config, as 'name: value' (see docs/provisioning.md)",
+    "To convert it to a cluster.yaml, replace listeners with 'access.listeners'. Put other " +
+    "broker configs under 'config', as 'name: value' (see docs/provisioning.md)",
 }
 
 /** The settings in `text`, not yet validated against `schema`. Throws ConfigError. */

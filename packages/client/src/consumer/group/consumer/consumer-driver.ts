@@ -28,9 +28,8 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
   /** The consumer's topics; undefined before `start`. */
   #topics: ReadonlySet<string> | undefined
   /**
-   * The topics that have been checked for added partitions. The member subscribes only to these
-   * topics, because a check after subscribing could mistake old partitions for added ones; see
-   * `#compareWithOffsets`.
+   * The topics that have been checked for partitions added since the group last committed offsets.
+   * The member subscribes to a topic only after this check; `#compareWithOffsets` explains why.
    */
   #compared: ReadonlySet<string> = new Set()
   #isComparing = false
@@ -174,9 +173,10 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
 
   /**
    * Checks for partitions that were added since the group last committed offsets, as the leader of
-   * a classic group does. The check must run before this member subscribes, because subscribing
-   * causes the topic's partitions to be divided among the members. If some members then commit
-   * their start offsets first, the partitions of the remaining members look newly added.
+   * a classic group does. Partitions without a committed offset are treated as newly added, so the
+   * check must run before this member subscribes. After that, the topic's partitions are assigned,
+   * and each member commits offsets for its own. A check at that point could mistake the partitions
+   * of a member that has not committed yet for new ones.
    */
   #compareWithOffsets(topics: ReadonlySet<string>): void {
     const { scope, metadata } = this.core

@@ -66,9 +66,10 @@ export class MemberPartitions {
   }
 
   /**
-   * Records the leader's assignment. Topics that this member does not subscribe to are ignored
-   * without a rejoin, since the leader might assign them again each time. If the subscription
-   * changed since the join, the member rejoins anyway.
+   * Records the leader's assignment. Assigned topics that this member does not subscribe to are
+   * ignored. They do not trigger a rejoin, because the leader might assign them again in every
+   * rebalance, causing an endless loop. If the subscription has changed since the member joined,
+   * that change triggers a rejoin anyway.
    */
   assign(partitions: Partitions): void {
     this.#unsubscribed = [...partitions.keys()].filter(topic => !this.#topics.has(topic))
