@@ -94,8 +94,8 @@ function describeDetails(message: Message): string {
 }
 
 /**
- * Formats a `Ready` with one line for each role change, packet, write, snapshot, list of entries to
- * apply, and read.
+ * Formats a `Ready` with one line for each role change, packet, write, snapshot and read request.
+ * The entries to apply share one line.
  */
 export function describeReady(ready: Ready): string {
   const lines: string[] = []

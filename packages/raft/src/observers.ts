@@ -13,8 +13,8 @@ import { anyDirectory, sameVoter, type VoterId } from './types.ts'
  * has no contact with a leader.
  */
 export function searchForLeader(core: RaftCore): void {
-  // The node that is asked now may be down too, so schedule a request to the next node after a
-  // short delay.
+  // The node that this call asks for the leader's identity may be down, so set a short timeout,
+  // after which the next node is asked.
   const { heartbeatMs } = core.config
   core.electionDeadlineMs = core.nowMs + 2 * heartbeatMs + core.random.below(heartbeatMs)
   if (core.leader !== undefined) {

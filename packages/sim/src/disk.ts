@@ -194,7 +194,10 @@ export class SimDisk {
     this.#files.delete(name)
   }
 
-  /** Fails the next `count` flushes, in any database. Their storage commits stay visible. */
+  /**
+   * Fails the next `count` flushes, in any database. The writes that a failed flush should have
+   * made durable can still be read.
+   */
   failFlushes(count = Number.POSITIVE_INFINITY): void {
     this.#failingFlushes = count
   }
@@ -237,10 +240,11 @@ export class SimDisk {
   /**
    * Simulates the effect of a process crash or power cut. Each database keeps its durable storage
    * commits and a random prefix of its pending ones. A process crash loses no storage commit whose
-   * promise has resolved, but with durability 'os' a power cut can. The real engine's recovery
-   * drops the unflushed segment files that follow such a loss. Here each segment is a database and
-   * name order stands for segment order, so all later databases that have no durable data are
-   * deleted.
+   * promise has resolved, but with durability 'os' a power cut can.
+   *
+   * If a segment file loses such a commit, the real storage engine's recovery drops the unflushed
+   * segment files after it. To simulate this, a database is deleted if it has no durable data and
+   * its name sorts after that of a database that lost such a commit.
    */
   crashed(kind: CrashKind): void {
     const { durability } = this.#options

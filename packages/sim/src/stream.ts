@@ -242,8 +242,9 @@ export class SimStream implements ByteStream {
   }
 
   /**
-   * Breaks the connection after `delayMs` if the link is then blocked and the stall that began at
-   * `sinceMs` has not ended. A temporary delay (see `Link.clog`) never breaks the connection.
+   * Breaks the connection if it is still stalled after `delayMs` (no data has been delivered since
+   * `sinceMs`) and the network link is blocked. If the link is only delaying traffic (see
+   * `Link.clog`), checks again after another `delayMs`.
    */
   #breakAfter(delayMs: number, sinceMs: number): void {
     const { link, plane, scheduler } = this.#options

@@ -67,7 +67,7 @@ export const brokerTypes = {
 
 export type BrokerTypeName = keyof typeof brokerTypes
 
-/** The memory limit of a type, as static broker configs. */
+/** The memory limit of a broker type (instance size), as static broker configs. */
 export function memoryOf(type: BrokerTypeName): Readonly<Record<string, string>> {
   return { 'queued.max.request.bytes': `${brokerTypes[type].memoryBytes}` }
 }

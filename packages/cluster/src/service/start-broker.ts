@@ -1,4 +1,4 @@
-// Starts one broker inside a service, from the options and the environment.
+// Starts one broker inside an application, from the options and the environment variables.
 
 import { resolve } from 'node:path'
 import { ConfigError } from '@klamm/base/env'
@@ -38,7 +38,7 @@ export type BrokerOptions = Optional<{
   /** The broker's failure domain (rack). By default, each broker is in a separate zone. */
   zone: string
   /**
-   * The inter-broker listener, which the service's other instances connect to. By default it
+   * The inter-broker listener, which the application's other instances connect to. By default it
    * listens at this broker's address in `voters`.
    */
   peers: Optional<{
@@ -88,10 +88,10 @@ export type BrokerOptions = Optional<{
 }>
 
 /**
- * Starts a broker that forms a cluster with the brokers of the service's other instances. Resolves
- * without waiting for those brokers; use `ready()` to wait. Rejects with ConfigError for problems
- * that the operator can fix, such as an invalid option, a port in use or a data directory of
- * another cluster.
+ * Starts a broker inside your application. The brokers of all instances of the application form one
+ * cluster. Resolves without waiting for the other brokers; use `ready()` to wait. Rejects with
+ * ConfigError for problems that the operator can fix, such as an invalid option, a port in use or a
+ * data directory of another cluster.
  */
 export async function startBroker(given: BrokerOptions = {}): Promise<ServiceBroker> {
   if (typeof given !== 'object' || given === null)

@@ -56,9 +56,9 @@ export interface PowerCut {
   readonly count: number
   readonly delayMs: number
   /**
-   * The broker that loses power; undefined means all brokers. If the power cut follows a leader
-   * election or a proposal to add a broker to the ISR, any id here only means "one broker": the
-   * elected or joining broker loses power.
+   * The id of the broker that loses power; undefined means all brokers. If the power cut is
+   * triggered by a leader election or by a proposal to add a broker to the ISR, the elected or
+   * joining broker loses power instead of the broker with this id.
    */
   readonly victim: number | undefined
   readonly absenceMs: number
@@ -137,8 +137,8 @@ export interface Conditions {
 }
 
 /**
- * For each kind of event that can trigger a power cut, about how many occurrences the fault
- * schedule covers. Power cuts follow a random subset of these occurrences.
+ * Power cuts are triggered by randomly chosen occurrences of an event, such as the 17th leader
+ * election. For each kind of event, this is roughly the highest occurrence number that is chosen.
  */
 const maxCounts: Record<PowerCutTrigger, number> = {
   ack: 100_000,
@@ -170,6 +170,8 @@ const moments: readonly PowerCutTrigger[] = ['ack', 'deletion', 'election', 'joi
 export function randomFaultSchedule(random: Random, options: FaultScheduleOptions): FaultSchedule {
   return {
     faults: faultsOf(random.fork('faults'), options),
+    // The name passed to `fork` seeds a separate random stream for the power cuts that each kind of
+    // event triggers.
     cuts: moments.flatMap(after => cutsOf(after, random.fork(`cuts after ${after}`), options)),
     clientFaults: clientFaultsOf(random.fork('client faults'), options),
   }

@@ -89,7 +89,8 @@ export class Nemesis {
 
   #cutLater({ after, delayMs, absenceMs }: PowerCut, victim: number | undefined): void {
     this.#later(delayMs, () => {
-      this.#trace('cut', `${victim ?? 'all'} after ${after}`)
+      const target = victim === undefined ? 'all brokers' : `broker ${victim}`
+      this.#trace('cut', `power to ${target}, triggered by an event of kind '${after}'`)
       const victims = victim === undefined ? this.#cluster.brokerIds : [victim]
       for (const id of victims) this.#crash(id, 'power', absenceMs)
     })

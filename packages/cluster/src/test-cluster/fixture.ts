@@ -25,8 +25,8 @@ export function useTestCluster(hooks: TestHooks, spec: TestClusterSpec = {}): Te
   })
   afterEach(async () => await cluster?.heal())
   after(async () => {
-    // Wait for the start even if its hook timed out: a cluster that starts late and is not closed
-    // would keep the process alive.
+    // Wait for the cluster to finish starting, even if the test runner's `before` hook timed out. A
+    // cluster that starts late and is not closed would keep the process alive.
     const started = await starting?.catch(() => undefined)
     cluster = undefined
     await started?.close()

@@ -123,7 +123,8 @@ export interface TailEvents {
   }
   readonly end: { readonly stoppedBy: 'bytes' | 'time' }
   /**
-   * Also sent if the tail cannot start, because an EventSource cannot read an HTTP error response.
+   * Sent when the live tail of a topic fails. A failure to start the tail is reported by this event
+   * too, because an EventSource cannot read an HTTP error response.
    */
   readonly failure: ErrorResponse
 }

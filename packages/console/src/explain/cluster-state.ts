@@ -1,5 +1,5 @@
-// Reads the cluster state that is read only once rather than sampled over time: leaders and
-// replicas, disks, and quotas.
+// Reads leaders, replicas, disks and quotas for `klamm explain`. Unlike offsets, which are sampled
+// throughout the observation window, this cluster state is fetched only before or after it.
 
 import { shardPartition } from '@klamm/base'
 import type { ExplainKind } from '../api/explain.ts'
@@ -92,7 +92,7 @@ export async function readDisks(
       // automatically. In Apache Kafka, directories are cordoned by an operator.
       if (error !== undefined) observer.couldNotCheck(`a disk of broker ${brokerId}`, error)
       else if (usableBytes < 0)
-        observer.couldNotCheck('disk space', 'the cluster does not report it')
+        observer.couldNotCheck('disk space', 'the cluster does not report free space')
       else if (isKlamm ? isCordoned : usableBytes < minFreeBytes)
         full.push({ brokerId, usableBytes })
       for (const each of replicas) {

@@ -55,6 +55,6 @@ function reasonOf(error: KafkaError): string {
   const { code, message } = error.errors[0] ?? error
   if (code.endsWith('_AUTHORIZATION_FAILED')) return `the user lacks an ACL (${message})`
   return code.endsWith('UNSUPPORTED_VERSION')
-    ? `the cluster does not report it (${message})`
+    ? `the cluster does not support the request that this check needs (${message})`
     : message
 }

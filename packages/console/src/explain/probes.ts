@@ -1,5 +1,6 @@
-// Examines the few partitions whose samples look suspicious. Looks up the record at which a group
-// is stuck, the transaction that blocks a last stable offset, and the keys of a hot partition.
+// Collects details for `klamm explain` about the few partitions whose sampled offsets indicate a
+// problem. Looks up the record at which a group is stuck, the transaction that blocks a last stable
+// offset, and the keys of a hot partition.
 
 import { Buffer, isUtf8 } from 'node:buffer'
 import { readPage } from '@klamm/client/internal'

@@ -25,8 +25,9 @@ const wrongNameErrorCodes = [
 const essential = { isEssential: true }
 
 /**
- * Rejects if the group, queue or topic does not exist. If it cannot be described, the result lists
- * no topics.
+ * Finds the topics and the group that `klamm explain` must observe to diagnose `name`, which is a
+ * group, queue or topic. Rejects if `name` does not exist. If the lookup fails with another Kafka
+ * error, records that error in `observer` and resolves with an empty list of topics.
  */
 export async function findSubject(
   observer: Observer,

@@ -31,9 +31,9 @@ export function checkVersion(cluster: ClusterRecord, given: string): void {
 }
 
 /**
- * Validates the provisioning spec that a request produces. This must happen while the request is
- * handled, because the provisioner applies the spec only after the response has been sent, when an
- * error can no longer be returned to the caller.
+ * Checks that the MSK cluster, as changed by an API request, translates to a valid Klamm cluster
+ * specification. This must happen while the request is handled: the specification is applied to the
+ * brokers only after the response has been sent, too late to return an error to the caller.
  */
 export function checkSpec({ specOf }: Services, state: State, cluster: ClusterRecord): void {
   try {

@@ -48,7 +48,8 @@ export async function ensureCertificates(home: string, nowMs: number): Promise<C
     certificate.sign(caKey, forge.md.sha256.create())
     return forge.pki.certificateToPem(certificate)
   }
-  // The CA file is removed first and written last, so that if both files exist, they match.
+  // The CA file is removed first and written last, so that if both the CA file and the brokers'
+  // keystore exist, the keystore's certificate was signed by that CA.
   await rm(caFile, { force: true })
   await replaceFile(keystore, forge.pki.privateKeyToPem(brokerKey) + signed(broker))
   await replaceFile(caFile, signed(ca), 0o644)

@@ -1,4 +1,5 @@
-// The `server.properties` of an MSK configuration, and the defaults that they override.
+// Handles the broker configs in the `server.properties` text of an MSK configuration, and defines
+// MSK's default broker configs, which apply unless that text overrides them.
 
 import { Buffer } from 'node:buffer'
 import { ConfigError } from '@klamm/base/env'

@@ -17,8 +17,9 @@ export interface CrcSeries {
 }
 
 /**
- * The estimated total input size from which one polynomial division over all inputs is faster than
- * one CRC per input. The division has a fixed cost: a `crc32c` call on its remainder.
+ * If the buffers to verify total at least this many bytes, their CRCs are verified together, by one
+ * polynomial division. Below this size, one CRC per buffer is estimated to be faster, because the
+ * division has a fixed cost: a `crc32c` call on its remainder.
  */
 const worthDividingBytes = 32 * 1024
 
@@ -64,8 +65,9 @@ const crcBytes = 4
  */
 const inputAt = Math.ceil(degreeBytes / stepBytes) * stepBytes
 /**
- * Where the input area ends in the WebAssembly memory. Only the expected CRC that is appended to an
- * input, and its padding, may be written beyond this position.
+ * Where the input area ends in the WebAssembly memory. Each input is followed by its expected CRC,
+ * which makes the remainder of the CRC division zero if the input is intact. Only that CRC and the
+ * zero padding after it may extend beyond this position.
  */
 const inputEnd = pageBytes - stepBytes
 /** The value that `crc32c` returns when the remainder is zero. */
@@ -113,9 +115,10 @@ class DividedSeries implements CrcSeries {
 
   end(): boolean {
     this.#makeRoom()
-    // Finish the polynomial long division as if zero bytes followed the input. The remainder is
-    // then the end of the product of the quotient and the divisor's lower terms. Compute it in a
-    // separate zeroed area, so that its bytes are not treated as further terms of the quotient.
+    // Finish the polynomial long division as if zero bytes followed the input. To get the
+    // remainder, multiply the quotient by the divisor without its highest term, and keep the
+    // low-order bytes. Write them to a separate zeroed area, so that they are not treated as
+    // further terms of the quotient.
     const [from, to] = [2 * inputAt, 3 * inputAt]
     this.#bytes.fill(0, inputAt, to)
     this.#divide(from, to, inputAt - degreeBytes)

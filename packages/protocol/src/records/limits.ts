@@ -22,9 +22,9 @@ export const frameCostBytes = 4 * 1024
 export const zstdWindowBytesPerCostByte = 256
 
 /**
- * To bound the number of compressed frames in a batch, each frame's setup work is expressed in
- * output bytes, and the sum is checked against the decompressed size limit. The sum may exceed that
- * limit by this much, so that a small limit does not reject ordinary batches.
+ * Limits the number of compressed frames in a batch. Each frame is charged a setup cost in bytes
+ * (see `frameCostBytes`). A batch is rejected if its total setup cost exceeds the decompressed size
+ * limit plus this allowance. The allowance keeps a small limit from rejecting ordinary batches.
  */
 export const freeFrameCostBytes = 512 * 1024
 

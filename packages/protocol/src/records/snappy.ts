@@ -17,9 +17,10 @@ const xerialMagicBytes = 8
 const xerialBlockBytes = 32 * 1024
 
 /**
- * The decoding cost of one block, as an equivalent number of output bytes. The total cost is
- * checked against the decompressed size limit. The cost is low because a block needs only a native
- * call and no decoder setup. It equals the smallest block size that snappy-java can use.
+ * The cost in bytes that is charged for each snappy block, to limit the number of blocks in a
+ * batch: the total is checked against the decompressed size limit. The cost is low because a block
+ * needs only a native call and no decoder setup. 1 KiB is snappy-java's smallest block size, so a
+ * full block from snappy-java is never charged more than its decompressed size.
  */
 const blockCostBytes = 1024
 

@@ -11,9 +11,10 @@ export const pageBytes = 64 * 1024
 export interface Divider {
   readonly memory: { readonly buffer: ArrayBuffer }
   /**
-   * For each byte position `at + i` below `end`, and for each `term` in `termBytes`, XORs the byte
-   * at `from + i + term` into that position. The number of bytes processed is rounded up to a
-   * non-zero multiple of `stepBytes`, so this may write beyond `end`.
+   * Runs the polynomial long division over the memory range from `at` to `end`. For each byte
+   * offset that was passed to `openDivider`, XORs the bytes that start at `from + offset` into that
+   * range. The range's length is rounded up to a non-zero multiple of `stepBytes`, so this may
+   * write beyond `end`.
    */
   divide(at: number, end: number, from: number): void
 }

@@ -201,6 +201,7 @@ export class Provisioner implements AsyncDisposable {
         await inSync()
       }
       return this.#journal.runOperation('update', [
+        // The operation's only step: its text in the journal, and the function that runs it.
         [`broker ${brokerId} restarts on request`, restart],
       ])
     })

@@ -1,5 +1,6 @@
-// The supervisor: locks a provisioned cluster and serves the CLI. It exits when the cluster is
-// stopped or destroyed, on SIGTERM or SIGINT, or after another version has taken over.
+// The supervisor process, which manages one provisioned cluster. It holds the lock on the cluster's
+// directory and handles requests from the CLI. It exits when the cluster is stopped or destroyed,
+// on SIGTERM or SIGINT, or after a supervisor of another Klamm version has replaced it.
 
 import { join } from 'node:path'
 import { collectByAllMemory } from '@klamm/base/collector'

@@ -169,7 +169,7 @@ function healthy(observed: Observations, unchecked: readonly UncheckedFact[]): F
           `${arrived} and ${numberText(sum(partitions, consumed))} finished.`,
         ]
   const dead = queue?.dead ?? 0
-  const deadText = `It has ${counted(dead, 'dead letter')} from before this observation.`
+  const deadText = `The queue has ${counted(dead, 'dead letter')} from before this diagnosis began.`
   const caveat = unchecked.length > 0 ? ', as far as it could be checked' : ''
   return {
     code: 'healthy',

@@ -1,5 +1,6 @@
-// Quantities that are derived from samples. explain.ts, which collects the observations, also uses
-// them to decide which partitions to examine further.
+// Computes quantities such as throughput and lag from the partition offsets that `klamm explain`
+// samples over a period of time (the observation window). explain.ts also uses these quantities to
+// decide which partitions to examine further.
 
 import { present } from '@klamm/base'
 import type { ObservedPartition, Progress } from './observations.ts'

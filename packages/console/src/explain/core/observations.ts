@@ -1,4 +1,5 @@
-// The observations that explain.ts collects, from which `diagnose` derives its findings.
+// The data that `klamm explain` collects about a group, queue or topic, partly by sampling it
+// several times. `diagnose` derives its findings from this data.
 
 import type { ExplainKind, Unchecked } from '../../api/explain.ts'
 
@@ -18,8 +19,9 @@ export interface Observations {
   /** The partitions for which at least two samples exist. */
   readonly partitions: readonly ObservedPartition[]
   /**
-   * The leader, replicas and ISR of each partition. Also includes partitions that the group, queue
-   * or topic depends on, such as a partition of `__consumer_offsets`.
+   * The leader, replicas and ISR of each partition that `klamm explain` examines. This includes
+   * partitions that are needed only indirectly, such as a group's partition of
+   * `__consumer_offsets`.
    */
   readonly replicas: readonly ReplicaState[]
   readonly fullDisks: readonly FullDisk[]
@@ -28,7 +30,7 @@ export interface Observations {
 }
 
 export interface UncheckedFact extends Unchecked {
-  /** If true, the group, queue or topic cannot be reported as healthy without this check. */
+  /** If true, `klamm explain` cannot give the diagnosis `healthy` without this check. */
   readonly isEssential: boolean
 }
 

@@ -33,9 +33,9 @@ import {
 const minKeylessRecords = 10_000
 
 /**
- * The range of observed rates, as multiples of a quota, in which the quota is reported as the
- * bottleneck. The range is wide because a throttled client works in bursts; it is narrower if the
- * quota may belong to another client.
+ * A quota is reported as the bottleneck if the observed byte rate divided by the quota is between
+ * these bounds. They are far apart because a throttled client works in bursts. The tighter
+ * `mayApply` bounds are used if it is unknown whether the quota applies to the observed clients.
  */
 const quotaRanges = { applies: [0.6, 2.5], mayApply: [0.8, 1.25] } as const
 

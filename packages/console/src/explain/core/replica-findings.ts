@@ -1,5 +1,5 @@
-// Findings about the leaders, replicas and disks of the partitions that the explained group, queue
-// or topic uses.
+// Findings of `klamm explain`, which diagnoses a group, queue or topic, about the leaders, replicas
+// and disks of the partitions involved.
 
 import type { Finding } from '../../api/explain.ts'
 import type { Observations, ReplicaState } from './observations.ts'

@@ -95,7 +95,7 @@ export function rateLimit(observed: Observations): Finding | undefined {
 }
 
 /**
- * Reports a share group that has not finished any record during the observation window, although
+ * Reports a share group that finished processing no record during the observation window, although
  * records are waiting and members are connected.
  */
 export function stalledShareGroup(observed: Observations): Finding | undefined {
@@ -161,9 +161,9 @@ function isRetrying(partition: ObservedPartition): boolean {
 }
 
 /**
- * Whether the share group finished any record in the partition. On Apache Kafka, `finished` is
- * computed from two separate requests and fluctuates while records arrive, so this function checks
- * the start offset and the lag instead.
+ * Whether the share group finished processing any record in the partition. On Apache Kafka, the
+ * `Progress.finished` counter is computed from two separate requests and fluctuates while records
+ * arrive, so for such a cluster this function checks the start offset and the lag instead.
  */
 function hasFinished(partition: ObservedPartition): boolean {
   const progress = progressOf(partition)

@@ -17,7 +17,10 @@ export interface Tail {
   readonly partitions: number
   /** The current offsets of the partitions that have a leader. */
   readonly ranges: () => Promise<readonly Range[]>
-  /** Reads the newest matches in the ranges, newest first. */
+  /**
+   * Reads the newest records in the given offset ranges that match the user's search filters.
+   * Returns them newest first.
+   */
   readonly newest: (ranges: readonly Range[], limit: number) => Promise<Found>
 }
 
@@ -27,7 +30,10 @@ export type TailEvent = {
 
 const pollMs = 250
 
-/** Maximum messages per event. This is more than a person can read between two polls. */
+/**
+ * The maximum number of records in one server-sent event of the live tail. This is more than a
+ * person can read before the next event arrives.
+ */
 export const maxItemsPerEvent = 100
 
 /** An idle stream sends an empty event this often, because proxies close silent connections. */

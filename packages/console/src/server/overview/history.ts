@@ -1,4 +1,5 @@
-// Takes chart samples from a `Source` at regular intervals, and keeps the most recent ones.
+// Collects the metrics for the console's charts from a `Source` at regular intervals, and keeps the
+// most recent samples.
 
 import type { Clock, Logger } from '@klamm/base/env'
 import type { Chart, ChartEvent, Series } from '../../api/overview.ts'
@@ -46,14 +47,15 @@ export class History {
       const startMs = clock.monotonicMs()
       const time = clock.wallMs()
       const sample = await this.#source.sample().catch((error: unknown): Sample => {
-        if (!signal.aborted) log.debug('the console failed to sample its charts', { error })
+        if (!signal.aborted) log.debug('the console failed to collect chart metrics', { error })
         return {}
       })
       this.#samples.push({ time, sample })
       if (this.#samples.length > maxSamples) this.#samples.shift()
       this.#started.resolve()
-      // Do not lengthen the interval after a single slow sample, or after a sample that waited a
-      // whole interval for a broker: neither indicates a large cluster.
+      // If collecting the chart metrics is consistently slow, the cluster is probably large, so
+      // collect them less often. Ignore a single slow collection. Also ignore one that took
+      // `minIntervalMs` or longer, because it was probably waiting for an unresponsive broker.
       const tookMs = clock.monotonicMs() - startMs
       const costMs = tookMs < minIntervalMs ? Math.min(tookMs, previousMs) : previousMs
       previousMs = tookMs < minIntervalMs ? tookMs : previousMs

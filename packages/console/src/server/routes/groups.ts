@@ -185,8 +185,8 @@ async function listGroups(c: Context<ConsoleEnv>): Promise<Page<GroupSummary>> {
   const matches = ({ groupId }: GroupOverview): boolean => groupId.toLowerCase().includes(wanted)
   const matching = all.filter(matches)
   if (matching.length > maxSortedGroups) {
-    const what = 'sorting by members or lag and filtering by topic'
-    const rule = `${what} are limited to ${maxSortedGroups} groups`
+    const what = 'to sort by members, sort by lag or filter by topic'
+    const rule = `${what}, the search must match at most ${maxSortedGroups} groups`
     throw new ApiError('INVALID_REQUEST', `${rule}, got ${matching.length}; narrow the search`)
   }
   // Cache only the unfiltered list. Caching each search separately would keep many large results in
