@@ -101,6 +101,6 @@ test('produce and consume give up after --timeout when the cluster stops midway'
   await cluster.close()
   producer.child.stdin.write('b\n')
   expect([await producer.code, await consumer.code]).toEqual([1, 1])
-  expect(producer.err()).toContain('line 2: 1 record was stored in t, and 1 more may have been')
+  expect(producer.err()).toContain('line 2: 1 record was stored in t, and 1 more record may have')
   expect(consumer.err()).toContain('within 3 s (--timeout)')
 })

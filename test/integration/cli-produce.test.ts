@@ -66,7 +66,7 @@ test('-K splits at the first separator, skips blank lines and stops at a line wi
     err:
       'klamm: line 4: no key separator "→"; fix the line, or give a key for such lines with -k\n' +
       'klamm: stopped at line 4: 2 records were stored in keyed, ' +
-      'and nothing was stored from that line on\n',
+      'and nothing from line 4 onward was stored\n',
   })
   expect((await produce('k:1\n \t\n', 'keyed', '-K', ':')).err).toContain('skipped 1 blank line')
   expect((await produce('plain\n', 'keyed', '-K', ':', '-k', 'other')).code).toBe(0)

@@ -81,7 +81,7 @@ test('standard input is one job per line, up to the first line that fails', asyn
   expect(added).toMatchObject({ code: 0, err: 'added 2 jobs to lines\n' })
   const stopped = await addLines('3\n{\n4\n', 'lines')
   expect(stopped.code).toBe(1)
-  expect(stopped.err).toMatch(/line 2 is not valid JSON.*\n.*added 1 job to lines, none from/)
+  expect(stopped.err).toMatch(/line 2 is not valid JSON.*\n.*added 1 job to lines; line 2 and/)
   const latin1 = Buffer.from('"\xfc"\n', 'latin1')
   expect((await addLines(latin1, 'lines')).err).toContain('line 1 is not valid UTF-8')
   expect((await addLines(`5\n${'6'.repeat(2e6)}`, 'lines')).err).toContain('line 2 is longer than')

@@ -114,7 +114,7 @@ test('produce exits at a rejected record, although its input is still open', asy
   expect(await text(child.stderr)).toBe(
     'klamm: line 1: letters has 2 partitions; partition 7 does not exist\n' +
       'klamm: stopped at line 1: 0 records were stored in letters, ' +
-      'and nothing was stored from that line on\n',
+      'and nothing from line 1 onward was stored\n',
   )
   expect(await ended).toBe(3)
   child.stdin.destroy()
