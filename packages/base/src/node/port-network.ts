@@ -1,5 +1,6 @@
-// The private network between brokers that are threads of one process. Each stream is a MessagePort
-// of its own (port-stream.ts), obtained through a hub in the parent (port-hub.ts).
+// A private network between the threads of one process, used between brokers and from in-process
+// clients to brokers. Each stream is a MessagePort of its own (port-stream.ts), obtained through a
+// hub in the parent (port-hub.ts).
 
 import type { MessagePort } from 'node:worker_threads'
 import {
@@ -82,7 +83,7 @@ export class PortNetwork implements Network, AsyncDisposable {
     this.#keepAlive()
     if (this.#isClosed) return
     // Wait until the parent thread has removed the listener, so that later connections are refused.
-    const hubClosed = new NetworkError('closed', 'the inter-broker network is already closed')
+    const hubClosed = new NetworkError('closed', 'the in-process network is already closed')
     await this.#request('unlisten', brokerId, hubClosed)
   }
 
@@ -91,7 +92,7 @@ export class PortNetwork implements Network, AsyncDisposable {
     brokerId: number,
     refusal: NetworkError,
   ): Promise<MessagePort | undefined> {
-    if (this.#isClosed) throw new NetworkError('unreachable', 'the inter-broker network is closed')
+    if (this.#isClosed) throw new NetworkError('unreachable', 'the in-process network is closed')
     const { promise, resolve, reject } = Promise.withResolvers<MessagePort | undefined>()
     const request = this.#nextRequest++
     this.#pending.set(request, { done: resolve, fail: reject, refusal })
@@ -117,7 +118,7 @@ export class PortNetwork implements Network, AsyncDisposable {
   #onHubGone(): void {
     this.#isClosed = true
     this.#listening.clear()
-    const gone = new NetworkError('unreachable', 'the inter-broker network has been closed')
+    const gone = new NetworkError('unreachable', 'the in-process network has been closed')
     for (const pending of this.#pending.values()) pending.fail(gone)
     this.#pending.clear()
   }

@@ -27,8 +27,9 @@ export interface LagSources {
 /**
  * Returns a share group's lag by topic and partition. The result includes the topics for which the
  * group has start offsets. If the group's share.auto.offset.reset is `earliest`, the result also
- * includes the group's queue topics (those whose `klamm.queue.group` names the group). Topics for
- * which `isWanted` returns false are omitted.
+ * includes the topic with the group's name and the topics in its `klamm.priority.topics`, provided
+ * that their `klamm.queue.group` names the group. Topics for which `isWanted` returns false are
+ * omitted.
  */
 export async function shareLags(
   { shareGroups, logOffsets, image }: LagSources,

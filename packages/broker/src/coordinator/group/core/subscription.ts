@@ -9,8 +9,8 @@ export function subscribedTopics(metadata: Uint8Array): readonly string[] | unde
   const view = new DataView(metadata.buffer, metadata.byteOffset, metadata.byteLength)
   if (view.byteLength < 6) return undefined
   const count = view.getInt32(2)
-  // Each topic takes at least two bytes, so a larger count is invalid and is rejected without
-  // looping.
+  // Each topic takes at least two bytes, so a count above half of the remaining bytes is invalid
+  // and is rejected without looping.
   if (count < 0 || count > (view.byteLength - 6) / 2) return undefined
   const topics: string[] = []
   let at = 6

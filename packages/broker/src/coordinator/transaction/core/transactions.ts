@@ -2,8 +2,8 @@
 // results of decisions.ts into records, responses, timers and transaction marker requests, and
 // holds the requests that arrive while markers are being written.
 //
-// A producer gets its response only after a record has been replicated, even if nothing changed. A
-// deposed coordinator cannot replicate records, so it never reports success or fencing from
+// Success or fencing is reported to a producer only after a record has been replicated, even if
+// nothing changed. A deposed coordinator cannot replicate records, so it never reports either from
 // outdated state.
 
 import { assert, present, unreachable } from '@klamm/base'

@@ -35,8 +35,8 @@ export function patternResolved(draft: Draft, operation: PatternResolvedOperatio
   const failure =
     validateGrowth(group, growthBytes, availableBytes, effects) ??
     (hasMore ? validateCombinations(group.members.values(), matchCount) : undefined)
-  // If the newly matched topics would exceed a limit on the group's size, keep the topics that the
-  // regular expression matched before; the next heartbeat tries again.
+  // If the newly matched topics would exceed a limit of the group or the memory left on the broker,
+  // keep the topics that the regular expression matched before; the next heartbeat tries again.
   const checked = failure === undefined ? version : undefined
   effects.change({ kind: 'patternChecked', groupId, pattern, version: checked })
   if (failure !== undefined || (known !== undefined && isSameSet(known, topics))) return
