@@ -200,9 +200,9 @@ export class RequestMemory {
     this.#queue.delete(claim)
     const turn = this.#turn
     // Only one connection at a time may exceed the request memory limit. If this connection has
-    // that permission and has received its whole frame, it keeps the permission until it has been
-    // sent a response. Otherwise many connections in turn could each add a whole frame beyond the
-    // limit.
+    // that permission and has received its whole frame, it keeps the permission until the broker
+    // has finished one of its requests. Otherwise many connections in turn could each add a whole
+    // frame beyond the limit.
     if (turn?.claim !== claim || turn.isComplete) return
     this.#turn = undefined
     this.#giveTurn()

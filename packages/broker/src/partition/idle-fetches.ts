@@ -24,7 +24,10 @@ export class IdleFetches implements IdleWatcher {
     this.#traffic = traffic
   }
 
-  /** The follower must be in the ISR and fully caught up; see `PartitionLeader.isFollowerIdle`. */
+  /**
+   * The follower must be in the ISR, be fully caught up and have free disk space; see
+   * `PartitionLeader.isFollowerIdle`.
+   */
   addFollower(fetch: IdleFetch, follower: FollowerProgress): void {
     // A follower can have this partition in two fetch sessions, but `FollowerProgress` can track
     // only one idle session (one that has stopped reading the partition until there is new data).
@@ -50,8 +53,9 @@ export class IdleFetches implements IdleWatcher {
 
   /**
    * A follower's fetch session does not read this partition while the follower is fully caught up
-   * and in the ISR. This method makes the session resume reading once either condition fails, or if
-   * `leader` is undefined. Call it after every input to the leader state machine.
+   * and in the ISR, and has free disk space (see `PartitionLeader.isFollowerIdle`). This method
+   * makes the session resume reading once any of these conditions fails, or if `leader` is
+   * undefined. Call it after every input to the leader state machine.
    */
   checkFollowers(leader: PartitionLeader | undefined): void {
     if (this.#followers === undefined || this.#followers.size === 0) return

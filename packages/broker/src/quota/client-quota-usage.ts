@@ -43,7 +43,10 @@ export class ClientQuotaUsage {
     this.#options.requestTimeMs?.take(durationMs, nowMs)
   }
 
-  /** Charges a request's bytes to the quota for `api`. Returns the throttle time, in whole ms. */
+  /**
+   * Charges `bytes` to the quota for `api`: the size of the request for a produce, and the size of
+   * the response for a fetch. Returns the throttle time, in whole ms.
+   */
   recordRequestBytes(api: 'produce' | 'fetch' | 'other', bytes: number, nowMs: number): number {
     const { produced, fetched, requestTimeMs } = this.#options
     let waitMs = requestTimeMs?.waitMs(nowMs) ?? 0

@@ -17,9 +17,9 @@ const graceMs = 5_000
 
 /**
  * Moves the broker's leaderships to ISR members with free space, and removes the broker from the
- * ISRs of those partitions. The broker is removed from its other ISRs only on the first call after
- * its disk fills up. A caught-up replica may rejoin the ISR, so repeating the removal would make it
- * leave and rejoin with every heartbeat.
+ * ISRs of those partitions. The broker is removed from its other ISRs only once each time its disk
+ * fills up. A caught-up replica may rejoin the ISR, so repeating the removal would make it leave
+ * and rejoin with every heartbeat.
  */
 export function cordonRecords(
   state: ControllerState,

@@ -71,7 +71,7 @@ export class UsersImage {
       }
       this.#profiles = [...found.keys()]
         .sort()
-        .map(key => present(found.get(key), 'SCRAM iteration counts were lost while sorting'))
+        .map(key => present(found.get(key), 'SCRAM profile is missing from the map'))
     }
     return this.#profiles
   }

@@ -359,8 +359,8 @@ export class PartitionLeader {
 
   #changed(): void {
     this.#assignFollowers()
-    // Advance the high watermark before expanding the ISR. A lagging replica that was just removed
-    // had held the high watermark back, so it would look caught up and rejoin immediately. The high
+    // Advance the high watermark before expanding the ISR. Otherwise a just-removed lagging replica
+    // that had held the high watermark back would look caught up and rejoin immediately. The high
     // watermark still waits for replicas that really are caught up; see `#isAboutToJoin`.
     this.#advanceHighWatermark()
     this.#maybeExpandIsr()
