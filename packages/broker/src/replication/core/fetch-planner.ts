@@ -69,9 +69,10 @@ export class FetchPlanner {
   readonly #session: FetchSessionClient
   readonly #entries = new Map<string, Entry>()
   /**
-   * The partitions that are still appending, flushing or truncating after the previous fetch
-   * response. The next fetch request is delayed so that it can include them. Each value is the time
-   * at which to stop waiting for that partition; the earliest comes first.
+   * The partitions that are not ready to be fetched yet: they were just added, or are still
+   * appending, flushing or truncating after the previous fetch response. The next fetch request is
+   * delayed so that it can include them. Each value is the time at which to stop waiting for that
+   * partition; the earliest comes first.
    */
   readonly #awaited = new Map<Entry, number>()
   /** The partitions' fetch delays. A delay that no longer applies is removed only on expiry. */

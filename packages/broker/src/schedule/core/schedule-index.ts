@@ -124,7 +124,7 @@ export class ScheduleIndex {
   }
 
   /**
-   * Adds the log's next record to the index, if that record is transactional. The record takes
+   * Adds the log's next record to the index. The record must be transactional, and it takes
    * effect only if its transaction commits.
    */
   applyTransactional(id: string, record: IndexedRecord, producerId: number): void {

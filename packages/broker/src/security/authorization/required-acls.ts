@@ -264,7 +264,7 @@ export function coordinator<T>(
 /** Write access to any topic implies idempotent write (KIP-679). */
 export const producerId: RequiredAcl<{ readonly transactionalId: string | null }> = {
   text:
-    'a transactional producer needs the Write TransactionalId ACL; any other producer needs ' +
+    'the Write TransactionalId ACL for a transactional producer; for any other producer, ' +
     'the IdempotentWrite Cluster ACL or a Write ACL on any topic',
   authorizationError({ transactionalId }, { access }) {
     if (transactionalId !== null) {

@@ -63,7 +63,9 @@ export function parseAcknowledgements(
         return { error: 'INVALID_REQUEST', message: text }
       }
       if (runs.length === maxAcknowledgedRanges) {
-        const text = `a partition may have at most ${maxAcknowledgedRanges} acknowledged ranges in one request`
+        const text =
+          `a partition may have at most ${maxAcknowledgedRanges} acknowledged ranges ` +
+          'in one request'
         return { error: 'INVALID_REQUEST', message: text }
       }
       const runEnd = types.length === 1 ? end : firstOffset + to

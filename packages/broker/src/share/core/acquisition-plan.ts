@@ -200,8 +200,8 @@ export class AcquisitionPlan {
   }
 
   /**
-   * Returns the hash of the record's key, or undefined if the hash is not cached and the request
-   * has already parsed its maximum number of batch bytes.
+   * Returns the hash of the record's key, or undefined if the hash is not cached and no more
+   * batches may be parsed before yielding to the event loop (see `ShareLog.mayRead`).
    */
   #keyHash(offset: number): number | undefined {
     const { keyHashes } = this.#start

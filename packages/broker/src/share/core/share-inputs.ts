@@ -29,8 +29,9 @@ export interface ShareLog {
   /** The high watermark, or the last stable offset for a read_committed group. */
   readonly endOffset: number
   /**
-   * False once the current request has parsed its maximum number of batch bytes. Check this before
-   * calling `keyHash`, which has to parse a batch to find the record's key.
+   * False once this object has parsed the maximum number of batch bytes that may be parsed before
+   * yielding to the event loop. Check this before calling `keyHash`, which has to parse a batch to
+   * find the record's key.
    */
   readonly mayRead: boolean
   /** Lists the batches that have a record in [from, to). Reads only the batch index. */
