@@ -161,7 +161,7 @@ async function brokerProblems(admin: Admin, limit: AdminCallOptions): Promise<st
 
 /**
  * Asks the health endpoint why each crashed broker failed, and returns the reasons by broker id.
- * Only the supervisor process (`klamm up`) has this information.
+ * Only the process that supervises the brokers, such as `klamm up`, has this information.
  */
 async function crashReasons(clusterId: string, page: string): Promise<Map<number, string>> {
   const late = new AbortController()

@@ -189,8 +189,8 @@ export class CommitQueue {
   /**
    * Calls `capture` as soon as every queued write has been passed to the storage engine. The call
    * comes from a microtask, so it never interrupts another operation on the store. To drain the
-   * queue, storage commits ignore `commitBytes` and `maxCommitItems` until then. Rejects if the
-   * queue fails.
+   * queue, storage commits ignore `commitBytes` and `maxCommitItems` until then, provided that the
+   * disk has space for everything queued. Rejects if the queue fails.
    */
   whenEmpty<T>(capture: () => T): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>()
@@ -448,8 +448,8 @@ function newDone(): PromiseWithResolvers<void> {
 
 /**
  * Truncating or deleting a log cancels its queued batches. A queued change `item` may refer to
- * those batches (a high watermark may point past them), so it must be written atomically with the
- * truncation or deletion. Returns that operation's serial number in the queue, or 0 if none.
+ * those batches (a new log start offset may lie past them), so it must share a storage commit with
+ * the truncation or deletion. Returns that operation's serial number in the queue, or 0 if none.
  */
 function undoneBy(item: Queued): number {
   if (item.kind === 'batch' || item.kind === 'create' || item.kind === 'delete') return 0

@@ -27,8 +27,8 @@ const checkpointBytes = 256 * 1024 * 1024
  */
 const minRowsFractionAtClose = 1 / 16
 /**
- * The number of batch index pages that one call of `#releaseStep` loads in order to mark their
- * deleted batches as unused space. Each call blocks the event loop for a few ms.
+ * The number of batch index pages that one call of `#releaseStep` loads, to subtract their deleted
+ * batches from the segments' batch counts. Each call blocks the event loop for a few ms.
  */
 const stepPages = 32
 
@@ -202,7 +202,7 @@ export class IndexCheckpointer implements PagesListener {
 
   /**
    * Collects the writes of an index checkpoint. Returns undefined if some deleted batches have yet
-   * to be marked as unused space in their segment files, or if the disk is too full.
+   * to be subtracted from their segments' batch counts, or if the disk is too full.
    */
   #capture(): Captured | undefined {
     const { pages, recovered, file } = this.#store

@@ -326,7 +326,7 @@ export class LogState {
     const lost = this.#waiters.filter(({ offset }) => offset > endOffset)
     if (lost.length === 0) return
     this.#waiters = this.#waiters.filter(({ offset }) => offset <= endOffset)
-    const change = endOffset < 0 ? 'deleted' : `truncated to offset ${endOffset}`
+    const change = endOffset < 0 ? 'deleted or fully truncated' : `truncated to offset ${endOffset}`
     const error = new LogTruncatedError(`${this.id} was ${change}`)
     for (const { reject } of lost) reject(error)
   }
