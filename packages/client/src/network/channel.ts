@@ -82,8 +82,8 @@ export class Channel {
   }
 
   /**
-   * True if the last connection attempt failed, responses are overdue, or the broker is throttling
-   * the client.
+   * True if the last connection attempt failed, the client closed the last connection after a
+   * timeout or a malformed response, responses are overdue, or the broker is throttling the client.
    */
   get isSuspect(): boolean {
     if (this.#backoff.failures > 0 || this.#connection?.isOverdue === true) return true

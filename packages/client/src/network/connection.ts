@@ -230,9 +230,9 @@ export class Connection {
   }
 
   /**
-   * Called when a written request times out or is aborted. Closes the connection if the oldest
-   * request has waited too long: responses arrive in order, so one missing response blocks all
-   * later ones.
+   * Called when a written request times out or is aborted. After a timeout, closes the connection
+   * if the oldest request has waited too long: responses arrive in order, so one missing response
+   * blocks all later ones.
    */
   readonly #onAbandoned = (call: Call, why: 'timeout' | 'abort'): void => {
     if (why === 'abort') return

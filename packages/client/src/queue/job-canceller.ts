@@ -32,8 +32,8 @@ export class JobCanceller {
   }
 
   /**
-   * Deletes a delayed job by writing a tombstone. Resolves with false if the schedule topic held no
-   * record with this key.
+   * Deletes a delayed job or a scheduler by writing a tombstone. Resolves with false if the
+   * schedule topic held no record with this key.
    */
   async removeScheduled(key: string): Promise<boolean> {
     const tombstone = { topic: this.#context.topics.later, partition: 0, key, value: null }

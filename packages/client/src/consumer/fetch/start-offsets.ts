@@ -83,7 +83,7 @@ export class StartOffsets {
   }
 
   /**
-   * Returns the position that this consumer had reached when the partition was last assigned to it,
+   * Returns the position that this consumer had reached when it last stopped owning the partition,
    * or -1 if it never owned the partition or the topic has been re-created.
    */
   #earlierPosition(fetch: FetchPartition): number {

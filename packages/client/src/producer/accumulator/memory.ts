@@ -40,7 +40,7 @@ export class Memory {
     batch.countedBytes = heldBytes
   }
 
-  /** Releases the memory of a batch that was acknowledged, failed or was replaced. */
+  /** Releases the memory of a batch that has failed, or was acknowledged, dropped or replaced. */
   release(batch: Batch<RecordSink, unknown>): void {
     this.#usedBytes -= batch.countedBytes
     batch.countedBytes = 0

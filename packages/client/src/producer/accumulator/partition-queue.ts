@@ -165,8 +165,9 @@ export class PartitionQueue<S extends RecordSink, T> {
   }
 
   /**
-   * Whether the broker may have expired this producer's state, because the partition had received
-   * no acknowledgement for more than `provenForMs` when `batch` was created.
+   * Whether the broker may have had no state for this producer when `batch` was created. True if
+   * the last acknowledgement was more than `provenForMs` old at that time, or if no batch has been
+   * acknowledged since the current producer epoch began or the topic was re-created.
    */
   wasIdleBefore(batch: Batch<S, T>): boolean {
     return batch.createdAtMs - this.#proof.atMs > provenForMs

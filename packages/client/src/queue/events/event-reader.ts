@@ -35,8 +35,8 @@ export class EventReader {
   #current = new Generation()
   #previous = new Generation()
   /**
-   * The offset and time from which the cache is complete: no event from this point on has been
-   * skipped or evicted, although the newest events may not have been read yet.
+   * The offset and time at which the events in `#current` start. When the events before this point
+   * are evicted, it becomes the new value of `#from`.
    */
   #currentStart = { offset: 0, timeMs: 0 }
   /** Every event at or after this offset or time is either cached or has yet to be read. */
