@@ -11,8 +11,9 @@ const formatVersion = 1
 
 /**
  * The version field of a client's first handshake message; brokers send `formatVersion` instead.
- * This lets the receiving broker recognize a client, and reject it if the inter-broker port does
- * not serve clients.
+ * This lets the receiving broker recognize a client. The version field is used so that an older
+ * broker, which predates clients on the inter-broker port, rejects the handshake instead of
+ * mistaking the client for a broker.
  */
 const clientFormat = 'client-1'
 

@@ -79,7 +79,7 @@ export const maxLifetimeMs = 15 * 60_000
 
 /**
  * Verifies a signed request. Checks the signature's format, the service name, the signature value
- * and the expiry, in that order.
+ * and the signing time (neither expired nor too far in the future), in that order.
  */
 export function verifyRequest(request: SignedRequest, options: VerifyOptions): Verified | Rejected {
   const signature = readSignature(request)

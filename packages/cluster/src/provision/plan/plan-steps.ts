@@ -254,7 +254,7 @@ export function textOfAcl(acl: FullAcl): string {
 
 /**
  * Describes a step in one line, such as `broker 4 leaves`. The text never contains a secret. Do not
- * reword these texts: `plan()` returns nothing else, so programs identify the steps by them.
+ * reword these texts: `plan()` returns nothing else, so its callers may match on them.
  */
 export function textOfStep(step: Step): string {
   switch (step.kind) {

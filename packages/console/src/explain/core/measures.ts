@@ -1,5 +1,5 @@
 // Computes quantities such as throughput and lag from the partition offsets that `klamm explain`
-// samples over a period of time (the observation window). explain.ts also uses these quantities to
+// samples over a period of time (the observation window). probes.ts also uses these quantities to
 // decide which partitions to examine further.
 
 import { present } from '@klamm/base'
