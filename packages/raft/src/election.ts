@@ -129,8 +129,8 @@ export function onVoteResponse(core: RaftCore, from: VoterId, message: VoteRespo
  * Follows a hint: another node's response named a leader that is not replicating to this node. This
  * node may have been removed from the voters while it was offline. It therefore asks that leader to
  * replicate to it as a non-voting observer, and learns of any removal from the log. At most one
- * hint is followed per election timeout; otherwise two nodes with stale hints could redirect this
- * node forever.
+ * hint is followed each time the election timer expires; otherwise two nodes with stale hints could
+ * redirect this node forever.
  */
 export function followHint(core: RaftCore, leader: VoterId | undefined): void {
   if (leader === undefined || sameVoter(leader, core.id) || !core.mayFollowHint) return

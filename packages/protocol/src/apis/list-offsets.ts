@@ -19,7 +19,7 @@ import {
  * after the response is sent (KIP-219), v4 adds leader epochs (KIP-320), v5 may return
  * OFFSET_NOT_AVAILABLE (KIP-207), v6 is flexible (KIP-482), v10 adds timeoutMs (KIP-1075).
  *
- * Later versions allow more special timestamps: -3 for the record with the largest timestamp (v7,
+ * Some versions add more special timestamps: -3 for the record with the largest timestamp (v7,
  * KIP-734), -4 for the local log start offset (v8, KIP-405), -5 for the end of the tiered log (v9,
  * KIP-1005), and -6 for the first offset that is not yet in tiered storage (v11, KIP-1023).
  */

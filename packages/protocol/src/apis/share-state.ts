@@ -39,8 +39,8 @@ export const ShareState = apiSchema({
     errorCode: int16(),
     /**
      * The last state epoch that the coordinator has issued. Each time a partition's state is
-     * loaded, the coordinator issues a new state epoch, and from then on rejects writes that carry
-     * an earlier one.
+     * loaded, the coordinator issues a new state epoch, and from then on rejects writes to that
+     * partition that carry an earlier one.
      */
     epoch: int64(),
     partitions: array({ ...partition, errorCode: int16() }),

@@ -21,8 +21,8 @@ const request: z.ZodType<FaultRequest> = z.strictObject({
 })
 
 /**
- * A logged-in user needs Alter permission on the cluster to inject faults. This grants no new
- * power, because that permission already lets the user change any ACL.
+ * A logged-in user needs Alter permission on the cluster to inject faults. A user with that
+ * permission is already fully trusted, because it lets them change any ACL.
  */
 export async function mayInjectFaults(settings: Settings, user: UserContext): Promise<boolean> {
   if (settings.faults !== true || settings.readOnly === true) return false
