@@ -57,19 +57,19 @@ export class CommittedLog {
     const committed = { ...batch, records, committedAtMs }
     this.#batches.push(committed)
     this.#end = batch.endOffset
-    if (!isTransactionalBatch(batch.header)) this.#noteKeys(committed)
+    if (!isTransactionalBatch(batch.header)) this.#indexKeys(committed)
     return committed
   }
 
   /** A committed marker has decided these batches. Until then they supersede no record. */
   decided(batches: readonly CommittedBatch[], isCommit: boolean): void {
     for (const batch of batches) {
-      if (isCommit) this.#noteKeys(batch)
+      if (isCommit) this.#indexKeys(batch)
       else this.#aborted.add(batch.baseOffset)
     }
   }
 
-  #noteKeys({ records }: CommittedBatch): void {
+  #indexKeys({ records }: CommittedBatch): void {
     if (!this.#options.isCompacted) return
     for (const { key, offset } of records) {
       if (key !== null) this.#latest.set(key, Math.max(offset, this.#latest.get(key) ?? 0))

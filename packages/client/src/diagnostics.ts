@@ -58,12 +58,9 @@ export const diagnostics = {
    * of traffic that the connection carries: 'main', 'produce', 'fetch' or 'coordinator'.
    */
   connect: plain('connect'),
-  /** Either side closed a connection. The event has the fields of `connect`, plus `error`. */
+  /** Either side closed a connection: { clientId, brokerId, address, lane, error }. */
   disconnect: plain('disconnect'),
-  /**
-   * The client was throttled (KIP-219). The event has the fields of `connect`, plus
-   * `throttleTimeMs`.
-   */
+  /** The client was throttled (KIP-219): { clientId, brokerId, address, lane, throttleTimeMs }. */
   throttle: plain('throttle'),
   /**
    * Traces one `send` call until all its records are acknowledged:

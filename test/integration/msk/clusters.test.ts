@@ -74,13 +74,8 @@ test('a cluster survives restarts, a kill and updates under load without a faile
   ;({ msk } = clientsOf(server.endpoint))
   await completed(msk, rolling)
 
-  await completed(
-    msk,
-    await msk.updateBrokerCount({
-      ...(await current(msk, ClusterArn)),
-      TargetNumberOfBrokerNodes: 4,
-    }),
-  )
+  const scaleOut = { ...(await current(msk, ClusterArn)), TargetNumberOfBrokerNodes: 4 }
+  await completed(msk, await msk.updateBrokerCount(scaleOut))
   const TargetBrokerEBSVolumeInfo = [{ KafkaBrokerNodeId: 'All', VolumeSizeGB: 2 }]
   await completed(
     msk,

@@ -2,7 +2,7 @@
 
 import { concatBytes } from '@klamm/base'
 import { isControlBatch, readBatchHeader, splitBatches } from '@klamm/protocol'
-import { inlineCleaner, noteKeys } from '../../../packages/broker/src/compaction/cleaner.ts'
+import { inlineCleaner, indexKeys } from '../../../packages/broker/src/compaction/cleaner.ts'
 import { Offsets } from '../../../packages/broker/src/coordinator/group/core/offsets.ts'
 import { decisions } from '../../../packages/broker/src/coordinator/transaction/core/decisions.ts'
 import { Transactions } from '../../../packages/broker/src/coordinator/transaction/core/transactions.ts'
@@ -78,7 +78,7 @@ const bugs: readonly Mutation[] = [
     apply: () =>
       method(inlineCleaner, 'clean', original => task => {
         const aborted = splitBatches(task.batches).filter((_, i) => task.transactions?.isAborted[i])
-        noteKeys({ batches: concatBytes(aborted), keys: task.keys })
+        indexKeys({ batches: concatBytes(aborted), keys: task.keys })
         return original(task)
       }),
   },

@@ -12,7 +12,7 @@ import {
 } from '@klamm/protocol'
 import { rawBatch } from '@klamm/protocol/testing'
 import { expect, test } from 'vitest'
-import { type CleanResult, clean, noteKeys } from './cleaner.ts'
+import { type CleanResult, clean, indexKeys } from './cleaner.ts'
 import { KeyOffsets } from './key-offsets.ts'
 
 type Entry = readonly [key: string | null, value: string | null]
@@ -40,7 +40,7 @@ interface Options {
 function compacted(batches: readonly Uint8Array[], options: Options = {}): readonly CleanResult[] {
   const { dirty = batches, isNeeded = [], wallMs = 5_000, deleteRetentionMs = 100 } = options
   const keys = new ArrayBuffer(KeyOffsets.bytesFor(1_000))
-  noteKeys({ batches: concatBytes(dirty), keys })
+  indexKeys({ batches: concatBytes(dirty), keys })
   const task = { ...options, keys, isNeeded, wallMs, deleteRetentionMs }
   return clean({ ...task, batches: concatBytes(batches) })
 }

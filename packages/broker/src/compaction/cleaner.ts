@@ -69,18 +69,18 @@ export type CleanResult = 'same' | 'gone' | Uint8Array
 
 /** Runs compaction tasks, inline or in a worker thread. */
 export interface Cleaner extends AsyncDisposable {
-  noteKeys(task: IndexKeysTask): Promise<void>
+  indexKeys(task: IndexKeysTask): Promise<void>
   /** Resolves with one result per batch. */
   clean(task: CleanTask): Promise<readonly CleanResult[]>
 }
 
 export const inlineCleaner: Cleaner = {
-  noteKeys: async task => noteKeys(task),
+  indexKeys: async task => indexKeys(task),
   clean: async task => clean(task),
   [Symbol.asyncDispose]: async () => undefined,
 }
 
-export function noteKeys({ batches, keys }: IndexKeysTask): void {
+export function indexKeys({ batches, keys }: IndexKeysTask): void {
   const offsets = new KeyOffsets(keys)
   for (const batch of splitBatches(batches)) {
     const header = readBatchHeader(batch)

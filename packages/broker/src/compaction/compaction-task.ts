@@ -178,7 +178,7 @@ export class CompactionTask implements AsyncDisposable {
       if (piece === undefined) return false
       // An aborted record must not supersede the committed value of its key.
       const live = piece.batches.filter((_batch, i) => piece.infos[i]?.isAborted !== true)
-      await cleaner.noteKeys({ batches: concatBytes(live), keys })
+      await cleaner.indexKeys({ batches: concatBytes(live), keys })
       offset = piece.nextOffset
       await this.#throttle(piece, signal)
     }

@@ -10,7 +10,7 @@ test('a thread notes keys and cleans batches as it would be done here', async ()
   const old = batchOf({ key: 'k', values: ['1', '2'], baseOffset: 0 })
   const batches = concatBytes([old, batchOf({ key: 'k', values: ['3'], baseOffset: 2 })])
   const keys = new SharedArrayBuffer(KeyOffsets.bytesFor(3))
-  await cleaner.noteKeys({ batches, keys })
+  await cleaner.indexKeys({ batches, keys })
   const isNeeded = [true, false]
   const task = { batches, keys, isNeeded, wallMs: 1_000, deleteRetentionMs: 1 }
   const [first, second] = await cleaner.clean(task)

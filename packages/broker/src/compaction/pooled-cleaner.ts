@@ -7,8 +7,8 @@ import type { Cleaner, CleanResult, CleanTask, IndexKeysTask } from './cleaner.t
 export class PooledCleaner implements Cleaner {
   readonly #thread = new WorkerThread(siblingUrl('cleaner', import.meta.url))
 
-  noteKeys(task: IndexKeysTask): Promise<void> {
-    return this.#thread.run('noteKeys', task)
+  indexKeys(task: IndexKeysTask): Promise<void> {
+    return this.#thread.run('indexKeys', task)
   }
 
   clean(task: CleanTask): Promise<readonly CleanResult[]> {

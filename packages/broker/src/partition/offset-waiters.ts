@@ -5,7 +5,7 @@ import { Heap } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
 
 /** Cancelled waiters are purged from the heap only when there are more than this many of them. */
-const maxUnpurgedWaiters = 16
+const purgeThreshold = 16
 
 interface Waiter {
   readonly offset: number
@@ -79,7 +79,7 @@ export class OffsetWaiters {
    * Amortized O(1) per waiter.
    */
   #purge(): void {
-    if (this.#cancelledCount <= maxUnpurgedWaiters || this.#cancelledCount * 2 <= this.size) return
+    if (this.#cancelledCount <= purgeThreshold || this.#cancelledCount * 2 <= this.size) return
     this.#heap?.retain(({ done }) => done !== undefined)
     this.#cancelledCount = 0
   }

@@ -47,7 +47,7 @@ export class ClientQuotaUsage {
    * Charges `bytes` to the quota for `api`: the size of the request for a produce, and the size of
    * the response for a fetch. Returns the throttle time, in whole ms.
    */
-  recordRequestBytes(api: 'produce' | 'fetch' | 'other', bytes: number, nowMs: number): number {
+  recordTransferredBytes(api: 'produce' | 'fetch' | 'other', bytes: number, nowMs: number): number {
     const { produced, fetched, requestTimeMs } = this.#options
     let waitMs = requestTimeMs?.waitMs(nowMs) ?? 0
     for (const bucket of api === 'produce' ? produced : api === 'fetch' ? fetched : none) {

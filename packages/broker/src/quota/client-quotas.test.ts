@@ -15,7 +15,7 @@ function quotas(limits: Readonly<Record<string, number>>, key = 'producer_byte_r
 /** For how many ms the client is held up when it produces so many bytes at once. */
 function produce(held: ClientQuotas, client: string, bytes: number, nowMs = 0) {
   const [user = '', clientId = ''] = client.split('/')
-  return held.usageOf(user, clientId, nowMs)?.recordRequestBytes('produce', bytes, nowMs)
+  return held.usageOf(user, clientId, nowMs)?.recordTransferredBytes('produce', bytes, nowMs)
 }
 
 test('where nobody has a quota nothing is accounted for', () => {
@@ -32,7 +32,7 @@ test('a quota of the alias applies, unless the name has one that is as specific'
     const held = new ClientQuotas(windowSeconds)
     held.update(quotas(limits))
     held.usageOf('u', 'c', 0)
-    return held.usageOf('u', 'c', 0, 'alias')?.recordRequestBytes('produce', windowSeconds + 2, 0)
+    return held.usageOf('u', 'c', 0, 'alias')?.recordTransferredBytes('produce', windowSeconds + 2, 0)
   }
   expect(throttleMs({ 'alias/': 1, '*/': 100 })).toBe(2_000)
   expect(throttleMs({ 'alias/c': 1, 'u/': 100 })).toBe(2_000)
@@ -102,7 +102,7 @@ test('however many consumers share a rate, together they get little more', () =>
     const answerBytes = Math.max(batchBytes, account?.maxFetchBytes(nowMs) ?? 0)
     bytes += answerBytes
     nextMs[asking] =
-      nowMs + Math.max(1, account?.recordRequestBytes('fetch', answerBytes, nowMs) ?? 0)
+      nowMs + Math.max(1, account?.recordTransferredBytes('fetch', answerBytes, nowMs) ?? 0)
   }
   expect(bytes).toBeGreaterThan(1_000 * seconds)
   expect(bytes).toBeLessThan(1_000 * (seconds + windowSeconds) * 1.5)
@@ -113,16 +113,16 @@ test('each request counts where it belongs: bytes in, bytes out, time', () => {
   held.update(quotas({ '/c': 100 }, 'consumer_byte_rate'))
   const consumer = held.usageOf('u', 'c', 0)
   expect(consumer?.maxFetchBytes(0)).toBe(1_000)
-  expect(consumer?.recordRequestBytes('produce', 1_000_000, 0)).toBe(0)
-  expect(consumer?.recordRequestBytes('fetch', 1_100, 0)).toBe(1_000)
-  expect(consumer?.recordRequestBytes('other', 0, 0)).toBe(0)
+  expect(consumer?.recordTransferredBytes('produce', 1_000_000, 0)).toBe(0)
+  expect(consumer?.recordTransferredBytes('fetch', 1_100, 0)).toBe(1_000)
+  expect(consumer?.recordTransferredBytes('other', 0, 0)).toBe(0)
   held.update(quotas({ '/c': 5 }, 'request_percentage'))
   const worker = held.usageOf('u', 'c', 0)
   expect(worker?.maxFetchBytes(0)).toBe(Infinity)
   // 5 % of 10 s are 500 ms; 100 ms more take 2 s.
   worker?.recordRequestTime(600, 0)
-  expect(worker?.recordRequestBytes('other', 0, 0)).toBe(2_000)
-  expect(worker?.recordRequestBytes('fetch', 1_000_000, 500)).toBe(1_500)
+  expect(worker?.recordTransferredBytes('other', 0, 0)).toBe(2_000)
+  expect(worker?.recordTransferredBytes('fetch', 1_000_000, 500)).toBe(1_500)
 })
 
 test('who makes up client ids does not fill the memory, and frees nobody else', () => {

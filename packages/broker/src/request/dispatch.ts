@@ -352,10 +352,10 @@ export class Dispatch<Services> {
   ): number {
     if (account === undefined) return 0
     const nowMs = this.#options.clock.monotonicMs()
-    if (key === Produce.key) return account.recordRequestBytes('produce', requestBytes, nowMs)
+    if (key === Produce.key) return account.recordTransferredBytes('produce', requestBytes, nowMs)
     const isFetch = key === Fetch.key || key === ShareFetch.key
-    if (isFetch) return account.recordRequestBytes('fetch', totalBytes(chunks ?? []), nowMs)
-    return account.recordRequestBytes('other', 0, nowMs)
+    if (isFetch) return account.recordTransferredBytes('fetch', totalBytes(chunks ?? []), nowMs)
+    return account.recordTransferredBytes('other', 0, nowMs)
   }
 
   async #forward(

@@ -186,16 +186,16 @@ export class Broker implements AsyncDisposable {
     const { quorum } = this.#components
     const endMs = clock.monotonicMs() + timeoutMs
     let controllerSeenMs = clock.monotonicMs()
-    const { promise: timedOut, resolve } = Promise.withResolvers<void>()
-    const look = (): void => {
+    const { promise: stopWaiting, resolve } = Promise.withResolvers<void>()
+    const checkTimeouts = (): void => {
       const nowMs = clock.monotonicMs()
       if (quorum.controllerId !== -1) controllerSeenMs = nowMs
       if (this.#hasFailed || nowMs >= endMs || nowMs - controllerSeenMs >= leaderlessMs) resolve()
-      else timer = clock.setTimer(Math.min(controllerCheckMs, endMs - nowMs), look)
+      else timer = clock.setTimer(Math.min(controllerCheckMs, endMs - nowMs), checkTimeouts)
     }
-    let timer = clock.setTimer(Math.min(controllerCheckMs, timeoutMs), look)
+    let timer = clock.setTimer(Math.min(controllerCheckMs, timeoutMs), checkTimeouts)
     quorum.resign()
-    await Promise.race([this.#registration?.requestShutDown(), timedOut])
+    await Promise.race([this.#registration?.requestShutDown(), stopWaiting])
     timer.cancel()
   }
 

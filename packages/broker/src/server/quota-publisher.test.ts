@@ -45,7 +45,7 @@ test('quotas hold from the metadata on that have them, to the ones that end them
   const held = (clientId: string | null) =>
     keeper
       .accountOf('ANONYMOUS', clientId)
-      ?.recordRequestBytes('produce', 1_100, clock.monotonicMs())
+      ?.recordTransferredBytes('produce', 1_100, clock.monotonicMs())
   expect(held('c')).toBeUndefined()
   commit(quota('client-id', 'c', 100), quota('ip', undefined, 1))
   expect([held('c'), held('d'), held(null)]).toEqual([1_000, 0, 0])
@@ -65,7 +65,7 @@ test('what all clients have together may be limited, with and without quotas of 
   const { empty } = MetadataImage
   const publish = () => keeper.publish({ before: empty, after: empty })
   const held = (clientId: string, api: 'produce' | 'fetch' = 'produce') =>
-    keeper.accountOf('ANONYMOUS', clientId)?.recordRequestBytes(api, 600, clock.monotonicMs())
+    keeper.accountOf('ANONYMOUS', clientId)?.recordTransferredBytes(api, 600, clock.monotonicMs())
   publish()
   expect(held('c')).toBeUndefined()
   set.set('max.ingress.bytes.per.second', '100')

@@ -66,7 +66,7 @@ function reassign(
   const problem = problemWithReplicas(state, replicas)
   if (problem !== undefined) return problem
   const target = targetFor(partition, replicas)
-  if (removesAllCommittedReplicas(partition, target.replicas)) return noInSyncReplicaLeft
+  if (removesAllUpToDateReplicas(partition, target.replicas)) return noInSyncReplicaLeft
   const overfull = replicaBudget.take([replicas.filter(id => !partition.replicas.includes(id))])
   if (overfull !== undefined) return overfull
   const record = reassignmentRecord(state, topic, partitionIndex, target, configs)
@@ -106,7 +106,7 @@ function cancel(
   }
   const { addingReplicas } = partition
   const replicas = partition.replicas.filter(id => !addingReplicas.includes(id))
-  if (removesAllCommittedReplicas(partition, replicas)) return noInSyncReplicaLeft
+  if (removesAllUpToDateReplicas(partition, replicas)) return noInSyncReplicaLeft
   const isr = partition.isr.filter(id => replicas.includes(id))
   const target = { replicas, isr, addingReplicas: [], removingReplicas: [] }
   const record = reassignmentRecord(state, topic, partitionIndex, target, configs)
@@ -118,7 +118,7 @@ function cancel(
  * Whether `replicas` contains none of the replicas that hold the committed records: the ISR and ELR
  * or, if both are empty, the last known ELR.
  */
-function removesAllCommittedReplicas(
+function removesAllUpToDateReplicas(
   partition: PartitionImage,
   replicas: readonly number[],
 ): boolean {
