@@ -19,6 +19,7 @@ const maxOperations = 100
 const times = { startedMs: z.number().optional(), endedMs: z.number().optional() }
 
 const stepSchema = z.object({
+  /** Describes the step. Programs have no other way to identify a step, so never reword a text. */
   what: z.string(),
   state: z.enum(['waiting', 'running', 'done', 'failed', 'interrupted']),
   ...times,

@@ -36,7 +36,7 @@ export class Healing {
     const away = this.#cluster.brokerIds.filter(id => !running.has(id))
     if (this.#operation === undefined) {
       if (away.length === 0) return
-      const what = `wait for broker ${away.join(', ')} to restart and rejoin the ISRs`
+      const what = `broker ${away.join(', ')} comes back and has everything again`
       this.#operation = await this.#journal.begin('heal', [what])
     }
     if (this.#loss !== undefined) await this.#journal.end(this.#operation, this.#loss)

@@ -172,7 +172,7 @@ export class Provisioner implements AsyncDisposable {
       if (ids.length === 0) throw new ConfigError(`no broker is running in zone ${zone}`)
       return this.#journal.runOperation('cut', [
         [
-          `isolate zone ${zone} for ${durationMs / 1_000} s`,
+          `${zone} is cut off for ${durationMs / 1_000} s`,
           async () => {
             await using cuts = new AsyncDisposableStack()
             for (const id of ids) cuts.use(await cluster.faults.isolate(id))
@@ -180,7 +180,7 @@ export class Provisioner implements AsyncDisposable {
           },
         ],
         [
-          'wait until all replicas are in sync',
+          'every partition has all its copies',
           () => waitUntilAllInSync({ admin, clock: this.#clock }),
         ],
       ])
@@ -246,7 +246,7 @@ export class Provisioner implements AsyncDisposable {
   /** Deletes the cluster and all its data. */
   destroy(): Promise<void> {
     return this.#enqueue(async () => {
-      await this.#journal.begin('delete', ['delete the cluster and all of its data'])
+      await this.#journal.begin('delete', ['the cluster is deleted with everything in it'])
       await this.#close()
       // Delete the journal last, because it records that a deletion is in progress.
       await removeData(this.#directory)
