@@ -144,23 +144,21 @@ describe('updates', () => {
     await completed(msk, await scale(4))
   })
 
-  test('a failed scale-in is not undone if too few broker ids are left', async () => {
+  test('a scale-in is rejected if too few broker ids are left to roll it back', async () => {
     const arn = await created()
     const cluster = fake.cluster(arn)
     const scale = async (TargetNumberOfBrokerNodes: number) =>
       msk.updateBrokerCount({ ...(await current(msk, arn)), TargetNumberOfBrokerNodes })
-    await completed(msk, await scale(4))
-    let failures = 3
+    let failures = 1
     cluster.duringApply = () => {
-      cluster.spentIds = 46
-      if (failures-- > 0) throw new Error('the supervisor was killed')
+      cluster.spentIds = 40
+      if (failures-- > 0) throw new Error('a broker did not start')
     }
-    expect(await ended(msk, await scale(2))).toMatchObject({ OperationState: 'UPDATE_FAILED' })
-    expect(await leaves(msk, arn, 'HEALING')).toMatchObject({
-      State: 'ACTIVE',
-      NumberOfBrokerNodes: 2,
-    })
-    expect(cluster.spec?.brokersPerZone).toBe(1)
+    await completed(msk, await scale(6))
+    const problem =
+      'roll back a failed scale-in, the cluster needs 4 more broker ids, but has 3 left'
+    await expect(scale(2)).rejects.toMatchObject(rejection('BadRequest', problem))
+    await completed(msk, await scale(4))
   })
 
   test('volumes keep their new size after a failed update, because they cannot shrink', async () => {

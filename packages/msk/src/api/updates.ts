@@ -173,9 +173,12 @@ function countChange(cluster: ClusterRecord, count: number): Change {
   checkBrokerCount(count, cluster.zoneIds.length, parameter)
   const added = count - cluster.settings.numberOfBrokerNodes
   if (added === 0) throw unchanged(parameter, count)
-  const shortage = brokerIdShortage(cluster.highestBrokerId, added)
-  if (shortage !== undefined)
-    throw badRequest(`cannot scale to ${count} brokers: ${shortage}`, parameter)
+  // Rolling back a failed scale-in replaces the removed brokers, so it needs unused ids too.
+  const shortage = brokerIdShortage(cluster.highestBrokerId, Math.abs(added))
+  if (shortage !== undefined) {
+    const purpose = added > 0 ? '' : 'to be able to roll back a failed scale-in, '
+    throw badRequest(`cannot scale to ${count} brokers: ${purpose}${shortage}`, parameter)
+  }
   const type = added > 0 ? 'INCREASE_BROKER_COUNT' : 'DECREASE_BROKER_COUNT'
   return { type, target: { numberOfBrokerNodes: count } }
 }

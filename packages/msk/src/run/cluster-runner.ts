@@ -155,29 +155,11 @@ export class ClusterRunner {
    */
   async #maintain(status: ProvisionStatus | undefined): Promise<void> {
     if (status !== undefined) await this.#syncRecordWithStatus(status)
-    if (this.#applied === undefined) await this.#lowerBrokerCountIfOutOfIds()
     // If an operation has started in the meantime, do not apply it here. The next pass applies it
     // in `#runOperation()`, which counts failed attempts.
     if (activeOperation(this.#record) !== undefined) return
     const hasApplied = await this.#apply()
     this.isHealthy = hasApplied || status?.state !== 'HEALING'
-  }
-
-  /**
-   * Rolling back a failed scale-in adds new brokers in place of those already removed, and each
-   * needs an unused broker id. If too few ids are left, this method instead lowers the stored
-   * broker count to the number of remaining brokers, rounded down to a multiple of the number of
-   * zones (at least one broker per zone).
-   */
-  async #lowerBrokerCountIfOutOfIds(): Promise<void> {
-    const { count, highestId } = await this.provisioned.brokerIdUsage()
-    const missing = this.#record.settings.numberOfBrokerNodes - count
-    if (brokerIdShortage(highestId, missing) === undefined) return
-    await this.#update(cluster => {
-      if (activeOperation(cluster) !== undefined) return
-      const zones = cluster.zoneIds.length
-      cluster.settings.numberOfBrokerNodes = Math.max(zones, count - (count % zones))
-    })
   }
 
   async #runOperation(): Promise<void> {
