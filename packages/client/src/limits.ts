@@ -38,6 +38,9 @@ export const maxResponseBytes = 256 * 1024 * 1024
  */
 export const maxEagerlyDecodedHeaders = 64
 
+/** A message with more headers than this decodes them again each time they are read. */
+export const maxCachedHeaders = 10_000
+
 /**
  * A consumer stops adding messages to a batch for `eachBatch` once the batch has this many headers.
  * This is also the maximum number of headers that a consumer decodes for a record that it cannot

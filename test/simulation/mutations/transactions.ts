@@ -2,7 +2,7 @@
 
 import { concatBytes } from '@klamm/base'
 import { isControlBatch, readBatchHeader, splitBatches } from '@klamm/protocol'
-import { inlineCleaner, indexKeys } from '../../../packages/broker/src/compaction/cleaner.ts'
+import { indexKeys, inlineCleaner } from '../../../packages/broker/src/compaction/cleaner.ts'
 import { Offsets } from '../../../packages/broker/src/coordinator/group/core/offsets.ts'
 import { decisions } from '../../../packages/broker/src/coordinator/transaction/core/decisions.ts'
 import { Transactions } from '../../../packages/broker/src/coordinator/transaction/core/transactions.ts'

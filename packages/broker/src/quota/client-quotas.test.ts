@@ -32,7 +32,9 @@ test('a quota of the alias applies, unless the name has one that is as specific'
     const held = new ClientQuotas(windowSeconds)
     held.update(quotas(limits))
     held.usageOf('u', 'c', 0)
-    return held.usageOf('u', 'c', 0, 'alias')?.recordTransferredBytes('produce', windowSeconds + 2, 0)
+    return held
+      .usageOf('u', 'c', 0, 'alias')
+      ?.recordTransferredBytes('produce', windowSeconds + 2, 0)
   }
   expect(throttleMs({ 'alias/': 1, '*/': 100 })).toBe(2_000)
   expect(throttleMs({ 'alias/c': 1, 'u/': 100 })).toBe(2_000)

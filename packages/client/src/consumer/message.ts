@@ -2,7 +2,7 @@
 
 import { Buffer } from 'node:buffer'
 import { EncodedHeaders, type RecordCursor, type RecordHeader } from '@klamm/protocol'
-import { maxEagerlyDecodedHeaders } from '../limits.ts'
+import { maxCachedHeaders, maxEagerlyDecodedHeaders } from '../limits.ts'
 
 /**
  * The assigned partition that a message belongs to. The message uses this object to commit its
@@ -28,7 +28,7 @@ type HeaderList = readonly RecordHeader[] | EncodedHeaders
 
 /** Headers in the order in which the producer set them; a name may occur several times. */
 export class Headers implements Iterable<readonly [name: string, value: Buffer | null]> {
-  readonly #list: HeaderList
+  #list: HeaderList
 
   constructor(list: HeaderList) {
     this.#list = list
@@ -39,7 +39,7 @@ export class Headers implements Iterable<readonly [name: string, value: Buffer |
   }
 
   has(name: string): boolean {
-    for (const { key } of this.#list) if (key === name) return true
+    for (const { key } of this.#entries()) if (key === name) return true
     return false
   }
 
@@ -48,19 +48,26 @@ export class Headers implements Iterable<readonly [name: string, value: Buffer |
    */
   get(name: string): Buffer | null | undefined {
     let found: RecordHeader | undefined
-    for (const header of this.#list) if (header.key === name) found = header
+    for (const header of this.#entries()) if (header.key === name) found = header
     return found === undefined ? undefined : bufferOf(found.value)
   }
 
   /** Returns the values of all headers with this name. */
   getAll(name: string): (Buffer | null)[] {
     const values: (Buffer | null)[] = []
-    for (const { key, value } of this.#list) if (key === name) values.push(bufferOf(value))
+    for (const { key, value } of this.#entries()) if (key === name) values.push(bufferOf(value))
     return values
   }
 
   *[Symbol.iterator](): Generator<readonly [name: string, value: Buffer | null], void> {
-    for (const { key, value } of this.#list) yield [key, bufferOf(value)]
+    for (const { key, value } of this.#entries()) yield [key, bufferOf(value)]
+  }
+
+  /** Decodes the headers on first use, and caches the result unless there are too many. */
+  #entries(): Iterable<RecordHeader> {
+    const list = this.#list
+    if (list instanceof EncodedHeaders && list.length <= maxCachedHeaders) this.#list = [...list]
+    return this.#list
   }
 }
 

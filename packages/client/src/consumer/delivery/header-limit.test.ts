@@ -1,7 +1,7 @@
 // Records with so many headers that the consumer and the share consumer keep them encoded.
 
 import { zeroUuid } from '@klamm/base'
-import { BatchBuilder, RecordCursor } from '@klamm/protocol'
+import { BatchBuilder, EncodedHeaders, RecordCursor } from '@klamm/protocol'
 import { expect, test, vi } from 'vitest'
 import { kafkaBatch } from '../../kafkajs/messages.ts'
 import { maxDecodedHeaders } from '../../limits.ts'
@@ -57,7 +57,9 @@ test('headers that stay encoded read the same as decoded ones', async () => {
     [...keys, 'absent'].map(key => [each.has(key), each.get(key)?.length, each.getAll(key).length]),
   ]
   const expected = read(new Headers(headers))
+  using decode = vi.spyOn(EncodedHeaders.prototype, Symbol.iterator as never)
   expect(seen.map(read)).toEqual([expected, expected])
+  expect(decode).toHaveBeenCalledTimes(seen.length)
 })
 
 test('a KafkaJS message with more than a million headers decodes them when they are read', () => {
