@@ -12,7 +12,7 @@ function run(minRatio: number, ratio: number, maxRatio: number): GroupResult[] {
 
 const before = baselineOf(run(0.5, 0.6, 0.7))
 
-test('a variant is slower when every round was, by a margin', () => {
+test('reports a regression when every round is slower than the baseline by a margin', () => {
   expect(regressions(run(0.2, 0.3, 0.39), before)).toEqual([
     'store: append: ours is slower: 0.30, was 0.60',
   ])

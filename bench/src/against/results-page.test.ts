@@ -1,4 +1,4 @@
-// The page names losses, missing rows and missed targets.
+// The results page lists the rows that Klamm loses, missing rows and missed targets.
 
 import { expect, test } from 'vitest'
 import type { Measurement, Result, Run } from './metrics.ts'

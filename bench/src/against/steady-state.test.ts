@@ -1,4 +1,4 @@
-// When a warm-up ends.
+// Tests the rule that decides when a warm-up has reached steady state.
 
 import { expect, test } from 'vitest'
 import { flatSteps, type Sample, thorough, warmUpState } from './steady-state.ts'
@@ -25,7 +25,7 @@ test('a warm-up continues while throughput climbs', () => {
   expect(seconds).toBeGreaterThan(200)
 })
 
-test('a pause of a minute in the climb does not end a warm-up', () => {
+test('a one-minute plateau in rising throughput does not end a warm-up', () => {
   const { state, seconds } = warmUp(at => (at < 160 ? 40 : 100))
   expect(state).toBe('flat')
   expect(seconds).toBeGreaterThan(200)
@@ -35,6 +35,6 @@ test.each([
   ['climbs', (at: number) => 30 + at],
   ['falls', (at: number) => 400 - at],
   ['is zero', () => 0],
-])('a warm-up ends at its limit as not flat if throughput %s throughout', (_, rateAt) => {
+])('a warm-up times out without a steady state if throughput %s throughout', (_, rateAt) => {
   expect(warmUp(rateAt)).toEqual({ state: 'not flat', seconds: 256 })
 })

@@ -1,4 +1,4 @@
-// Waits between attempts: growth, limit, jitter.
+// Tests retry backoff: exponential growth, the maximum delay and jitter.
 
 import { expect, test } from 'vitest'
 import { Backoff, backoffMs } from './backoff.ts'
@@ -13,7 +13,7 @@ test('the wait doubles with each failure up to the limit', () => {
   expect(backoffMs(plain, 1_000_000, random)).toBe(1_000)
 })
 
-test('jitter spreads the wait to both sides and never beyond the limit', () => {
+test('jitter varies the delay in both directions but never exceeds the maximum', () => {
   const random = seededRandom(2)
   const waits = Array.from({ length: 500 }, () =>
     backoffMs({ initialMs: 100, maxMs: 1_000 }, 1, random),
@@ -28,13 +28,13 @@ test('jitter spreads the wait to both sides and never beyond the limit', () => {
   }
 })
 
-test('a success starts over', () => {
+test('a success resets the backoff', () => {
   const backoff = new Backoff(plain, seededRandom(3))
   expect([backoff.failed(), backoff.failed(), backoff.failures]).toEqual([50, 100, 2])
   backoff.succeeded()
   expect([backoff.failures, backoff.failed()]).toEqual([0, 50])
 })
 
-test('before the first failure there is nothing to wait for', () => {
+test('backoffMs() throws if the failure count is 0', () => {
   expect(() => backoffMs(plain, 0, seededRandom(4))).toThrow('at least 1')
 })

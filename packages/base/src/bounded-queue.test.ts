@@ -1,9 +1,9 @@
-// What a full queue refuses, and what always passes.
+// Tests which items a bounded queue accepts and which it rejects.
 
 import { expect, test } from 'vitest'
 import { BoundedQueue } from './bounded-queue.ts'
 
-test('items leave in the order they came', () => {
+test('returns items in FIFO order', () => {
   const queue = new BoundedQueue<number>({ maxCount: 1_000 })
   let next = 0
   for (let round = 0; round < 300; round++) {
@@ -15,7 +15,7 @@ test('items leave in the order they came', () => {
   expect([queue.isEmpty, queue.shift()]).toEqual([true, undefined])
 })
 
-test('a push beyond the count is refused and changes nothing', () => {
+test('rejects a push that exceeds maxCount and leaves the queue unchanged', () => {
   const queue = new BoundedQueue<string>({ maxCount: 2 })
   expect([queue.push('a'), queue.push('b'), queue.accepts(), queue.push('c')]).toEqual([
     ...[true, true, false, false],
@@ -25,7 +25,7 @@ test('a push beyond the count is refused and changes nothing', () => {
   expect(queue.drain()).toEqual(['b', 'd'])
 })
 
-test('a push beyond the bytes is refused and changes nothing', () => {
+test('rejects a push that exceeds maxBytes and leaves the queue unchanged', () => {
   const queue = new BoundedQueue<string>({ maxCount: 10, maxBytes: 100 })
   expect(queue.push('a', 60)).toBe(true)
   expect(queue.push('b', 41)).toBe(false)
@@ -37,7 +37,7 @@ test('a push beyond the bytes is refused and changes nothing', () => {
   expect(queue.bytes).toBe(0)
 })
 
-test('an item above the bound passes alone', () => {
+test('accepts an item larger than maxBytes only if the queue is empty', () => {
   const queue = new BoundedQueue<string>({ maxCount: 10, maxBytes: 100 })
   expect(queue.push('huge', 1_000)).toBe(true)
   expect(queue.push('tiny', 1)).toBe(false)

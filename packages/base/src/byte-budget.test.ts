@@ -1,9 +1,9 @@
-// Who gets bytes when there are too few.
+// Tests how a byte budget grants requests when too few bytes are available.
 
 import { expect, test } from 'vitest'
 import { ByteBudget } from './byte-budget.ts'
 
-test('bytes are taken until the limit and come back', () => {
+test('bytes can be acquired up to the limit and then released', () => {
   const budget = new ByteBudget('fetches', 100)
   expect([budget.tryAcquire(60), budget.tryAcquire(41), budget.tryAcquire(40)]).toEqual([
     ...[true, false, true],
@@ -12,13 +12,13 @@ test('bytes are taken until the limit and come back', () => {
   expect(budget.takenBytes).toBe(40)
 })
 
-test('whoever waits is served in order, a large wish before later small ones', () => {
+test('grants waiting requests in FIFO order, a large one before later small ones', () => {
   const budget = new ByteBudget('fetches', 100)
   const granted: string[] = []
   budget.tryAcquire(90)
   budget.acquire(50, () => granted.push('large'))
   budget.acquire(6, () => granted.push('small'))
-  // There is room for it, but somebody is before it.
+  // Five bytes are available, but earlier requests are still waiting.
   expect(budget.tryAcquire(5)).toBe(false)
   budget.release(30)
   expect([granted, budget.waiters]).toEqual([[], 2])
@@ -28,7 +28,7 @@ test('whoever waits is served in order, a large wish before later small ones', (
   expect([granted, budget.takenBytes]).toEqual([['large', 'small'], 6])
 })
 
-test('a wish that is granted at once is not called back', () => {
+test('does not call the callback of a request that is granted immediately', () => {
   const budget = new ByteBudget('fetches', 100)
   const granted: string[] = []
   expect(budget.acquire(10, () => granted.push('again'))).toBeUndefined()
@@ -36,7 +36,7 @@ test('a wish that is granted at once is not called back', () => {
   expect(granted).toEqual([])
 })
 
-test('who gives up makes way for those behind', () => {
+test('cancelling a waiting request unblocks the requests behind it', () => {
   const budget = new ByteBudget('fetches', 100)
   const granted: string[] = []
   budget.tryAcquire(60)
@@ -49,7 +49,7 @@ test('who gives up makes way for those behind', () => {
   expect(budget.takenBytes).toBe(100)
 })
 
-test('a wish above the whole limit is granted alone', () => {
+test('grants a request larger than the limit only if no bytes are in use', () => {
   const budget = new ByteBudget('fetches', 100)
   expect(budget.tryAcquire(500)).toBe(true)
   expect(budget.tryAcquire(1)).toBe(false)
@@ -58,7 +58,7 @@ test('a wish above the whole limit is granted alone', () => {
   expect(budget.tryAcquire(500)).toBe(false)
 })
 
-test('a callback may take and give back without upsetting the order', () => {
+test('preserves FIFO order when a callback acquires and releases bytes', () => {
   const budget = new ByteBudget('fetches', 10)
   const granted: string[] = []
   budget.tryAcquire(10)
@@ -75,7 +75,7 @@ test('a callback may take and give back without upsetting the order', () => {
   expect([granted, budget.takenBytes]).toEqual([['a', 'b', 'c'], 10])
 })
 
-test('giving back more than was taken is a bug', () => {
+test('throws if more bytes are released than were acquired', () => {
   const budget = new ByteBudget('fetches', 10)
   budget.tryAcquire(3)
   expect(() => budget.release(4)).toThrow('fetches: tried to release 4 bytes, but 3 are in use')

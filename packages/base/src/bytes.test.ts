@@ -1,4 +1,4 @@
-// Byte helpers against Node’s Buffer.
+// Tests the byte helpers, using Node’s Buffer as the reference.
 
 import { expect, test } from 'vitest'
 import {
@@ -12,7 +12,7 @@ import {
 } from './bytes.ts'
 import { seededRandom } from './random.ts'
 
-test('the order is bytewise, unsigned, a prefix first', () => {
+test('compareBytes() compares unsigned bytes and sorts a prefix first', () => {
   const random = seededRandom(1)
   for (let i = 0; i < 2_000; i++) {
     const a = random.bytes(random.below(4)).map(byte => byte & 0x81)
@@ -22,7 +22,7 @@ test('the order is bytewise, unsigned, a prefix first', () => {
   }
 })
 
-test('joining copies, also a single part and also a Buffer', () => {
+test('concatBytes() returns a copy, even of a single Buffer', () => {
   const part = Buffer.from('abc')
   const joined = concatBytes([part])
   part.fill(0)
@@ -32,13 +32,13 @@ test('joining copies, also a single part and also a Buffer', () => {
   expect(totalBytes([fromHex('01'), fromHex('0203')])).toBe(3)
 })
 
-test('hexadecimal goes both ways and ignores space', () => {
+test('converts to and from hexadecimal and ignores whitespace', () => {
   expect(toHex(fromHex('00 0f\nF0 ff'))).toBe('000ff0ff')
   expect(() => fromHex('0')).toThrow('pairs of hexadecimal digits')
   expect(() => fromHex('0x')).toThrow('pairs of hexadecimal digits')
 })
 
-test('readable bytes are plain text where they can be, and say how much was cut', () => {
+test('readableBytes() escapes unprintable bytes and shows the full size if it truncates', () => {
   expect(readableBytes(Buffer.from('topic-1 \\ \n\xff', 'latin1'))).toBe('topic-1 \\x5c \\x0a\\xff')
   expect(readableBytes(Buffer.from('abcdef'), 3)).toBe('abc… (6 bytes)')
 })

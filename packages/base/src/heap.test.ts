@@ -1,4 +1,4 @@
-// The heap against a sorted list.
+// Compares the heap with a sorted list.
 
 import { expect, test } from 'vitest'
 import { Heap } from './heap.ts'
@@ -9,7 +9,7 @@ interface Item {
   readonly arrival: number
 }
 
-test('elements leave by rank, equal ones in the order they came', () => {
+test('pops elements by rank, and elements of equal rank in insertion order', () => {
   const random = seededRandom(1)
   const heap = new Heap<Item>()
   const model: Item[] = []
@@ -27,7 +27,7 @@ test('elements leave by rank, equal ones in the order they came', () => {
   }
 })
 
-test('what is retained leaves in the same order', () => {
+test('retain() preserves the order of the remaining elements', () => {
   const random = seededRandom(2)
   const heap = new Heap<Item>()
   const items = Array.from({ length: 200 }, (_, arrival) => ({ rank: random.below(9), arrival }))
@@ -41,7 +41,7 @@ test('what is retained leaves in the same order', () => {
   expect(actual).toEqual(expected)
 })
 
-test('an empty heap gives nothing', () => {
+test('peek() and pop() return undefined for an empty heap', () => {
   const heap = new Heap<Item>()
   expect(heap.peek()).toBeUndefined()
   expect(heap.pop()).toBeUndefined()

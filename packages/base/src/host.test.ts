@@ -18,11 +18,11 @@ test.each([
   'broker_1',
   'example.org.',
   'münchen.example',
-])('%s is a host', host => {
+])('accepts %s as a host', host => {
   expect(hostProblem(host, 9092)).toBeUndefined()
 })
 
-test('a port in place of the host gets the address that was probably meant', () => {
+test('suggests the likely address if a port is given in place of the host', () => {
   expect(hostProblem('9093')).toContain('write 127.0.0.1:9093')
   expect(hostProblem('19092', 9092)).toContain('write 127.0.0.1:19092')
   expect(hostProblem('', 9093)).toContain('write 127.0.0.1:9093')
@@ -46,10 +46,10 @@ test.each([
   '127。1',
   '90\u00ad92',
   '\u200b9092',
-])('%j is numeric without being a dotted quad', host => {
+])('rejects %j, which is numeric but not a valid dotted quad', host => {
   expect(hostProblem(host, 9093)).toMatch(/four decimal numbers .* 127\.0\.0\.1:9093$/)
 })
 
-test.each(['9092 x', '9092\0x', '9092\t'])('%j is rejected for what follows the number', host => {
+test.each(['9092 x', '9092\0x', '9092\t'])('rejects %j for its space or control character', host => {
   expect(hostProblem(host)).toContain('spaces or control characters')
 })

@@ -1,4 +1,4 @@
-// Seeds, forks and spread of the generator.
+// Tests the seeding, forking and distribution of the random number generator.
 
 import { expect, test } from 'vitest'
 import { seededRandom } from './random.ts'
@@ -8,13 +8,13 @@ const numbers = (seed: number | string): readonly number[] => {
   return Array.from({ length: 20 }, () => random.u32())
 }
 
-test('a seed gives the same numbers each time, another seed others', () => {
+test('the same seed gives the same numbers, and another seed gives different ones', () => {
   expect(numbers(1)).toEqual(numbers(1))
   expect(numbers(1)).toEqual(numbers('1'))
   expect(numbers(1)).not.toEqual(numbers(2))
 })
 
-test('a fork depends on seed and name alone, not on what was drawn before', () => {
+test('a fork depends only on the seed and its name, not on numbers drawn earlier', () => {
   const fresh = seededRandom(1)
   const used = seededRandom(1)
   used.bytes(100)

@@ -1,4 +1,4 @@
-// What the trace hash must tell apart.
+// Tests which inputs the trace hash must distinguish.
 
 import { expect, test } from 'vitest'
 import { seededRandom } from './random.ts'
@@ -25,7 +25,7 @@ test('the same events give the same digest, and reading it does not change it', 
   expect(early).toMatch(/^[0-9a-f]{16}$/)
 })
 
-test('every kind of input and its order count', () => {
+test('the digest depends on the type, value and order of the inputs', () => {
   const digests = [
     digestOf(() => {}),
     digestOf(hash => hash.text('ab')),

@@ -1,4 +1,4 @@
-// The sorted map against a plain map.
+// Compares the sorted map with a plain `Map`.
 
 import { expect, test } from 'vitest'
 import { seededRandom } from './random.ts'
@@ -31,7 +31,7 @@ test('lookups agree with a plain list, whatever the order of insertion', () => {
   }
 })
 
-test('truncating removes the key itself at the end and keeps it at the start', () => {
+test('truncateFrom() removes the given key, and truncateUntil() keeps it', () => {
   const map = new SortedMap<number>()
   for (const key of [10, 20, 30, 40, 50]) map.set(key, key)
   expect(map.truncateFrom(40)).toBe(2)
@@ -50,6 +50,6 @@ test('a slice includes its start and excludes its end', () => {
   expect(map.slice(8, 9)).toEqual([])
 })
 
-test('a key that is no number is refused', () => {
+test('rejects NaN as a key', () => {
   expect(() => new SortedMap<string>().set(Number.NaN, '')).toThrow('a key must not be NaN')
 })

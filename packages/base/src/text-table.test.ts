@@ -18,10 +18,10 @@ test('columns are aligned, numbers to the right, without trailing spaces', () =>
   ])
 })
 
-test('a column with one word among its numbers is text', () => {
+test('a column that mixes numbers and text is left-aligned', () => {
   expect(textTable([[1], ['many']])).toBe('1\nmany')
 })
 
-test('no rows are no text', () => {
+test('a table without rows is an empty string', () => {
   expect(textTable([])).toBe('')
 })

@@ -1,4 +1,4 @@
-// Deadlines as data, against a plain map.
+// Tests `Timers`, which stores a deadline per key, and compares it with a plain `Map`.
 
 import { expect, test } from 'vitest'
 import { seededRandom } from './random.ts'
@@ -16,7 +16,7 @@ test('keys expire by deadline, then in the order they were set', () => {
   expect(timers.expired(1_000)).toEqual([])
 })
 
-test('setting again moves the deadline, in either direction', () => {
+test('setting a key again moves its deadline, in either direction', () => {
   const timers = new Timers()
   timers.set('later', 10)
   timers.set('sooner', 100)
@@ -27,7 +27,7 @@ test('setting again moves the deadline, in either direction', () => {
   expect(timers.expired(50)).toEqual(['later'])
 })
 
-test('setting the same time again puts the key behind its equals', () => {
+test('setting a key again moves it behind other keys with the same deadline', () => {
   const timers = new Timers()
   timers.set('a', 10)
   timers.set('b', 10)
@@ -35,7 +35,7 @@ test('setting the same time again puts the key behind its equals', () => {
   expect(timers.expired(10)).toEqual(['b', 'a'])
 })
 
-test('a cancelled key does not expire and is not waited for', () => {
+test('a cancelled key does not expire and does not affect nextAtMs', () => {
   const timers = new Timers()
   timers.set('a', 10)
   timers.set('b', 20)
@@ -45,7 +45,7 @@ test('a cancelled key does not expire and is not waited for', () => {
   expect(timers.expired(100)).toEqual(['b', 'a'])
 })
 
-test('any sequence agrees with a plain map', () => {
+test('behaves like a plain map for a random sequence of operations', () => {
   const random = seededRandom(1)
   const timers = new Timers<number>()
   const model = new Map<number, { readonly atMs: number; readonly sequence: number }>()

@@ -1,11 +1,11 @@
-// UUID text against Node’s base64url.
+// Tests the text form of UUIDs, using Node’s base64url as the reference.
 
 import { expect, test } from 'vitest'
 import { fromHex } from './bytes.ts'
 import { seededRandom } from './random.ts'
 import { isUuid, oneUuid, uuidFrom, uuidFromBytes, uuidToBytes, zeroUuid } from './uuid.ts'
 
-test('the reserved ids have their bytes', () => {
+test('zeroUuid and oneUuid correspond to the expected bytes', () => {
   expect(uuidToBytes(zeroUuid)).toEqual(new Uint8Array(16))
   expect(uuidFromBytes(new Uint8Array(16))).toBe(zeroUuid)
   const one = new Uint8Array(16)
@@ -18,7 +18,7 @@ test('the text is base64url without padding', () => {
   expect(uuidFromBytes(bytes)).toBe(Buffer.from(bytes).toString('base64url'))
 })
 
-test('bytes and text are two forms of the same, at any offset', () => {
+test('converts bytes at an offset to text and back', () => {
   const random = seededRandom(1)
   for (let i = 0; i < 200; i++) {
     const bytes = random.bytes(20)
@@ -28,7 +28,7 @@ test('bytes and text are two forms of the same, at any offset', () => {
   }
 })
 
-test('a new id is a UUID of version 4 that no command line takes for an option', () => {
+test('a new id is a version 4 UUID and never starts with "-" like a CLI option', () => {
   const random = seededRandom(2)
   const seen = new Set<string>()
   for (let i = 0; i < 2_000; i++) {
@@ -42,13 +42,13 @@ test('a new id is a UUID of version 4 that no command line takes for an option',
   expect(seen.size).toBe(2_000)
 })
 
-test('text that is no UUID is recognised', () => {
+test('rejects text that is not a valid UUID', () => {
   expect(isUuid(zeroUuid)).toBe(true)
   expect(isUuid('')).toBe(false)
   expect(isUuid(`${zeroUuid}A`)).toBe(false)
   expect(isUuid('AAAAAAAAAAAAAAAAAAAAA=')).toBe(false)
   expect(isUuid('AAAAAAAAAAAAAAAAAAAA+A')).toBe(false)
-  // Decodes to the same bytes as the zero id, but is not how they are written.
+  // Decodes to the same bytes as the zero UUID, but is not their canonical encoding.
   expect(isUuid('AAAAAAAAAAAAAAAAAAAAAB')).toBe(false)
   expect(() => uuidToBytes('nonsense')).toThrow('22 characters')
 })

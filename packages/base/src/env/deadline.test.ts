@@ -1,4 +1,4 @@
-// Deadlines on a clock that a test moves.
+// Tests deadlines with a manually advanced clock.
 
 import { expect, test } from 'vitest'
 import { TestClock } from '../testing/test-clock.ts'
@@ -16,7 +16,7 @@ test('the signal aborts with a TimeoutError at the deadline', () => {
   })
 })
 
-test('the parent aborts it earlier, with its own reason', () => {
+test('a parent signal aborts the signal before the deadline, with the parent’s reason', () => {
   const clock = new TestClock()
   const parent = new AbortController()
   const deadline = new Deadline(clock, 100, 'fetch', parent.signal)
@@ -28,7 +28,7 @@ test('the parent aborts it earlier, with its own reason', () => {
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('after disposal nothing aborts it and no timer is left', () => {
+test('a disposed deadline never aborts and leaves no timer', () => {
   const clock = new TestClock()
   const parent = new AbortController()
   const deadline = new Deadline(clock, 100, 'fetch', parent.signal)

@@ -1,4 +1,4 @@
-// The in-process network against the contract.
+// Runs the network contract tests against the in-process network.
 
 import { nodeClock } from '../node/clock.ts'
 import { networkContract } from '../testing/network-contract.ts'

@@ -1,10 +1,10 @@
-// Saying things now and then.
+// Tests rate limiting of repeated log messages.
 
 import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { LogThrottle } from './log-throttle.ts'
 
-test('the first is told, the next ones are counted until the pause is over', () => {
+test('logs the first message and only counts later ones until the interval has passed', () => {
   const clock = new TestClock()
   const seldom = new LogThrottle(clock, 1_000)
   const told: number[] = []

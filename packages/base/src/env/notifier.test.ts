@@ -1,10 +1,10 @@
-// Waits that news can end.
+// Tests waits that a notification can end early.
 
 import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { Notifier } from './notifier.ts'
 
-test('a wait ends when it rings, or when its time is over', async () => {
+test('wait() resolves to true on notify() and to false on timeout', async () => {
   const clock = new TestClock()
   const bell = new Notifier(clock)
   const [short, long, endless] = [bell.wait(10), bell.wait(20), bell.wait(undefined)]
@@ -15,7 +15,7 @@ test('a wait ends when it rings, or when its time is over', async () => {
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('what rang before is not heard', async () => {
+test('wait() ignores an earlier notify()', async () => {
   const clock = new TestClock()
   const bell = new Notifier(clock)
   bell.notify()
@@ -24,7 +24,7 @@ test('what rang before is not heard', async () => {
   expect(await wait).toBe(false)
 })
 
-test('a signal ends a wait with its reason, and leaves nothing behind', async () => {
+test('an abort rejects wait() with the signal’s reason and clears the timer', async () => {
   const clock = new TestClock()
   const bell = new Notifier(clock)
   const abort = new AbortController()

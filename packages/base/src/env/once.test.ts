@@ -1,9 +1,9 @@
-// Stopping once.
+// Tests `once()`, which makes an asynchronous function such as `stop()` idempotent.
 
 import { expect, test } from 'vitest'
 import { once } from './once.ts'
 
-test('the work is done once and everybody waits for it', async () => {
+test('runs the function once and returns the same promise to every caller', async () => {
   let count = 0
   const done = Promise.withResolvers<void>()
   const stop = once(() => {
@@ -18,7 +18,7 @@ test('the work is done once and everybody waits for it', async () => {
   expect(count).toBe(1)
 })
 
-test('a failure is everybody’s', async () => {
+test('rejects for every caller if the function fails', async () => {
   const stop = once(() => Promise.reject(new Error('stuck')))
   await expect(stop()).rejects.toThrow('stuck')
   await expect(stop()).rejects.toThrow('stuck')

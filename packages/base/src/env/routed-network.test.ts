@@ -1,4 +1,4 @@
-// Which network an address goes to.
+// Tests how addresses are routed to networks.
 
 import { expect, test } from 'vitest'
 import { TestClock } from '../testing/test-clock.ts'
@@ -6,7 +6,7 @@ import { addressText } from './address.ts'
 import { LocalNetwork } from './local-network.ts'
 import { RoutedNetwork } from './routed-network.ts'
 
-test('each kind of address goes its own way', async () => {
+test('routes each kind of address to the network configured for it', async () => {
   const clock = new TestClock()
   const sockets = new LocalNetwork(clock)
   const threads = new LocalNetwork(clock)
@@ -23,7 +23,7 @@ test('each kind of address goes its own way', async () => {
   await connecting
 })
 
-test('a kind without a network is unreachable', async () => {
+test('an address is unreachable if no network is configured for its kind', async () => {
   const network = new RoutedNetwork({})
   const address = { kind: 'unix', path: '/run/klamm.sock' } as const
   await expect(network.connect(address)).rejects.toMatchObject({
@@ -33,7 +33,7 @@ test('a kind without a network is unreachable', async () => {
   await expect(network.listen(address, () => {})).rejects.toMatchObject({ code: 'unreachable' })
 })
 
-test('addresses have one text each', () => {
+test('addressText() formats IPv6, host name and peer addresses', () => {
   expect(addressText({ kind: 'tcp', host: '::1', port: 9092 })).toBe('[::1]:9092')
   expect(addressText({ kind: 'tcp', host: 'broker-1', port: 9092 })).toBe('broker-1:9092')
   expect(addressText({ kind: 'peer', brokerId: 3 })).toBe('peer:3')

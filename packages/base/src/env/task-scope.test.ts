@@ -1,4 +1,4 @@
-// What a scope promises about the work it owns.
+// Tests the guarantees that a task scope gives for the tasks that it owns.
 
 import { expect, test } from 'vitest'
 import { TaskScope } from './task-scope.ts'
@@ -23,7 +23,7 @@ test('disposal aborts the work and waits until it has ended', async () => {
   expect(failures).toEqual([])
 })
 
-test('a failure is told to the owner', async () => {
+test('reports a failed task to the scope’s failure callback', async () => {
   const failures: unknown[] = []
   const scope = new TaskScope((task, error) => failures.push([task, error]))
   const error = new Error('broken')
@@ -33,7 +33,7 @@ test('a failure is told to the owner', async () => {
   expect(failures).toEqual([['worker', error]])
 })
 
-test('after disposal nothing starts', async () => {
+test('does not start tasks after disposal', async () => {
   const scope = new TaskScope(() => {})
   await scope[Symbol.asyncDispose]()
   let isStarted = false

@@ -1,4 +1,5 @@
-// Subjects in Kafka's form. The names of the first table are those that Java 17 prints.
+// Tests the formatting of certificate subjects as Kafka principal names. The expected names in the
+// first table are those that Java 17 prints.
 
 import { expect, test } from 'vitest'
 import { certificateOf, type SubjectAttribute } from '../testing/certificate-of.ts'
@@ -36,7 +37,7 @@ test.each<[string, SubjectAttribute[][], SubjectAttribute[][]]>([
   ['a comma and two RDNs', [[cn('a,CN=b')]], [[cn('b')], [cn('a')]]],
   ['a plus and two values', [[cn('a + CN=b')]], [[cn('a'), cn('b')]]],
   ['hex and text', [[['883701', utf8, '#0c0178']]], [[['883701', utf8, 'x']]]],
-  // Java gives each of the following pairs one name.
+  // Java prints the same name for both subjects in each of the following pairs.
   [
     'two Latin-1 letters',
     [[cn(Buffer.from('Müller', 'latin1'), teletex)]],
@@ -44,7 +45,7 @@ test.each<[string, SubjectAttribute[][], SubjectAttribute[][]]>([
   ],
   ['a BMPString whose bytes are ASCII', [[bmpOf('\u726f\u6f74')]], [[cn('root')]]],
   ['NULs and a BMPString', [[cn('\0a')]], [[bmpOf('a')]]],
-])('%s share no name', (_what, one, other) => {
+])('different subjects get different names and aliases: %s', (_what, one, other) => {
   const [first, second] = [one, other].map(rdns => Object.values(namesOf(...rdns) ?? {}))
   expect(first).not.toEqual([])
   expect(first?.filter(name => name !== undefined && second?.includes(name))).toEqual([])

@@ -1,10 +1,10 @@
-// The real clock, as far as it can be tested without waiting for it.
+// Tests the real clock, as far as that is possible without long waits.
 
 import { execFileSync } from 'node:child_process'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { nodeClock } from './clock.ts'
 
-test('timers without delay run in the order they were set, after the present turn', async () => {
+test('zero-delay timers run in the order they were set, after pending microtasks', async () => {
   const seen: string[] = []
   const done = Promise.withResolvers<void>()
   nodeClock.setTimer(0, () => seen.push('first'))
@@ -19,7 +19,7 @@ test('timers without delay run in the order they were set, after the present tur
   expect(seen).toEqual(['set', 'promises', 'first', 'second'])
 })
 
-test('a wait longer than the platform can count does not end at once', async () => {
+test('a timer beyond the maximum delay of setTimeout does not fire immediately', async () => {
   const seen: string[] = []
   const done = Promise.withResolvers<void>()
   const long = nodeClock.setTimer(2 ** 40, () => seen.push('long'))
@@ -54,15 +54,15 @@ test('a timer can be cancelled where setTimeout returns a number', async () => {
   expect(run).not.toHaveBeenCalled()
 })
 
-test('a sleep takes at least its time and is ended by its signal', async () => {
+test('sleep() waits at least the given time and rejects if its signal is aborted', async () => {
   const beforeMs = nodeClock.monotonicMs()
   await nodeClock.sleep(5)
-  // Timers of the platform count whole milliseconds.
+  // Node’s timers have a resolution of one millisecond.
   expect(nodeClock.monotonicMs() - beforeMs).toBeGreaterThan(4)
   const reason = new Error('enough')
   await expect(nodeClock.sleep(60_000, AbortSignal.abort(reason))).rejects.toBe(reason)
 })
 
-test('the wall clock shows the time of day', () => {
+test('wallMs() agrees with Date.now()', () => {
   expect(Math.abs(nodeClock.wallMs() - Date.now())).toBeLessThan(1_000)
 })

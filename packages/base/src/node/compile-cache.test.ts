@@ -14,12 +14,12 @@ beforeEach(() => {
 
 afterEach(() => rmSync(directory, { recursive: true }))
 
-test('a directory of its own, for nobody else', () => {
+test('stores the compile cache in a per-user temporary directory', () => {
   expect(place()).toContain(join(directory, name))
   expect(place()).toContain(join(directory, name))
 })
 
-test('not one that others may write to, or that leads to another', () => {
+test('does not use a directory that is world-writable or is a symlink', () => {
   mkdirSync(join(directory, name))
   chmodSync(join(directory, name), 0o777)
   expect(place()).toBe('none')
@@ -28,11 +28,11 @@ test('not one that others may write to, or that leads to another', () => {
   expect(place()).toBe('none')
 })
 
-test('or the one that the operator names', () => {
+test('uses the directory in NODE_COMPILE_CACHE if it is set', () => {
   expect(place({ NODE_COMPILE_CACHE: join(directory, 'named') })).toContain('named')
 })
 
-test('without a directory for temporary files there is none', () => {
+test('disables the cache if the temporary directory does not exist', () => {
   expect(place({ TMPDIR: join(directory, 'missing') })).toBe('none')
 })
 

@@ -18,7 +18,7 @@ beforeEach(() => {
 
 afterEach(() => rmSync(directory, { recursive: true }))
 
-test('the next start has what this one compiled', () => {
+test('a second run reuses the code cache of the first', () => {
   expect(run()).toBe('3')
   const kept = keptFiles()
   expect(kept).toHaveLength(1)
@@ -26,7 +26,7 @@ test('the next start has what this one compiled', () => {
   expect(keptFiles()).toEqual(kept)
 })
 
-test('a program that has changed is compiled anew, though it is as long', () => {
+test('recompiles a changed file even if its length is the same', () => {
   run()
   const kept = keptFiles()
   file('beside.cjs', 'exports.sum = n => n + 5')
@@ -34,7 +34,7 @@ test('a program that has changed is compiled anew, though it is as long', () => 
   expect(keptFiles()).not.toEqual(kept)
 })
 
-test('what is damaged is not run', () => {
+test('ignores and replaces a corrupt cache file', () => {
   run()
   const [{ path } = { path: '' }] = keptFiles()
   const bytes = readFileSync(path)
@@ -44,7 +44,7 @@ test('what is damaged is not run', () => {
   expect(readFileSync(path)).not.toEqual(bytes)
 })
 
-test('programs that change how V8 collects memory find theirs again', () => {
+test('a program that changes V8’s garbage collection flags still reuses its cache', () => {
   file('body.cjs', `require('${sources}collector.ts').collectAfterStart(); console.log('done')`)
   expect(run()).toBe('done')
   const kept = keptFiles()
@@ -52,14 +52,14 @@ test('programs that change how V8 collects memory find theirs again', () => {
   expect(keptFiles()).toEqual(kept)
 })
 
-test('each command has its own', () => {
+test('each command has its own cache file', () => {
   run('broker')
   run('topic')
   run('--version')
   expect(keptFiles()).toHaveLength(3)
 })
 
-test('a program that ended early leaves room for some that run', () => {
+test('a limited number of full runs replace the cache of a run that exited early', () => {
   const keep = (isWhole: boolean): void =>
     file(
       'main.cjs',
@@ -88,7 +88,7 @@ test('a program that ended early leaves room for some that run', () => {
   expect(keptFiles()).toEqual(whole)
 })
 
-test('of programs that start together the one is kept that has needed more', () => {
+test('of two concurrent runs, the one that compiled more code provides the cache', () => {
   file(
     'main.cjs',
     `const { CompiledFiles } = require('${sources}compiled-code.ts')
@@ -105,12 +105,12 @@ test('of programs that start together the one is kept that has needed more', () 
   expect(afterLess).toBe(ofMore)
 })
 
-test('a file may be of any size', () => {
+test('loads a source file of several megabytes', () => {
   file('beside.cjs', `${' '.repeat(3_000_000)}exports.sum = n => n + 2`)
   expect(run()).toBe('4')
 })
 
-test('a file that failed is tried again', () => {
+test('a module that threw while loading is evaluated again by the next require()', () => {
   file(
     'fails.cjs',
     "exports.count = globalThis.count = (globalThis.count ?? 0) + 1; if (count < 2) throw 'no'",
@@ -122,7 +122,7 @@ test('a file that failed is tried again', () => {
   expect(run()).toBe('2')
 })
 
-test('what Node loads afterwards is there once, too', () => {
+test('Node’s require() reuses a module that the caching loader has loaded', () => {
   file(
     'body.cjs',
     `require('./beside.cjs').sum = () => 9
@@ -131,7 +131,7 @@ test('what Node loads afterwards is there once, too', () => {
   expect(run()).toBe('9')
 })
 
-test('what Node has loaded is there once', () => {
+test('the caching loader reuses a module that Node has already loaded', () => {
   file(
     'main.cjs',
     `require('./beside.cjs').sum = () => 9; ${readFileSync(join(directory, 'main.cjs'))}`,
@@ -139,7 +139,7 @@ test('what Node has loaded is there once', () => {
   expect(run()).toBe('9')
 })
 
-test('nothing is kept when Node is to keep nothing', () => {
+test('writes no cache if NODE_DISABLE_COMPILE_CACHE is set', () => {
   expect(run('broker', { NODE_DISABLE_COMPILE_CACHE: '1' })).toBe('3')
   expect(keptFiles()).toEqual([])
 })
@@ -154,7 +154,7 @@ function run(command = 'broker', more: NodeJS.ProcessEnv = {}): string {
   return execFileSync(process.execPath, args, { env, encoding: 'utf8' }).trim()
 }
 
-/** Files are written anew, never changed: so another number means another content. */
+/** Cache files are replaced and never modified, so a new inode number shows a rewrite. */
 function keptFiles(): readonly { readonly path: string; readonly inode: number }[] {
   const cache = join(directory, 'cache')
   const paths = readdirSync(directory).includes('cache')

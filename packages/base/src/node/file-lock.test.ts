@@ -12,7 +12,7 @@ beforeEach(() => {
 
 afterEach(() => rmSync(directory, { recursive: true }))
 
-test('a lock excludes its own thread too, also after other code has read the file', () => {
+test('a lock also excludes its own thread, even after other code has read the file', () => {
   const lock = tryLockExclusive(directory)
   readFileSync(join(directory, '.klamm.lock'))
   expect([tryLockExclusive(directory), tryLockShared(directory)]).toEqual([undefined, undefined])
@@ -34,7 +34,7 @@ test('readers share the lock, and create no file', () => {
   expect(tryLockExclusive(directory)).toBeUndefined()
 })
 
-test('a lock file that cannot be opened is an error that names it', () => {
+test('throws an error with the path if the lock file cannot be opened', () => {
   mkdirSync(join(directory, '.klamm.lock'))
   expect(() => tryLockExclusive(directory)).toThrow(/cannot lock .*\.klamm\.lock \(EISDIR\)/)
 })

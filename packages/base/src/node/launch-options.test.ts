@@ -25,7 +25,7 @@ test('Worker accepts the flags that are kept, out of all flags that Node.js know
   const { execArgv = [] } = launchOptions('thread', { execArgv: all, env: {} })
   const flags = execArgv.filter(arg => arg !== 'strict')
   expect(flags).toEqual(expect.arrayContaining(['--import', '-C', '--tls-min-v1.3']))
-  // Worker lists the flags that it rejects; with one of them for certain, no thread starts.
+  // Worker lists the flags that it rejects. Adding a known bad flag ensures no thread starts.
   const takesValue = /^(-r|-C|--unhandled-rejections)$/
   for (const flag of flags) {
     const given = takesValue.test(flag) ? [flag, 'strict'] : [`${flag}=strict`]

@@ -1,4 +1,4 @@
-// What a line of log holds.
+// Tests the content of log lines.
 
 import { expect, test } from 'vitest'
 import { createLogger, type LoggerOptions } from './logger.ts'
@@ -9,7 +9,7 @@ function logged(options: LoggerOptions, write: (log: ReturnType<typeof createLog
   return lines.map(line => JSON.parse(line) as Record<string, unknown>)
 }
 
-test('a line has level, message, and the fields of everyone above it', () => {
+test('a log line has the level, the message and the fields of all parent loggers', () => {
   const lines = logged({ fields: { brokerId: 1 } }, log => {
     log.child({ topic: 'orders' }).info('leader elected', { partition: 3 })
   })
@@ -25,7 +25,7 @@ test('a line has level, message, and the fields of everyone above it', () => {
   ])
 })
 
-test('what is below the level is not written', () => {
+test('does not write messages below the configured level', () => {
   const lines = logged({ level: 'warn' }, log => {
     log.debug('a')
     log.info('b')
@@ -35,7 +35,7 @@ test('what is below the level is not written', () => {
   expect(lines.map(line => line.message)).toEqual(['c', 'd'])
 })
 
-test('an error keeps its message, its stack and its cause', () => {
+test('logs an error with its message, stack and cause', () => {
   const [line] = logged({}, log => {
     log.error('flush failed', { error: new Error('outer', { cause: new Error('inner') }), n: 1n })
   })

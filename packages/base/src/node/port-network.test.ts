@@ -1,4 +1,4 @@
-// The network between threads against the contract, and what happens when a thread dies.
+// Runs the network contract tests against the inter-thread network, and tests thread exits.
 
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
@@ -30,7 +30,7 @@ networkContract('the network between threads', async () => {
   }
 })
 
-test('a stream reaches another thread and comes back', async () => {
+test('a stream carries data to another thread and back', async () => {
   const { hub, client } = setup()
   await startEcho(hub, client)
   const stream = await client.connect({ kind: 'peer', brokerId: 1 })
@@ -47,7 +47,7 @@ for (const [how, kill] of [
   ['is terminated', (worker: Worker) => void worker.terminate()],
   ['exits', (_: Worker, stream: ByteStream) => void stream.write([Uint8Array.of(0)])],
 ] as const) {
-  test(`a thread that ${how} closes its streams, and its successor takes its place`, async () => {
+  test(`a thread that ${how} closes its streams, and a new thread can reuse its address`, async () => {
     const { hub, client } = setup()
     const worker = await startEcho(hub, client)
     const stream = await client.connect({ kind: 'peer', brokerId: 1 })
@@ -64,7 +64,7 @@ for (const [how, kill] of [
   })
 }
 
-test('a name that is attached again shuts out whoever had it', async () => {
+test('attaching under an existing name disconnects the previous holder of the name', async () => {
   const { hub, client } = setup()
   const old = new PortNetwork(hub.attach('broker'))
   await old.listen({ kind: 'peer', brokerId: 1 }, stream => stream.destroy())
@@ -83,7 +83,7 @@ test('a name that is attached again shuts out whoever had it', async () => {
   await successor[Symbol.asyncDispose]()
 })
 
-test('only brokers can be reached', async () => {
+test('TCP addresses are unreachable: only broker addresses are supported', async () => {
   const { client } = setup()
   const address = { kind: 'tcp', host: '127.0.0.1', port: 9092 } as const
   await expect(client.connect(address)).rejects.toMatchObject({ code: 'unreachable' })
@@ -100,7 +100,7 @@ function setup(): { readonly hub: PortHub; readonly client: PortNetwork } {
   return { hub, client }
 }
 
-/** A new thread as broker 1, which listens by the time this returns. */
+/** Starts an echo thread as broker 1 and waits until it is listening. */
 async function startEcho(hub: PortHub, client: PortNetwork): Promise<Worker> {
   const control = hub.attach('broker')
   const workerData: EchoWorkerData = { control, brokerId: 1 }

@@ -1,4 +1,4 @@
-// One process per directory, also after a kill.
+// Tests that only one process at a time can lock a directory, and that a kill frees the lock.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -15,7 +15,7 @@ afterEach(() => {
 
 const inUse = { name: 'StorageError', code: 'inUse' }
 
-test('a directory is locked once at a time, under whatever name', async () => {
+test('a locked directory cannot be locked again, even through a symlink', async () => {
   const directory = temporary()
   const alias = join(temporary(), 'alias')
   symlinkSync(directory, alias)
@@ -28,14 +28,14 @@ test('a directory is locked once at a time, under whatever name', async () => {
   await again[Symbol.asyncDispose]()
 })
 
-test('different directories do not disturb each other, and are made when missing', async () => {
+test('locks different directories independently and creates missing ones', async () => {
   const parent = temporary()
   await using first = await lockDirectory(join(parent, 'a', 'b'))
   await using second = await lockDirectory(join(parent, 'a', 'c'))
   expect(first.directory).not.toBe(second.directory)
 })
 
-test('the lock of a killed process is free', async () => {
+test('the lock is released when its process is killed', async () => {
   const directory = temporary()
   const module = new URL('./process-lock.ts', import.meta.url).href
   const program = `

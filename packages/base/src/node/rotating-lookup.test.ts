@@ -1,4 +1,4 @@
-// Names with several addresses.
+// Tests DNS lookups of host names that have several addresses.
 
 import { expect, test } from 'vitest'
 import { rotatingLookup } from './rotating-lookup.ts'
@@ -7,7 +7,7 @@ const addresses = ['10.0.0.1', '10.0.0.2', 'fd00::3'].map(address => {
   return { address, family: address.includes(':') ? 6 : 4 }
 })
 
-test('each attempt begins with another address of the name, and has them all', () => {
+test('each lookup returns all addresses of the name, starting with the next one', () => {
   const lookup = rotatingLookup((name, options, done) => {
     expect(options).toEqual({ all: true, family: 0 })
     done(null, name === 'one' ? addresses.slice(0, 1) : addresses)
@@ -28,7 +28,7 @@ test('each attempt begins with another address of the name, and has them all', (
   ])
 })
 
-test('who wants one address gets one, and a name that nobody knows is an error', () => {
+test('returns a single address unless `all` is set, and fails for an unknown name', () => {
   const unknown = new Error('ENOTFOUND')
   const lookup = rotatingLookup((name, _options, done) => {
     if (name === 'many') done(null, addresses)

@@ -1,11 +1,11 @@
-// Passwords that are hashed one after the other, while more come than can be.
+// Tests the password hashing queue when requests arrive faster than they can be hashed.
 
 import { expect, test } from 'vitest'
 import { systemSecrets } from './secrets.ts'
 
 const how = { salt: new Uint8Array(16), iterations: 4_096 }
 
-test('who is gone costs nothing, and who came last waits least', async () => {
+test('skips aborted requests and hashes the newest waiting password first', async () => {
   const secrets = systemSecrets()
   const done: string[] = []
   const hashed = async (name: string, signal?: AbortSignal): Promise<void> => {

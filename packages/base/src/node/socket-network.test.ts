@@ -1,4 +1,5 @@
-// Real sockets against the contract, and what only they have: stale paths and system errors.
+// Runs the network contract tests against real sockets, and tests socket-specific behaviour such as
+// stale Unix socket paths and system errors.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -37,7 +38,7 @@ networkContract('unix sockets', async () => {
   }
 })
 
-test('a socket path left by a killed process is taken over, a used one is not', async () => {
+test('reuses a socket path left by a killed process, but not one that is in use', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'klamm-'))
   const address = { kind: 'unix', path: join(directory, 'socket') } as const
   const network = new SocketNetwork()
@@ -53,7 +54,7 @@ test('a socket path left by a killed process is taken over, a used one is not', 
   rmSync(directory, { recursive: true })
 })
 
-test('what the system refuses has a word for it', async () => {
+test('reports listen and connect failures with an error code or the socket path', async () => {
   const network = new SocketNetwork({ connectTimeoutMs: 2_000 })
   const listen = (address: Address): Promise<unknown> => network.listen(address, () => {})
   await expect(listen({ kind: 'unix', path: '/proc/none/socket' })).rejects.toThrow('/proc/none')
@@ -66,7 +67,7 @@ test('what the system refuses has a word for it', async () => {
   await expect(nowhere).rejects.toMatchObject({ code: 'refused' })
 })
 
-test('an error of the system is told by its code', () => {
+test('networkError() maps a system error code to a NetworkError code', () => {
   const error = Object.assign(new Error('denied'), { code: 'EACCES' })
   expect(networkError(error, 'listening on x', 'closed')).toMatchObject({
     code: 'permission',
@@ -87,8 +88,8 @@ const overTls = {
 test.each([
   ['plain', {}],
   ['TLS', overTls],
-])('of a paused connection little more is read than was on its way: %s', async (_, options) => {
-  // The last that a socket hears before it is handed over as a stream.
+])('a paused connection reads at most 80 KiB more from its socket: %s', async (_, options) => {
+  // Captures the accepted socket: `on()` is the last call on it before it becomes a stream.
   using on = vi.spyOn(Socket.prototype, 'on')
   let socket: Socket | undefined
   const network = new SocketNetwork(options)
@@ -105,7 +106,7 @@ test.each([
   ]
   paused.handle({ onData() {}, onClose() {} })
   paused.write([new Uint8Array(8 << 20)])
-  // Round trips beside it give Node the time to read what it wants to.
+  // Round trips on a second connection give Node time to read ahead on the paused one.
   let echoed = Promise.withResolvers<void>()
   echo.handle({ onData: () => echoed.resolve(), onClose() {} })
   for (let i = 0; i < 50; i++) {
@@ -120,7 +121,7 @@ test.each([
   await listener.close()
 })
 
-test('an accepted connection is read to where its receiver says, if it says so', async () => {
+test('an accepted connection reads into the receiver’s buffer if it provides one', async () => {
   const network = new SocketNetwork()
   const room = new Uint8Array(4)
   const chunks: Uint8Array[] = []
@@ -142,7 +143,8 @@ test('an accepted connection is read to where its receiver says, if it says so',
     client.write([Uint8Array.of(byte)])
     await heard.promise
   }
-  // Looked at in the end: none was written over, and the others keep no more than themselves.
+  // Checked last, to show that no chunk was overwritten. A chunk that is not in the receiver’s
+  // buffer must not retain a buffer larger than itself.
   expect(chunks.map(chunk => [...chunk])).toEqual([[1], [2], [3], [4]])
   expect(chunks.map(({ buffer }) => buffer.byteLength)).toEqual([1, 4, 1, 1])
   expect(chunks[1]?.buffer).toBe(room.buffer)
@@ -150,7 +152,7 @@ test('an accepted connection is read to where its receiver says, if it says so',
   await listener.close()
 })
 
-test('a socket that cannot be taken over is used as it is', async () => {
+test('falls back to the original socket if takeOver() fails', async () => {
   expect(new SocketReads().takeOver(new Socket())).toBeUndefined()
   using takeOver = vi.spyOn(SocketReads.prototype, 'takeOver').mockReturnValue(undefined)
   const network = new SocketNetwork()
@@ -167,7 +169,7 @@ test('a socket that cannot be taken over is used as it is', async () => {
   await listener.close()
 })
 
-test('a paused connection hears that the other side has gone', async () => {
+test('a paused connection detects that the peer has disconnected', async () => {
   const network = new SocketNetwork()
   const closed = Promise.withResolvers<Error | undefined>()
   const listener = await network.listen(anyPort, stream => {
@@ -180,7 +182,7 @@ test('a paused connection hears that the other side has gone', async () => {
   await listener.close()
 })
 
-test('with pauses between reads all comes in order, and before the end', async () => {
+test('delivers all data in order before onClose when reads are repeatedly paused', async () => {
   const network = new SocketNetwork()
   const sent = seededRandom('pauses').bytes(2_000_000)
   const chunks: Uint8Array[] = []
@@ -209,7 +211,7 @@ test('with pauses between reads all comes in order, and before the end', async (
   await listener.close()
 })
 
-test('a receiver that throws loses its socket, which would write over what it was given', () => {
+test('destroys the socket if onData throws, so that no later read overwrites the chunk', () => {
   const reads = new SocketReads()
   const socket = new Socket()
   reads.attach(socket)
@@ -219,7 +221,7 @@ test('a receiver that throws loses its socket, which would write over what it wa
   expect(socket.destroyed).toBe(true)
 })
 
-test('sockets may be made by somebody else: any duplex stream that says when it is ready', async () => {
+test('openSocket can supply any duplex stream and report when it is connected', async () => {
   const [near, far] = duplexPair()
   const asked: Address[] = []
   const network = new SocketNetwork({

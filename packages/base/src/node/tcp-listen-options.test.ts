@@ -5,7 +5,7 @@ import { nodeModule } from './node-module.ts'
 import { tcpListenOptions } from './tcp-listen-options.ts'
 
 describe.each(['with', 'without'])('%s BoundSocket', has => {
-  test.each(['127.0.0.1', 'localhost'])('a server on %s has its port to itself', async host => {
+  test.each(['127.0.0.1', 'localhost'])('a server on %s binds its port exclusively', async host => {
     if (has === 'without') hideBoundSocket()
     await using server = createServer().listen(tcpListenOptions(host, 0))
     await once(server, 'listening')

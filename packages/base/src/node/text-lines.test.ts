@@ -1,4 +1,4 @@
-// Lines of a byte stream, wherever its chunks happen to end.
+// Tests splitting a byte stream into lines, regardless of chunk boundaries.
 
 import { Buffer } from 'node:buffer'
 import { expect, test } from 'vitest'
@@ -6,7 +6,7 @@ import { type LineOptions, LineTooLongError, linesOf } from './text-lines.ts'
 
 const defaults: LineOptions = { name: 'the input', maxBytes: () => 100 }
 
-/** Bytes are written as Latin-1. */
+/** The input and the resulting lines are Latin-1 strings, one character per byte. */
 async function split(text: string, chunkBytes: number, options: Partial<LineOptions> = {}) {
   const bytes = Buffer.from(text, 'latin1')
   async function* chunks() {
@@ -46,11 +46,11 @@ test.each([
   for (const size of chunkSizes) await expect(split(text, size)).rejects.toThrow(message)
 })
 
-test('binary input loses nothing but its line feeds', async () => {
+test('binary mode removes only the line feeds', async () => {
   expect(await split('\xff\xfea\r\nb', 2, { isBinary: true })).toEqual(['\xff\xfea\r', 'b'])
 })
 
-test('the limit does not count the line end', async () => {
+test('the line length limit excludes the line terminator', async () => {
   const options = { maxBytes: () => 3 }
   for (const size of chunkSizes) {
     expect(await split('\nabc\r\nabc', size, options)).toEqual(['', 'abc', 'abc'])
@@ -59,7 +59,7 @@ test('the limit does not count the line end', async () => {
   }
 })
 
-test('an endless line is rejected after the lines before it, without reading on', async () => {
+test('yields the earlier lines, then rejects an endless line and stops reading', async () => {
   let chunksRead = 0
   async function* endless() {
     yield Buffer.from('first\n')

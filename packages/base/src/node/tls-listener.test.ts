@@ -1,4 +1,4 @@
-// Certificates that change, clients that show one, and clients that never get done.
+// Tests certificate renewal, client certificates, and handshakes that never complete.
 
 import { once } from 'node:events'
 import { type Socket, connect as tcpConnect } from 'node:net'
@@ -24,7 +24,7 @@ async function listening(tlsListen: TlsListenOptions | TlsSource) {
   return { port, streams, close: () => listener.close() }
 }
 
-/** Resolves with the name of the server's certificate once it has said something. */
+/** Resolves with the subject of the server's certificate once the server has sent data. */
 function greeted(port: number, options: ConnectionOptions = {}): Promise<string> {
   const { promise, resolve, reject } = Promise.withResolvers<string>()
   const socket = connect({ host: '127.0.0.1', port, rejectUnauthorized: false, ...options })
@@ -39,7 +39,7 @@ function greeted(port: number, options: ConnectionOptions = {}): Promise<string>
 
 const other = await generate([{ name: 'commonName', value: 'renewed' }], { keyType: 'ec' })
 
-test('a certificate is renewed for those who come later', async () => {
+test('new connections get the renewed certificate', async () => {
   let renew: ((options: TlsListenOptions) => void) | undefined
   const unwatched = Promise.withResolvers<void>()
   const watch: TlsSource['watch'] = onChange => {
@@ -54,7 +54,7 @@ test('a certificate is renewed for those who come later', async () => {
   await unwatched.promise
 })
 
-test('who shows a certificate is known by its name, and a wrong one is worse than none', async () => {
+test('exposes a client certificate’s name, allows no certificate, rejects an untrusted one', async () => {
   const demand = { requestCert: true, rejectUnauthorized: false, ca: testCertificate }
   const { port, streams, close } = await listening({ ...own, ...demand })
   await greeted(port, own)
@@ -72,7 +72,7 @@ async function silent(port: number, localAddress: string): Promise<Socket> {
   return socket
 }
 
-test('who connects and says nothing keeps nobody out, however often he comes', async () => {
+test('many idle handshakes from one address do not lock out other clients', async () => {
   const { port, close } = await listening(own)
   const slow = await silent(port, '127.0.0.2')
   const first = await silent(port, '127.0.0.1')
@@ -85,14 +85,14 @@ test('who connects and says nothing keeps nobody out, however often he comes', a
   await close()
 })
 
-test('who does not get done with TLS in time is gone', async () => {
+test('closes a connection whose TLS handshake times out', async () => {
   const { port, close } = await listening({ ...own, handshakeTimeout: 50 })
   const socket = await silent(port, '127.0.0.1')
   if (!socket.closed) await once(socket, 'close')
   await close()
 })
 
-test('who speaks no TLS is told that it is spoken here', async () => {
+test('responds to a plaintext client with a TLS record and closes the connection', async () => {
   const { port, close } = await listening(own)
   const socket = tcpConnect({ port, host: '127.0.0.1' })
   socket.write(Uint8Array.of(0, 0, 0, 9, 0, 18, 0, 3, 0, 0, 0, 1, 0))
@@ -102,7 +102,7 @@ test('who speaks no TLS is told that it is spoken here', async () => {
   await close()
 })
 
-test('the keys of session tickets change while a server runs', async () => {
+test('rotates the session ticket keys while the server runs', async () => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
   const server = createTlsListener(own, {}, () => {}).listen(0)
   await once(server, 'listening')

@@ -1,4 +1,4 @@
-// TLS over sockets against the contract, and what can be wrong with certificates.
+// Runs the network contract tests against TLS sockets, and tests certificate errors.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -30,7 +30,7 @@ networkContract('TLS over unix sockets', async () => {
   }
 })
 
-test('a certificate that nobody vouches for is refused, and so is one for another name', async () => {
+test('rejects an untrusted certificate and a certificate for another host name', async () => {
   const listener = await secure.listen({ ...here, host: 'localhost' }, stream => stream.destroy())
   const trusting = [{}, { ca: testCertificate, servername: 'broker.example' }]
   for (const tlsConnect of trusting) {
@@ -43,7 +43,7 @@ test('a certificate that nobody vouches for is refused, and so is one for anothe
   await listener.close()
 })
 
-test('a side that does not speak TLS is told apart from one that is not there', async () => {
+test('distinguishes a plaintext server from a refused connection', async () => {
   const plain = new SocketNetwork()
   const listener = await plain.listen(here, stream => {
     stream.handle({ onData: () => void stream.write([new Uint8Array(64)]), onClose() {} })
@@ -53,7 +53,7 @@ test('a side that does not speak TLS is told apart from one that is not there', 
   await expect(secure.connect(listener.address)).rejects.toMatchObject({ code: 'refused' })
 })
 
-test('a server may ask for a certificate', async () => {
+test('a server can request a client certificate (mTLS)', async () => {
   const listening = { ...tlsListen, ca: testCertificate, requestCert: true }
   const server = new SocketNetwork({ tlsListen: listening })
   const received = Promise.withResolvers<string>()

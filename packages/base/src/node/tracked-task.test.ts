@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { trackedTask } from './tracked-task.ts'
 
 test.each([[[]], [['--no-async-context-frame']]])(
-  'a task is current in what it awaits and nowhere else, with flags %j',
+  'isCurrent is true only within the task’s own async calls, with flags %j',
   async flags => {
     const program = `
       import { executionAsyncResource } from 'node:async_hooks'
@@ -27,7 +27,7 @@ test.each([[[]], [['--no-async-context-frame']]])(
   },
 )
 
-test('tasks nest, and entering again disowns earlier promises', async () => {
+test('tasks nest, and after enter() earlier promises no longer belong to the task', async () => {
   const [outer, inner] = [trackedTask(), trackedTask()]
   await outer.run(() =>
     inner.run(async () => {

@@ -1,4 +1,4 @@
-// Certificates with any subject and a signature that is not valid: enough for parsing.
+// Builds certificates with any subject. Their signature is invalid, but they can be parsed.
 
 import { X509Certificate } from 'node:crypto'
 import { testCertificate } from './test-certificate.ts'

@@ -1,4 +1,4 @@
-// A thread for the tests of the port network: listens as a broker and sends everything back.
+// A worker thread for the `PortNetwork` tests. It listens as a broker and echoes all data.
 
 import { type MessagePort, workerData } from 'node:worker_threads'
 import { PortNetwork } from '../node/port-network.ts'

@@ -1,26 +1,24 @@
-// Everything a small generator can produce, one case after the other. Where the space is small
-// enough, this beats any number of random cases: it proves.
+// Enumerates every case that a small generator can produce. If there are few enough cases, this is
+// stronger than random testing, because it leaves no case unchecked.
 
-/** Answers a question of the generator with each of 0 to options - 1 in turn. */
+/** The source of a generator's choices. Across runs, each choice takes every possible value. */
 export interface Choices {
   /** An integer in [0, options). */
   choose(options: number): number
-  /** Each of the items in turn. */
+  /** One of the items. Across runs, every item is picked. */
   pick<T>(items: readonly T[]): T
   boolean(): boolean
 }
 
 export interface ExhaustiveOptions {
-  /**
-   * Fails when there are more cases: the space is larger than was thought. 1,000,000 if left out.
-   */
+  /** The enumeration fails if there are more cases than this. Default: 1,000,000. */
   readonly maxCases?: number
 }
 
 /**
- * Runs `run` once for every sequence of answers it can get. What it asks may depend on earlier
- * answers, but on nothing else. Returns the number of cases. A failure's message ends with the
- * answers that led to it.
+ * Calls `run` once for every possible sequence of choices and returns the number of cases. The
+ * choices that `run` requests may depend on earlier choices, but on nothing else. If `run` throws,
+ * the choices that led to the failure are appended to the error message.
  */
 export function exhaustive(
   run: (choices: Choices) => void,
@@ -43,7 +41,7 @@ export function exhaustive(
   return cases
 }
 
-/** Runs the one case with these answers: how a failing case becomes a test of its own. */
+/** Runs a single case with the given choices. Use it to turn a failing case into its own test. */
 export function replayChoices(run: (choices: Choices) => void, answers: readonly number[]): void {
   run(new Path(answers))
 }
@@ -54,7 +52,7 @@ interface Step {
 }
 
 class Path implements Choices {
-  /** The answers of this run, then what is left over of the run before. */
+  /** The choices made so far in this run, followed by the remaining ones of the previous run. */
   readonly #steps: Step[]
   #position = 0
 
@@ -87,7 +85,7 @@ class Path implements Choices {
     this.#position = 0
   }
 
-  /** Moves on to the next sequence, as an odometer does. False when there is none. */
+  /** Advances to the next sequence, like an odometer. Returns false if there is none. */
   advance(): boolean {
     this.#steps.length = this.#position
     for (;;) {

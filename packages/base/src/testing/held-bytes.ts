@@ -1,5 +1,6 @@
-// What this process holds when everything that nobody needs any more is gone: for tests of what is
-// kept. Two calls compare well to some 100 kB; what V8 makes of code that runs more often is in it.
+// Measures this process's memory use after garbage collection, for tests of memory retention. The
+// difference between two calls is accurate to about 100 kB, and includes the code that V8 compiles
+// for hot functions.
 
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
@@ -8,7 +9,7 @@ let collect: (() => void) | undefined
 
 export function heldBytes(): number {
   collect ??= collector()
-  // What arrays have beside the heap is given back while the next collection begins.
+  // Collect twice: the off-heap memory of arrays is freed only when the next collection starts.
   collect()
   collect()
   const { heapUsed, external } = process.memoryUsage()
@@ -16,7 +17,7 @@ export function heldBytes(): number {
 }
 
 function collector(): () => void {
-  // Has an effect on contexts that are made from now on.
+  // The flag affects only contexts that are created after it is set.
   setFlagsFromString('--expose-gc')
   return runInNewContext('gc')
 }

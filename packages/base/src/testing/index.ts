@@ -1,4 +1,4 @@
-// Tools of tests: contract suites, script tests, seeds, exhaustive enumeration.
+// Test utilities: contract suites, script tests, seeds and exhaustive enumeration.
 
 export { type Choices, type ExhaustiveOptions, exhaustive, replayChoices } from './exhaustive.ts'
 export { heldBytes } from './held-bytes.ts'

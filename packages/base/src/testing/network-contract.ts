@@ -1,24 +1,24 @@
-// What every Network promises, as tests: sockets, MessagePorts, the in-process and the simulated
-// network run the same ones.
+// Contract tests for every `Network` implementation. The socket, MessagePort, in-process and
+// simulated networks all run this suite.
 
 import { afterEach, describe, expect, test } from 'vitest'
 import { present } from '../assert.ts'
 import type { Address, ByteStream, Listener, Network } from '../env/network.ts'
 
-/** A network with two parties, for one test. */
+/** The server and client networks for one test. */
 export interface NetworkHarness {
-  /** Where the test listens. */
+  /** The network on which the test listens. */
   readonly server: Network
-  /** Where it connects. May be the same. */
+  /** The network from which the test connects. May be the same object as `server`. */
   readonly client: Network
-  /** An address to listen on that is free. The listener's own address is used to connect. */
+  /** Returns a free address to listen on. The test connects to the listener's actual address. */
   address(): Address
   dispose(): Promise<void>
 }
 
 /** Registers the suite. `create` is called once per test. */
 export function networkContract(name: string, create: () => Promise<NetworkHarness>): void {
-  describe(`${name} keeps the network contract`, () => {
+  describe(`${name} satisfies the network contract`, () => {
     const harnesses: NetworkHarness[] = []
     const harness = async (): Promise<NetworkHarness> => {
       const created = await create()
@@ -38,7 +38,7 @@ export function networkContract(name: string, create: () => Promise<NetworkHarne
 type Create = () => Promise<NetworkHarness>
 
 function listenTests(harness: Create): void {
-  test('connecting where nobody listens is refused', async () => {
+  test('a connection to an address without a listener is refused', async () => {
     const { server, client, address } = await harness()
     const listener = await server.listen(address(), () => {})
     await listener.close()
@@ -48,7 +48,7 @@ function listenTests(harness: Create): void {
     })
   })
 
-  test('an address is listened on once at a time', async () => {
+  test('an address can have only one listener at a time', async () => {
     const { server, address } = await harness()
     const first = await server.listen(address(), () => {})
     await expect(server.listen(first.address, () => {})).rejects.toMatchObject({
@@ -61,7 +61,7 @@ function listenTests(harness: Create): void {
     await second.close()
   })
 
-  test('closing a listener leaves the open streams alone', async () => {
+  test('closing a listener does not affect open streams', async () => {
     const { near, far, listener } = await connected(harness)
     await listener.close()
     near.stream.write([bytes('still here')])
@@ -84,7 +84,7 @@ function listenTests(harness: Create): void {
     await listener.close()
   })
 
-  test('both ends say who is at the other', async () => {
+  test('both ends report a remote address', async () => {
     const { near, far } = await connected(harness)
     expect(near.stream.remoteAddress).not.toBe('')
     expect(far.stream.remoteAddress).not.toBe('')
@@ -92,7 +92,7 @@ function listenTests(harness: Create): void {
 }
 
 function dataTests(harness: Create): void {
-  test('bytes arrive in order, both ways, whatever the chunks', async () => {
+  test('bytes arrive in order in both directions, regardless of chunking', async () => {
     const { near, far } = await connected(harness)
     let expected = ''
     for (let i = 0; i < 200; i++) {
@@ -106,7 +106,7 @@ function dataTests(harness: Create): void {
     expect(near.text).toBe(Array.from({ length: 200 }, (_, i) => `${i} `).join(''))
   })
 
-  test('what was written before the other side took the stream is not lost', async () => {
+  test('data written before the peer attaches its handlers is not lost', async () => {
     const { server, client, address } = await harness()
     const accepted = Promise.withResolvers<Party>()
     const listener = await server.listen(address(), stream => {
@@ -123,7 +123,7 @@ function dataTests(harness: Create): void {
     await listener.close()
   })
 
-  test('megabytes arrive as they were', async () => {
+  test('several megabytes arrive unchanged', async () => {
     const { near, far } = await connected(harness)
     const block = Uint8Array.from({ length: 1 << 20 }, (_, i) => (i * 31 + (i >> 8)) & 0xff)
     for (let i = 0; i < 4; i++)
@@ -135,7 +135,7 @@ function dataTests(harness: Create): void {
     }
   })
 
-  test('a received chunk belongs to the receiver: changing it changes nothing else', async () => {
+  test('the receiver owns a received chunk: modifying it affects no other data', async () => {
     const { near, far } = await connected(harness)
     const sent = bytes('original')
     near.stream.write([sent])
@@ -147,7 +147,7 @@ function dataTests(harness: Create): void {
     expect(far.text.slice(8)).toBe('more')
   })
 
-  test('no handler is called from within a call of the stream', async () => {
+  test('stream methods never call a handler synchronously', async () => {
     const { near, far } = await connected(harness)
     near.stream.write([bytes('a')])
     await far.received(1)
@@ -171,7 +171,7 @@ function dataTests(harness: Create): void {
     expect(calls.slice(-2)).toEqual(['destroyed', 'close'])
   })
 
-  test('many streams at once do not mix', async () => {
+  test('concurrent streams do not mix their data', async () => {
     const { server, client, address } = await harness()
     const listener = await server.listen(address(), stream => {
       const party = new Party(stream)
@@ -190,11 +190,11 @@ function dataTests(harness: Create): void {
 }
 
 function pressureTests(harness: Create): void {
-  test('a paused receiver is handed nothing, and everything after it resumed', async () => {
+  test('a paused stream receives no data, and receives all of it after resume()', async () => {
     const { near, far } = await connected(harness)
     far.stream.pause()
     near.stream.write([bytes('held back')])
-    // Something that took the way there and back has let the network do what it wanted to do.
+    // Exchanging messages gives the network time to deliver data to the paused side by mistake.
     far.stream.write([bytes('ping')])
     await near.received(4)
     near.stream.write([bytes(', and more')])
@@ -224,7 +224,7 @@ function pressureTests(harness: Create): void {
     expect(far.text).toBe('12345'.repeat(5))
   })
 
-  test('a writer is told to stop when nobody reads, and to go on when somebody does', async () => {
+  test('write() returns false while the reader is paused, and onDrain fires once it resumes', async () => {
     const { near, far } = await connected(harness)
     far.stream.pause()
     const block = new Uint8Array(256 * 1024).fill(7)
@@ -234,14 +234,14 @@ function pressureTests(harness: Create): void {
       accepts = near.stream.write([block])
       written += block.length
       expect(written).toBeLessThan(1 << 28)
-      // The system's own buffers take a share, in their own time.
+      // The operating system's buffers absorb some of the data asynchronously, so give them time.
       if (accepts && written % (1 << 20) === 0) {
         far.stream.write([bytes('.')])
         await near.received(written >> 20)
       }
     }
     expect(near.stream.queuedBytes).toBeGreaterThan(0)
-    // Still queued, and in order: stopping is a request, not a refusal.
+    // Backpressure is advisory: a further write is still queued and delivered in order.
     near.stream.write([bytes('the last')])
     let drained = 0
     const drain = Promise.withResolvers<void>()
@@ -256,7 +256,7 @@ function pressureTests(harness: Create): void {
     expect(far.text.slice(-8)).toBe('the last')
   })
 
-  test('queued bytes go back to zero once the other side has everything', async () => {
+  test('queuedBytes returns to zero once the peer has received everything', async () => {
     const { near, far } = await connected(harness)
     near.stream.write([new Uint8Array(100_000)])
     await far.received(100_000)
@@ -273,9 +273,9 @@ function pressureTests(harness: Create): void {
 }
 
 function closeTests(harness: Create): void {
-  test('end sends what is queued, then both sides close once and without error', async () => {
+  test('end() flushes queued data, then both sides close once and without an error', async () => {
     const { near, far } = await connected(harness)
-    // More than any window or buffer on the way holds.
+    // Larger than any flow-control window or buffer between the two ends.
     const block = new Uint8Array(12 << 20)
     near.stream.write([block, bytes('the last words')])
     near.stream.end()
@@ -286,7 +286,7 @@ function closeTests(harness: Create): void {
     expect([near.closeCount, far.closeCount]).toEqual([1, 1])
   })
 
-  test('an end waits until a paused reader has read', async () => {
+  test('after end(), a paused peer closes only when it has read the remaining data', async () => {
     const { server, client, address } = await harness()
     const accepted: Party[] = []
     const listener = await server.listen(address(), stream => accepted.push(new Party(stream)))
@@ -306,7 +306,7 @@ function closeTests(harness: Create): void {
     far.stream.pause()
     near.stream.write([bytes('unread')])
     near.stream.end()
-    // Round trips beside it give the network time to do what it should not.
+    // Round trips on a second connection give the network time to close the first one too early.
     for (let i = 1; i <= 5; i++) {
       other.stream.write([bytes('.')])
       await otherFar.received(i + 1)
@@ -321,7 +321,7 @@ function closeTests(harness: Create): void {
     await listener.close()
   })
 
-  test('a paused stream that ends closes all the same, whatever it has not read', async () => {
+  test('end() closes a paused stream even if it has unread data', async () => {
     const { near, far } = await connected(harness)
     near.stream.pause()
     far.stream.write([new Uint8Array(100_000)])
@@ -333,7 +333,7 @@ function closeTests(harness: Create): void {
     expect(near.text).toBe('')
   })
 
-  test('after its own end a stream is handed nothing and takes nothing', async () => {
+  test('after end(), a stream neither receives data nor accepts writes', async () => {
     const { near, far } = await connected(harness)
     near.stream.end()
     expect(near.stream.write([bytes('too late')])).toBe(false)
@@ -342,7 +342,7 @@ function closeTests(harness: Create): void {
     expect([near.text, far.text]).toEqual(['', ''])
   })
 
-  test('destroy closes both sides, the near one with the given error', async () => {
+  test('destroy() closes both sides, the local one with the given error', async () => {
     const { near, far } = await connected(harness)
     const error = new Error('enough of this')
     near.stream.destroy(error)
@@ -360,7 +360,7 @@ function closeTests(harness: Create): void {
     expect(near.text).toBe('')
   })
 
-  test('a write to a closed stream does nothing and says stop', async () => {
+  test('a write to a closed stream does nothing and returns false', async () => {
     const { near, far } = await connected(harness)
     near.stream.destroy()
     await Promise.all([near.closed, far.closed])
@@ -381,7 +381,7 @@ function closeTests(harness: Create): void {
   })
 }
 
-/** One end of a connection, with everything that was heard there. */
+/** One end of a connection. Records the data and the close events that it receives. */
 class Party {
   readonly stream: ByteStream
   readonly chunks: Uint8Array[] = []
@@ -423,14 +423,14 @@ class Party {
     return Buffer.concat(this.chunks).toString('latin1')
   }
 
-  /** Resolves when so many bytes have come in all. */
+  /** Resolves when a total of `count` bytes has been received. */
   received(count: number): Promise<void> {
     if (this.#receivedBytes >= count) return Promise.resolve()
     return new Promise(resolve => this.#waiting.push({ count, resolve }))
   }
 }
 
-/** Resolves when the condition holds, which is asked again after each turn of the event loop. */
+/** Resolves when the condition holds. Checks it once per event loop iteration. */
 async function conditionOf(isMet: () => boolean): Promise<void> {
   while (!isMet()) await new Promise(resolve => setImmediate(resolve))
 }

@@ -24,7 +24,7 @@ export class ScriptCommand {
     for (const word of words) this.#parse(word)
   }
 
-  /** Whether the argument is there, with or without a value. */
+  /** Whether the argument is present, with or without a value. */
   has(key: string): boolean {
     this.#unused.delete(key)
     return this.#args.has(key)
@@ -42,7 +42,7 @@ export class ScriptCommand {
     return this.#toNumber(key, this.string(key))
   }
 
-  /** `true` or `false`; a key without a value is true; an absent one `otherwise`, or false. */
+  /** Parses `true` or `false`. A key without a value is true; an absent key gives `otherwise`. */
   boolean(key: string, otherwise = false): boolean {
     const values = this.#values(key)
     if (values === undefined) return otherwise
@@ -52,7 +52,7 @@ export class ScriptCommand {
     return text === 'true'
   }
 
-  /** `key=(a,b)`, `key=a` or `key=()`. */
+  /** Parses a list, written as `key=(a,b)`, `key=a` or `key=()`. */
   list(key: string, otherwise?: readonly string[]): readonly string[] {
     return this.#values(key) ?? this.#missing(key, otherwise)
   }
@@ -63,7 +63,7 @@ export class ScriptCommand {
     return values.map(value => this.#toNumber(key, value))
   }
 
-  /** For the last branch of a handler's switch. */
+  /** Throws an unknown-command error. Call it in the default branch of a handler's switch. */
   unknown(): never {
     throw this.#error(`nobody knows the command ${this.name}`)
   }

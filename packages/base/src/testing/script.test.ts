@@ -1,4 +1,4 @@
-// The script runner: parsing, comparing, rewriting.
+// Tests how the script runner parses, compares and rewrites scripts.
 
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -27,7 +27,7 @@ test('outputs are replaced, comments and commands are kept', () => {
   )
 })
 
-test('replaying what was replayed changes nothing, whatever the output looks like', () => {
+test('replaying a script is idempotent, even for empty or multi-line output', () => {
   const outputs = ['', 'one', 'two\nlines', 'a blank\n\nline', 'trailing\n\n']
   const text = outputs.map((_, i) => `say n=${i}\n----\nold\n`).join('\n')
   const say = (command: ScriptCommand): string => outputs[command.number('n')] ?? ''
@@ -52,7 +52,7 @@ test('arguments are strings, numbers, booleans and lists', () => {
   ])
 })
 
-test('what the handler throws is output', () => {
+test('an error thrown by the handler becomes the command’s output', () => {
   const actual = replayScript('go\n----\n', () => {
     throw new Error('no such broker')
   })

@@ -1,5 +1,5 @@
-// Script tests: a file of commands, each with the output it had when somebody read it and agreed.
-// A story of a machine reads top-down, and a change of behaviour is a diff of text.
+// Script tests: a file of commands, each followed by its expected output. A state machine scenario
+// reads from top to bottom, and a change of behaviour shows up as a text diff.
 //
 //   # Why this step is there.
 //   fetch replica=3 offset=4 isr=(1,2)
@@ -15,10 +15,10 @@ import { expect } from 'vitest'
 import { ScriptCommand, ScriptError } from './script-command.ts'
 
 /**
- * Runs a script and compares it, whole, with what the handler says. The handler is called once per
- * command, in order; what it throws becomes `error: message`, so that refusals can be scripted.
+ * Runs a script and compares the whole file with the handler's output. The handler is called once
+ * per command, in order. If it throws, the output is `error: message`, so scripts can test errors.
  *
- * A relative path is useless in a test that runs from anywhere: pass
+ * A relative path would depend on the working directory, so pass
  * `new URL('./scripts/x.txt', import.meta.url)`.
  */
 export function runScript(path: string | URL, handler: (command: ScriptCommand) => string): void {

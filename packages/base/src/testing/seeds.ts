@@ -1,18 +1,18 @@
 // Which seeds a randomised test runs with, and how to run a failing one again.
 //
 //   SEED=17       only this seed
-//   SEEDS=500     that many, from 1 on
+//   SEEDS=500     seeds 1 to 500
 //   SEEDS=100..199
 
 import { test } from 'vitest'
 import { type Random, seededRandom } from '../random.ts'
 
-/** The seeds to run: `count` of them, from 1 on, unless the environment says otherwise. */
+/** Returns the seeds 1 to `count`, unless the SEED or SEEDS environment variable is set. */
 export function seeds(count: number): readonly number[] {
   return parseSeeds(process.env.SEED, process.env.SEEDS, count)
 }
 
-/** `seeds` as a function of what the environment says. */
+/** The logic of `seeds()`, with the values of SEED and SEEDS passed as arguments. */
 export function parseSeeds(
   seed: string | undefined,
   range: string | undefined,
@@ -26,8 +26,8 @@ export function parseSeeds(
 }
 
 /**
- * Registers one test per seed, named `name (SEED=n)`. When one fails, its message begins
- * with how to run it again.
+ * Registers one test per seed, named `name (SEED=n)`. The message of a failure starts with the SEED
+ * setting that replays it.
  */
 export function seededTest(
   name: string,
@@ -41,7 +41,7 @@ export function seededTest(
   }
 }
 
-/** Runs with the seed's generator; a failure says which seed it was. */
+/** Calls `run` with a generator for the seed, and adds the seed to the message of a failure. */
 export async function withSeed(
   seed: number,
   run: (random: Random) => void | Promise<void>,

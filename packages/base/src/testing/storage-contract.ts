@@ -1,5 +1,5 @@
-// What every StorageEngine promises, as tests: LMDB and the simulated disk run the same ones, or
-// the simulator would prove things about a disk that does not exist.
+// Contract tests for every `StorageEngine`. LMDB and the simulated disk both run this suite, which
+// ensures that simulation results also hold for the real storage engine.
 
 import { afterEach, describe, expect, test } from 'vitest'
 import { concatBytes } from '../bytes.ts'
@@ -7,20 +7,20 @@ import type { Environment, Put, StorageEngine } from '../env/storage.ts'
 
 /** One data directory, for one test. */
 export interface StorageHarness {
-  /** Opens the engine on the directory. Called again after `close` or `kill`: a restart. */
+  /** Opens the engine on the directory. Calling it after `close` or `kill` simulates a restart. */
   open(): Promise<StorageEngine>
   /**
-   * The process dies: nothing is closed, nothing more is resolved. What a killed process leaves is
-   * there at the next `open`. Needed when `canKill`.
+   * Simulates a process crash: nothing is closed and no pending promise resolves. The next `open`
+   * sees the data that a killed process would leave. Required if `canKill` is set.
    */
   kill?(): Promise<void>
-  /** From now on the device refuses to flush. Needed when `canFailFlushes`. */
+  /** Makes all further flushes fail. Required if `canFailFlushes` is set. */
   failFlushes?(): void
   /** Removes everything. Engines may still be open. */
   dispose(): Promise<void>
 }
 
-/** What the harness can arrange beyond opening and closing; the tests that need it are left out. */
+/** The faults that the harness can inject. Tests that need an unsupported fault are omitted. */
 export interface StorageCapabilities {
   readonly canKill?: boolean
   readonly canFailFlushes?: boolean
@@ -32,7 +32,7 @@ export function storageContract(
   create: () => Promise<StorageHarness>,
   capabilities: StorageCapabilities = {},
 ): void {
-  describe(`${name} keeps the storage contract`, () => {
+  describe(`${name} satisfies the storage contract`, () => {
     const harnesses: StorageHarness[] = []
     const harness = async (): Promise<StorageHarness> => {
       const created = await create()
@@ -54,7 +54,7 @@ export function storageContract(
 type Create = () => Promise<StorageHarness>
 
 function commitTests(harness: Create): void {
-  test('an absent key is undefined', async () => {
+  test('get() returns undefined for an absent key', async () => {
     const environment = await opened(harness)
     expect(environment.get(bytes('a'))).toBeUndefined()
   })
@@ -80,7 +80,7 @@ function commitTests(harness: Create): void {
     expect(resolved).toEqual(Array.from({ length: 50 }, (_, i) => i))
   })
 
-  test('what is visible of commits in flight is always a prefix of them, each one whole', async () => {
+  test('in-flight commits become visible atomically and in order', async () => {
     const environment = await opened(harness)
     let isDone = false
     const commits = Array.from({ length: 40 }, (_, i) =>
@@ -108,7 +108,7 @@ function commitTests(harness: Create): void {
     expect(environment.get(bytes('b'))).toBeUndefined()
   })
 
-  test('a value given in parts is stored joined', async () => {
+  test('a value given in parts is stored as their concatenation', async () => {
     const environment = await opened(harness)
     const parts = [bytes('one'), bytes(''), bytes('two'), new Uint8Array(100_000).fill(7)]
     await environment.commit([{ key: bytes('a'), value: parts }])
@@ -138,7 +138,7 @@ function commitTests(harness: Create): void {
     expect(text(environment.get(bytes('a')))).toBe('one')
   })
 
-  test('a value outlives later reads and commits', async () => {
+  test('a returned value stays valid after later reads and commits', async () => {
     const environment = await opened(harness)
     await environment.commit([put('a', 'one'), put('b', 'x'.repeat(10_000))])
     const value = environment.get(bytes('a'))
@@ -147,7 +147,7 @@ function commitTests(harness: Create): void {
     expect(text(value)).toBe('one')
   })
 
-  test('a value of a megabyte comes back as it was', async () => {
+  test('a 1 MiB value is read back unchanged', async () => {
     const environment = await opened(harness)
     const value = Uint8Array.from({ length: 1 << 20 }, (_, i) => (i * 31) & 0xff)
     await environment.commit([{ key: bytes('a'), value }])
@@ -164,7 +164,7 @@ function copyTests(harness: Create): void {
     { key: 'a', from: 3, length: 3, copied: undefined },
     { key: 'absent', from: 0, length: 5, copied: undefined },
     { key: 'huge', from: 0, length: 3, copied: 'xxx' },
-  ])('a copy of $length from $from of $key touches nothing else', async each => {
+  ])('copying $length bytes at offset $from of $key writes only to the target', async each => {
     const environment = await opened(harness)
     await environment.commit([put('a', 'value'), put('b', 'two')])
     if (each.key === 'huge') await environment.commit([put('huge', 'x'.repeat(17 << 20))])
@@ -173,7 +173,7 @@ function copyTests(harness: Create): void {
     const target = memory.subarray(1, -1)
     const isThere = environment.copy(bytes(each.key), each.from, target)
     expect(isThere ? text(target) : undefined).toBe(each.copied)
-    // Nor is the target written to later.
+    // Later reads must not write to the target either.
     const after = `.${text(target)}.`
     const got = ['a', 'b'].map(key => text(environment.get(bytes(key))))
     expect([...got, text(owned), text(memory)]).toEqual(['value', 'two', 'two', after])
@@ -181,7 +181,7 @@ function copyTests(harness: Create): void {
 }
 
 function visitTests(harness: Create): void {
-  test('keys are visited bytewise, whatever the order of insertion and their length', async () => {
+  test('visits keys in bytewise order, regardless of insertion order and key length', async () => {
     const environment = await opened(harness)
     const inOrder = ['00', '0000', '01', '017f', '0180', '01ff', '02', '7f', '80', 'ff', 'ffff']
     const shuffled = [7, 2, 10, 0, 4, 9, 1, 8, 3, 6, 5].map(index => inOrder[index] ?? '')
@@ -209,7 +209,7 @@ function visitTests(harness: Create): void {
     expect(keys(environment, 'e', undefined)).toEqual([])
   })
 
-  test('a visit ends when it is told to', async () => {
+  test('visit() stops when the visitor returns false', async () => {
     const environment = await opened(harness)
     await environment.commit(['a', 'b', 'c'].map(key => put(key, key)))
     const seen: string[] = []
@@ -240,7 +240,7 @@ function visitTests(harness: Create): void {
     expect(text(environment.get(bytes(long)))).toBe('long')
   })
 
-  test('an append-only environment gives back what was appended', async () => {
+  test('an append-only environment returns the appended entries', async () => {
     const engine = await (await harness()).open()
     const environment = engine.open('log', { appendOnly: true, expectedBytes: 1 << 20 })
     for (let i = 0; i < 20; i++) {
@@ -253,7 +253,7 @@ function visitTests(harness: Create): void {
 }
 
 function lifetimeTests(harness: Create): void {
-  test('environments are separate, listed in order, and open again with what they held', async () => {
+  test('environments are separate, are listed in order, and keep their data on reopening', async () => {
     const directory = await harness()
     const engine = await directory.open()
     expect(engine.list()).toEqual([])
@@ -268,7 +268,7 @@ function lifetimeTests(harness: Create): void {
     expect(text(again.open('b-2').get(bytes('a')))).toBe('in b')
   })
 
-  test('a closed environment opens again within the same engine', async () => {
+  test('a closed environment can be reopened within the same engine', async () => {
     const engine = await (await harness()).open()
     const first = engine.open('log')
     await first.commit([put('a', 'one')])
@@ -288,7 +288,7 @@ function lifetimeTests(harness: Create): void {
     expect(text(engine.open('log').get(bytes('a')))).toBe('one')
   })
 
-  test('after close everything is refused with StorageError closed', async () => {
+  test('after close(), operations fail with a StorageError whose code is "closed"', async () => {
     const engine = await (await harness()).open()
     const environment = engine.open('log')
     await environment.commit([put('a', 'one')])
@@ -301,7 +301,7 @@ function lifetimeTests(harness: Create): void {
     await environment.close()
   })
 
-  test('a dropped environment is gone and its name can be used again', async () => {
+  test('a dropped environment is deleted and its name can be reused', async () => {
     const engine = await (await harness()).open()
     const environment = engine.open('log')
     await environment.commit([put('a', 'one')])
@@ -311,13 +311,13 @@ function lifetimeTests(harness: Create): void {
     expect(engine.open('log').get(bytes('a'))).toBeUndefined()
   })
 
-  test('dropping what does not exist is harmless', async () => {
+  test('dropping a nonexistent environment does nothing', async () => {
     const engine = await (await harness()).open()
     await engine.drop('never-there')
     expect(engine.list()).toEqual([])
   })
 
-  test('usage counts what is stored', async () => {
+  test('usage() includes the stored bytes', async () => {
     const engine = await (await harness()).open()
     const before = engine.usage()
     const value = new Uint8Array(1 << 20).fill(1)
@@ -327,7 +327,7 @@ function lifetimeTests(harness: Create): void {
     expect(after.freeBytes).toBeGreaterThan(0)
   })
 
-  test('room that is reserved cannot be seen, and nothing else changes', async () => {
+  test('reserve() adds no visible keys and does not affect later commits', async () => {
     const environment = await opened(harness)
     await environment.commit([put('a', 'one')])
     environment.reserve(100_000)
@@ -336,7 +336,7 @@ function lifetimeTests(harness: Create): void {
     expect(keys(environment)).toEqual(['a', 'b'])
   })
 
-  test('sync resolves after everything committed before it', async () => {
+  test('sync() resolves after all earlier commits', async () => {
     const environment = await opened(harness)
     const order: string[] = []
     const commit = environment.commit([put('a', 'one')]).then(() => order.push('commit'))
@@ -366,7 +366,7 @@ function killTests(harness: Create): void {
 }
 
 function failureTests(harness: Create): void {
-  test('a failed flush is final: the environment refuses everything afterwards', async () => {
+  test('after a failed flush, all further operations on the environment fail', async () => {
     const directory = await harness()
     const engine = await directory.open()
     const environment = engine.open('log')

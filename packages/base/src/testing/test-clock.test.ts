@@ -1,9 +1,9 @@
-// The clock that a test moves.
+// Tests `TestClock`, the manually advanced clock.
 
 import { expect, test } from 'vitest'
 import { TestClock } from './test-clock.ts'
 
-test('timers run in order of time, those set meanwhile included', () => {
+test('advance() runs timers in time order, including timers that other timers set', () => {
   const clock = new TestClock()
   const seen: string[] = []
   clock.setTimer(20, () => seen.push(`b at ${clock.monotonicMs()}`))
@@ -19,7 +19,7 @@ test('timers run in order of time, those set meanwhile included', () => {
   expect([clock.monotonicMs(), clock.wallMs() - wallMs, clock.pendingTimers]).toEqual([30, 30, 1])
 })
 
-test('a sleep ends by time or by its signal', async () => {
+test('sleep() resolves after its delay, or rejects when its signal aborts', async () => {
   const clock = new TestClock()
   const slept = clock.sleep(10)
   clock.advance(10)

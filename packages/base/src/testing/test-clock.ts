@@ -1,4 +1,4 @@
-// A clock that stands still until a test moves it: for testing one driver without a simulator.
+// A clock that advances only on `advance()`, for testing a single driver without the simulator.
 
 import type { Clock, Timer } from '../env/clock.ts'
 import { sleepOn } from '../env/sleep.ts'
@@ -13,7 +13,7 @@ export class TestClock implements Clock {
   readonly #timers = new Heap<Pending>()
   #nowMs = 0
 
-  /** What the wall clock shows, in ms since 1970; moves with `advance` and on its own. */
+  /** The wall-clock time, in ms since 1970. `advance` moves it, and a test may also set it. */
   wallNowMs = 1_735_689_600_000
 
   monotonicMs(): number {
@@ -34,12 +34,12 @@ export class TestClock implements Clock {
     return sleepOn(this, delayMs, signal)
   }
 
-  /** Timers that would still fire. */
+  /** The number of timers that have neither fired nor been cancelled. */
   get pendingTimers(): number {
     return this.#timers.size
   }
 
-  /** Moves time forward and runs what falls due, in order, timers set meanwhile included. */
+  /** Advances time and runs the timers that become due, in order, including newly set ones. */
   advance(ms: number): void {
     const endMs = this.#nowMs + ms
     for (;;) {

@@ -1,4 +1,4 @@
-// ApiVersions in each version through its bytes.
+// Tests every version of ApiVersions through its wire encoding.
 
 import { errorCodes } from '@klamm/protocol'
 import { expect, test } from 'vitest'
@@ -14,11 +14,11 @@ const services = {
 }
 const software = { clientSoftwareName: 'a-client', clientSoftwareVersion: '1.2.3' }
 
-test.each(versionsOf(apiVersions))('v%i tells what is served', async apiVersion => {
+test.each(versionsOf(apiVersions))('v%i returns the supported APIs and features', async apiVersion => {
   const answer = await ask(apiVersions, services, { apiVersion }, software)
   expect(answer).toMatchObject({ errorCode: 0, apiKeys: services.advertisedApis })
   if (apiVersion >= 3) expect(answer.finalizedFeaturesEpoch).toBe(1)
-  // Older clients take a level 0 for nonsense (KIP-1022).
+  // Older clients reject a feature whose minimum level is 0 (KIP-1022).
   const features = answer.supportedFeatures.map(({ name }) => name)
   expect(features).toEqual(
     apiVersion >= 4
@@ -40,7 +40,7 @@ test.each([
   ['a', '1.'],
   ['a b', '1'],
   ['a\n', '1'],
-])('a client %j of version %j is told that it is none (KIP-511)', async (name, version) => {
+])('rejects client software name %j with version %j as invalid (KIP-511)', async (name, version) => {
   const named = { clientSoftwareName: name, clientSoftwareVersion: version }
   const answer = await ask(apiVersions, services, { apiVersion: 4 }, named)
   expect(answer).toMatchObject({ errorCode: errorCodes.INVALID_REQUEST, apiKeys: [] })
@@ -53,7 +53,7 @@ test.each([
   [{ clusterId: 'our-cluster', nodeId: 2 }, 'REBOOTSTRAP_REQUIRED'],
   [{ clusterId: 'our-cluster', nodeId: -1 }, 'INVALID_REQUEST'],
   [{ clusterId: null, nodeId: 1 }, 'INVALID_REQUEST'],
-] as const)('who looks for %j is told %s (KIP-1242)', async (meant, error) => {
+] as const)('a client that expects %j receives %s (KIP-1242)', async (meant, error) => {
   const answer = await ask(apiVersions, services, { apiVersion: 5 }, { ...software, ...meant })
   expect(answer.errorCode).toBe(errorCodes[error])
 })

@@ -1,4 +1,4 @@
-// DescribeClientQuotas and AlterClientQuotas in each version through their bytes.
+// Tests every version of DescribeClientQuotas and AlterClientQuotas through the wire encoding.
 
 import { errorCodes } from '@klamm/protocol'
 import { expect, test } from 'vitest'
@@ -28,7 +28,7 @@ async function withQuotas(): Promise<TestCluster> {
 }
 
 for (const apiVersion of versionsOf(alterClientQuotas)) {
-  test(`version ${apiVersion} of AlterClientQuotas answers for each entity`, async () => {
+  test(`version ${apiVersion} of AlterClientQuotas returns a result per entity`, async () => {
     const cluster = clusterOf()
     cluster.useAllFeatures()
     const entries = [
@@ -68,7 +68,7 @@ test.each([
   [[defaultOf('client-id'), any('user')], true, [2]],
   [[defaultOf('user')], false, []],
   [[any('ip')], true, [4]],
-])('%j (strict: %s) finds the quotas %j', async (components, strict, values) => {
+])('the filter %j (strict: %s) matches the quotas %j', async (components, strict, values) => {
   const services = servicesOf(await withQuotas())
   const request = { components, strict }
   const response = await ask(describeClientQuotas, services, { apiVersion: 1 }, request)
@@ -83,7 +83,7 @@ test.each([
   [[{ ...any('user'), match: 'u' }], 'INVALID_REQUEST'],
   [[{ ...named('user', 'u'), match: null }], 'INVALID_REQUEST'],
   [[any('group')], 'UNSUPPORTED_VERSION'],
-] as const)('a filter of %j is refused', async (components, error) => {
+] as const)('rejects the filter %j', async (components, error) => {
   const services = servicesOf(clusterOf())
   const response = await ask(describeClientQuotas, services, { apiVersion: 1 }, { components })
   expect(response).toMatchObject({ errorCode: errorCodes[error], entries: null })

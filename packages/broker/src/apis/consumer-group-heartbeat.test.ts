@@ -73,7 +73,7 @@ test('an invalid pattern, or a topic that the client may not describe, is reject
 test.each([
   ['alice', alice, [idOfT]],
   ['a client with all permissions', undefined, [idOfSecret, idOfT]],
-])('a pattern of %s matches only topics that it may describe', async (_who, access, topicIds) => {
+])('a pattern sent by %s matches only topics that the sender may describe', async (_who, access, topicIds) => {
   const { needs, send } = await broker()
   const pattern = { subscribedTopicNames: null, subscribedTopicRegex: '[a-z]+' }
   const { memberEpoch } = await send({ ...joining, ...pattern }, access)

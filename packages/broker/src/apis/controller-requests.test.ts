@@ -1,4 +1,4 @@
-// What brokers ask the active controller: registration, heartbeats, ISRs and producer ids.
+// Tests broker-to-controller requests: registration, heartbeats, ISR changes and producer ids.
 
 import { oneUuid } from '@klamm/base'
 import { errorCodes } from '@klamm/protocol'
@@ -45,7 +45,7 @@ for (const apiVersion of versionsOf(brokerRegistration)) {
 }
 
 for (const apiVersion of versionsOf(brokerHeartbeat)) {
-  test(`version ${apiVersion} of BrokerHeartbeat fences, unfences and lets go`, async () => {
+  test(`version ${apiVersion} of BrokerHeartbeat fences, unfences and allows shutdown`, async () => {
     const cluster = clusterOf()
     const beat = (wants: object, brokerEpoch = cluster.brokerEpoch(3)) => {
       const request = {
@@ -64,7 +64,7 @@ for (const apiVersion of versionsOf(brokerHeartbeat)) {
 }
 
 for (const apiVersion of versionsOf(alterPartition)) {
-  test(`version ${apiVersion} of AlterPartition changes the ISR and tells the state`, async () => {
+  test(`version ${apiVersion} of AlterPartition changes the ISR and returns the state`, async () => {
     const cluster = clusterOf()
     const { topicId } = cluster.createPartition('t', [1, 2, 3])
     const propose = (partitionEpoch: number, ...ids: number[]) => ({
@@ -102,7 +102,7 @@ for (const apiVersion of versionsOf(alterPartition)) {
         partitionEpoch: 1,
       },
     ])
-    // Without epochs nobody is let in.
+    // Versions before 3 carry no broker epochs, so they cannot add a replica to the ISR.
     const grown = await ask(alterPartition, services, { apiVersion }, propose(1, 1, 2, 3))
     expect(grown.topics[0]?.partitions[0]?.errorCode).toBe(
       errorCodes[apiVersion >= 3 ? 'NONE' : 'INELIGIBLE_REPLICA'],
@@ -113,7 +113,7 @@ for (const apiVersion of versionsOf(alterPartition)) {
   })
 }
 
-test('a leader may say that it has recovered, not that it is recovering again', async () => {
+test('AlterPartition rejects a change of the leader’s state from recovered to recovering', async () => {
   const cluster = clusterOf()
   const { topicId } = cluster.createPartition('t', [1])
   const partition = {
@@ -133,7 +133,7 @@ test('a leader may say that it has recovered, not that it is recovering again', 
   expect(response.topics[0]?.partitions[0]?.errorCode).toBe(errorCodes.INVALID_REQUEST)
 })
 
-test('AssignReplicasToDirs tells of lost replicas, and of nothing else', async () => {
+test('AssignReplicasToDirs accepts only reports of lost replicas', async () => {
   const cluster = clusterOf()
   const { topicId } = cluster.createPartition('t', [1, 2, 3])
   const place = (id: string, partitionIndex: number) => ({
@@ -160,7 +160,7 @@ test('AssignReplicasToDirs tells of lost replicas, and of nothing else', async (
   expect(stale).toMatchObject({ errorCode: STALE_BROKER_EPOCH, directories: [] })
 })
 
-test('AllocateProducerIds hands out blocks', async () => {
+test('AllocateProducerIds allocates consecutive blocks of ids', async () => {
   const cluster = clusterOf()
   const next = (brokerEpoch = cluster.brokerEpoch(1)) =>
     ask(allocateProducerIds, servicesOf(cluster), { apiVersion: 0 }, { brokerId: 1, brokerEpoch })
@@ -169,7 +169,7 @@ test('AllocateProducerIds hands out blocks', async () => {
   expect(await next(77)).toMatchObject({ errorCode: errorCodes.STALE_BROKER_EPOCH })
 })
 
-test('what would be told of its own effect is not asked of the controller twice', () => {
+test('requests whose retry would see their own effect are marked as not idempotent', () => {
   const names = handlers
     .filter(({ isIdempotent }) => !isIdempotent)
     .map(({ schema }) => schema.name)

@@ -5,7 +5,7 @@ import { ask, versionsOf } from './testing/ask.ts'
 import { clusterOf, servicesOf } from './testing/cluster.ts'
 
 for (const apiVersion of versionsOf(createPartitions)) {
-  test(`version ${apiVersion} adds partitions and echoes every topic`, async () => {
+  test(`version ${apiVersion} adds partitions and returns a result per topic`, async () => {
     const cluster = clusterOf()
     cluster.createTopic('t')
     cluster.createTopic('u')

@@ -8,7 +8,7 @@ import { clusterOf, servicesOf } from './testing/cluster.ts'
 const topic = { name: 't', numPartitions: 2, replicationFactor: 3, assignments: [], configs: [] }
 
 for (const apiVersion of versionsOf(createTopics)) {
-  test(`version ${apiVersion} creates topics and tells what there is to tell`, async () => {
+  test(`version ${apiVersion} creates topics and returns the fields that it supports`, async () => {
     const cluster = clusterOf()
     const topics = [
       { ...topic, configs: [{ name: 'retention.ms', value: '5' }] },
@@ -28,7 +28,7 @@ for (const apiVersion of versionsOf(createTopics)) {
   })
 }
 
-test('from version 5 on all configs of a new topic are told, each with its source', async () => {
+test('version 5 and later return all configs of a new topic, each with its source', async () => {
   const services = servicesOf(clusterOf({ 'message.max.bytes': '77' }))
   const topics = [{ ...topic, configs: [{ name: 'retention.ms', value: '5' }] }]
   const response = await ask(createTopics, services, { apiVersion: 5 }, { topics })
@@ -40,7 +40,7 @@ test('from version 5 on all configs of a new topic are told, each with its sourc
   expect(find('cleanup.policy')).toMatchObject({ value: 'delete', configSource: 5 })
 })
 
-test('validating creates nothing; assignments and missing values reach the controller', async () => {
+test('validateOnly creates nothing; assignments and null configs reach the controller', async () => {
   const cluster = clusterOf()
   const request = {
     validateOnly: true,

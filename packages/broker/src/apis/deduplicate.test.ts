@@ -1,4 +1,4 @@
-// Clients that name the same thing again and again, for some bytes each.
+// Tests requests that repeat one resource many times, which costs a client only a few bytes each.
 
 import { errorCodes } from '@klamm/protocol'
 import { expect, test } from 'vitest'
@@ -22,7 +22,7 @@ function thrice<T>(item: T): T[] {
   return [item, item, item]
 }
 
-test('what is long is told once', async () => {
+test('describe requests and OffsetFetch return a repeated resource only once', async () => {
   const { services } = await ledTopic()
   const cluster = servicesOf(clusterOf())
   const groups = fakeGroups({
@@ -65,7 +65,7 @@ test('what is long is told once', async () => {
   expect(results[0]?.topics.flatMap(({ partitions }) => partitions)).toHaveLength(1)
 })
 
-test('what keeps all others waiting is done once, and refused when it is asked for again', async () => {
+test('Produce and ListOffsets process a repeated partition once and reject the repeats', async () => {
   const { services, partition } = await ledTopic()
   const partitionData = thrice(0).map(index => ({ index, records: [batchOf()] }))
   const topicData = [{ name: 'orders', topicId: '', partitionData }]

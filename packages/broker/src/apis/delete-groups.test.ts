@@ -27,7 +27,7 @@ for (const apiVersion of versionsOf(deleteGroups)) {
     ])
   })
 
-  test(`in version ${apiVersion} a refusal is the result of every group`, async () => {
+  test(`version ${apiVersion} returns a coordinator error for every group`, async () => {
     const groups = fakeGroups({
       deleteGroups: () => Promise.reject(new KafkaError('COORDINATOR_NOT_AVAILABLE', 'no')),
     })

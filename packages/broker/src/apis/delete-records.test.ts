@@ -1,4 +1,4 @@
-// DeleteRecords in each version through its bytes.
+// Tests every version of DeleteRecords through its wire encoding.
 
 import { errorCodes } from '@klamm/protocol'
 import { expect, test } from 'vitest'
@@ -9,7 +9,7 @@ import { deleteRecords } from './delete-records.ts'
 import { ask, versionsOf } from './testing/ask.ts'
 import { ledTopic } from './testing/led-topic.ts'
 
-/** Five records, of which the first four are committed unless the leader is alone. */
+/** Creates a topic with five records. If there is a follower, only four are committed. */
 async function filled(configs: Readonly<Record<string, string>> = {}, replicas = [1]) {
   const topic = await ledTopic(configs)
   const { partition } = topic
@@ -39,7 +39,7 @@ async function deleteBefore({ services }: Topic, offset: number, asked: Asked = 
   return topics[0]?.partitions[0]
 }
 
-test.each(versionsOf(deleteRecords))('v%i deletes what is before an offset', async apiVersion => {
+test.each(versionsOf(deleteRecords))('v%i deletes the records before an offset', async apiVersion => {
   const topic = await filled()
   expect(await deleteBefore(topic, 3, { apiVersion })).toEqual({
     partitionIndex: 0,
@@ -47,11 +47,11 @@ test.each(versionsOf(deleteRecords))('v%i deletes what is before an offset', asy
     errorCode: 0,
   })
   expect(topic.partition.log).toMatchObject({ logStartOffset: 3, durableStartOffset: 3 })
-  // It never goes back.
+  // The log start offset never moves backwards.
   expect(await deleteBefore(topic, 1, { apiVersion })).toMatchObject({ lowWatermark: 3 })
 })
 
-test('-1 stands for all that is committed', async () => {
+test('offset -1 deletes up to the high watermark', async () => {
   const topic = await filled({}, [1, 2])
   const answer = deleteBefore(topic, -1)
   await settled()
@@ -60,7 +60,7 @@ test('-1 stands for all that is committed', async () => {
   expect(await answer).toMatchObject({ lowWatermark: 4, errorCode: 0 })
 })
 
-test('a new leader that does not know yet how much is committed refuses for now (KIP-207)', async () => {
+test('a new leader with a lagging high watermark returns OFFSET_NOT_AVAILABLE (KIP-207)', async () => {
   const topic = await filled({}, [1, 2])
   topic.partition.lead(partitionImage({ replicas: [1, 2], leaderEpoch: 3 }), brokers)
   const later = { errorCode: errorCodes.OFFSET_NOT_AVAILABLE, lowWatermark: -1 }
@@ -73,7 +73,7 @@ test('a new leader that does not know yet how much is committed refuses for now 
 test.each([
   ['hears nothing from the controller', false],
   ['hears of its successor when it asks', true],
-])('a leader that %s does not call an offset out of range', async (_what, hears) => {
+])('a leader that %s does not return OFFSET_OUT_OF_RANGE', async (_what, hears) => {
   const topic = await filled({}, [1, 2])
   const confirmNotFenced = async () => {
     if (hears) topic.partition.follow(partitionImage({ leader: 2, leaderEpoch: 3 }))
@@ -86,7 +86,7 @@ test.each([
   expect(answer?.errorCode).toBe(errorCodes.NOT_LEADER_OR_FOLLOWER)
 })
 
-test('it is answered when the replicas that live have done the same, and the rest is gone', async () => {
+test('responds only when every live or in-sync replica has deleted the records', async () => {
   const topic = await filled({}, [1, 2])
   let answer: Awaited<ReturnType<typeof deleteBefore>>
   const asked = deleteBefore(topic, 3).then(told => {
@@ -98,7 +98,7 @@ test('it is answered when the replicas that live have done the same, and the res
   const without2 = { ...brokers, eligible: new Map([[1, 10]]) }
   topic.partition.brokersChanged(without2)
   await settled()
-  // It may lead next as long as it is in the ISR.
+  // Broker 2 is fenced, but could become the next leader as long as it is in the ISR.
   expect(answer).toBeUndefined()
   const image = { replicas: [1, 2], isr: [1], leaderEpoch: 2, partitionEpoch: 2 }
   topic.partition.lead(partitionImage(image), without2)
@@ -106,7 +106,7 @@ test('it is answered when the replicas that live have done the same, and the res
   expect(answer).toMatchObject({ lowWatermark: 3, errorCode: 0 })
 })
 
-test('a replica that does not answer in time is told by the error', async () => {
+test('returns REQUEST_TIMED_OUT if a replica does not delete the records in time', async () => {
   const topic = await filled({}, [1, 2])
   const answer = deleteBefore(topic, 3)
   await settled()
@@ -115,7 +115,7 @@ test('a replica that does not answer in time is told by the error', async () => 
   expect(topic.clock.pendingTimers).toBe(0)
 })
 
-test('who waits hears when the leadership ends', async () => {
+test('a waiting request fails when the broker loses leadership', async () => {
   const topic = await filled({}, [1, 2])
   const answer = deleteBefore(topic, 3)
   await settled()
@@ -130,7 +130,7 @@ test.each([
   ['an internal topic', 1, { name: '__consumer_offsets' }, {}, 'INVALID_TOPIC_EXCEPTION'],
   ['a partition led elsewhere', 1, { index: 1 }, {}, 'NOT_LEADER_OR_FOLLOWER'],
   ['a topic that is not there', 1, { name: 'nothing' }, {}, 'UNKNOWN_TOPIC_OR_PARTITION'],
-] as const)('%s is refused', async (_what, offset, asked, configs, error) => {
+] as const)('rejects a request for %s', async (_what, offset, asked, configs, error) => {
   const topic = await filled(configs)
   const answer = await deleteBefore(topic, offset, asked)
   expect(answer).toMatchObject({ lowWatermark: -1, errorCode: errorCodes[error] })

@@ -23,7 +23,7 @@ for (const apiVersion of versionsOf(deleteTopics)) {
     expect(cluster.image.topics.size).toBe(0)
   })
 
-  test(`version ${apiVersion} says that topics cannot be deleted`, async () => {
+  test(`version ${apiVersion} returns an error if delete.topic.enable is false`, async () => {
     const cluster = clusterOf({ 'delete.topic.enable': 'false' })
     cluster.createTopic('t')
     const request = { topicNames: ['t'], topics: [{ name: 't', topicId: zeroUuid }] }
@@ -34,7 +34,7 @@ for (const apiVersion of versionsOf(deleteTopics)) {
   })
 }
 
-test('topics are deleted by id, and an id that is gone has no name', async () => {
+test('deletes topics by id, and returns a null name for an unknown id', async () => {
   const cluster = clusterOf()
   const { topicId } = cluster.createTopic('t')
   const gone = 'AQAAAAAAAAAAAAAAAAAAAQ'

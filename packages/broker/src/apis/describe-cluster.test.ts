@@ -5,7 +5,7 @@ import { ask, versionsOf } from './testing/ask.ts'
 import { clusterOf, servicesOf } from './testing/cluster.ts'
 
 for (const apiVersion of versionsOf(describeCluster)) {
-  test(`version ${apiVersion} tells the brokers, fenced ones on demand`, async () => {
+  test(`version ${apiVersion} lists the brokers, including fenced ones if requested`, async () => {
     const cluster = clusterOf()
     cluster.kill([3])
     const request = { includeFencedBrokers: true, includeClusterAuthorizedOperations: true }
@@ -23,7 +23,7 @@ for (const apiVersion of versionsOf(describeCluster)) {
   })
 }
 
-test('controllers have no endpoints of their own', async () => {
+test('rejects the controller endpoint type and unknown endpoint types', async () => {
   const services = servicesOf(clusterOf())
   const asked = async (endpointType: number) => {
     const response = await ask(describeCluster, services, { apiVersion: 1 }, { endpointType })

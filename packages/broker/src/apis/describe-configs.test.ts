@@ -14,7 +14,7 @@ const resource = (resourceType: number, resourceName: string, keys: string[] | n
 })
 
 for (const apiVersion of versionsOf(describeConfigs)) {
-  test(`version ${apiVersion} tells every config of a topic with its source`, async () => {
+  test(`version ${apiVersion} returns every config of a topic with its source`, async () => {
     const cluster = clusterOf({ 'message.max.bytes': '77' })
     cluster.createTopic('t', { configs: [{ name: 'retention.ms', value: '5' }] })
     const request = {
@@ -43,7 +43,7 @@ for (const apiVersion of versionsOf(describeConfigs)) {
     expect(find('max.message.bytes')).toMatchObject({ value: '77', configSource: 4 })
   })
 
-  test(`version ${apiVersion} tells the configs of this broker only`, async () => {
+  test(`version ${apiVersion} returns the configs of this broker only`, async () => {
     const services = servicesOf(clusterOf({ 'node.id': '1' }))
     const resources = [resource(4, '1'), resource(4, '2'), resource(4, '')]
     const response = await ask(describeConfigs, services, { apiVersion }, { resources })
@@ -59,7 +59,7 @@ for (const apiVersion of versionsOf(describeConfigs)) {
   })
 }
 
-test('a broker tells who and where it is, as if it was started with that', async () => {
+test('a broker reports its actual id, rack and listeners as static configs', async () => {
   const services = servicesOf(clusterOf({ 'broker.rack': 'of somebody else' }))
   const keys = ['advertised.listeners', 'broker.id', 'broker.rack', 'listeners', 'node.id']
   const request = { resources: [resource(4, '1', keys)] }
@@ -75,7 +75,7 @@ test('a broker tells who and where it is, as if it was started with that', async
   expect(new Set(told.map(({ configSource }) => configSource))).toEqual(new Set([4]))
 })
 
-test('only the keys asked for are told, all when none are named', async () => {
+test('returns only the requested keys, or all keys if the list is empty', async () => {
   const cluster = clusterOf()
   cluster.createTopic('t')
   const resources = [resource(2, 't', ['retention.ms', 'no.such']), resource(2, 't', [])]
@@ -85,7 +85,7 @@ test('only the keys asked for are told, all when none are named', async () => {
   expect(response.results[1]?.configs.length).toBe(40)
 })
 
-test('what there is not is refused, each by itself', async () => {
+test('returns a separate error for each unknown or invalid resource', async () => {
   const resources = [
     resource(2, 'nowhere'),
     resource(2, 'not a name'),
@@ -111,7 +111,7 @@ test('what there is not is refused, each by itself', async () => {
 })
 
 for (const apiVersion of versionsOf(incrementalAlterConfigs)) {
-  test(`version ${apiVersion} of IncrementalAlterConfigs changes what is then described`, async () => {
+  test(`DescribeConfigs shows changes made by IncrementalAlterConfigs v${apiVersion}`, async () => {
     const cluster = clusterOf()
     cluster.createTopic('t')
     const services = servicesOf(cluster)
@@ -151,7 +151,7 @@ for (const apiVersion of versionsOf(incrementalAlterConfigs)) {
   })
 }
 
-test('groups that somebody makes up fill no answer', async () => {
+test('describes at most maxDescribedGroups groups per request and rejects the rest', async () => {
   const cluster = clusterOf()
   cluster.createTopic('t')
   const groups = Array.from({ length: maxDescribedGroups + 2 }, (_, i) => resource(32, `g${i}`))

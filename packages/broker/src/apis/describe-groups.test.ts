@@ -25,7 +25,7 @@ const stable: DescribedGroup = {
 
 const none = { protocolType: '', protocolName: '', members: [] }
 
-/** `g` is stable, `unknown` does not exist, anything else lives elsewhere. */
+/** `g` is stable, `unknown` does not exist, and all other groups have a different coordinator. */
 const groups = fakeGroups({
   async describeGroups(groupIds) {
     return groupIds.map((groupId): DescribedGroup => {
@@ -39,7 +39,7 @@ const groups = fakeGroups({
 })
 
 for (const apiVersion of versionsOf(describeGroups)) {
-  test(`version ${apiVersion} describes each group, or says why not`, async () => {
+  test(`version ${apiVersion} describes each group or returns its error`, async () => {
     const request = { groups: ['g', 'unknown', 'elsewhere'] }
     const response = await ask(describeGroups, { groups }, { apiVersion }, request)
     const isNamed = apiVersion >= 6
@@ -71,7 +71,7 @@ for (const apiVersion of versionsOf(describeGroups)) {
     expect([...(member?.memberAssignment ?? [])]).toEqual([2])
   })
 
-  test(`in version ${apiVersion} a refusal is the error of every group`, async () => {
+  test(`version ${apiVersion} returns a coordinator error for every group`, async () => {
     const refusing = fakeGroups({
       describeGroups: () => Promise.reject(new KafkaError('COORDINATOR_NOT_AVAILABLE', 'no')),
     })
@@ -85,7 +85,7 @@ for (const apiVersion of versionsOf(describeGroups)) {
   })
 }
 
-test('what may be done to a group is said when asked for', async () => {
+test('returns a group’s authorized operations only if requested', async () => {
   const operations = async (includeAuthorizedOperations: boolean) => {
     const request = { groups: ['g', 'elsewhere'], includeAuthorizedOperations }
     const response = await ask(describeGroups, { groups }, { apiVersion: 6 }, request)

@@ -20,7 +20,7 @@ async function asked(apiVersion: number, isFull: boolean) {
   return { result: results[0], sizeBytes: partition.log.sizeBytes }
 }
 
-test.each(versionsOf(describeLogDirs))('version %i tells the replicas and their sizes', async v => {
+test.each(versionsOf(describeLogDirs))('v%i returns the replicas and their sizes', async v => {
   const { result, sizeBytes } = await asked(v, false)
   expect(result).toMatchObject({ errorCode: errorCodes.NONE, logDir: '/data/broker-1' })
   const orders = result?.topics.find(({ name }) => name === 'orders')
@@ -28,7 +28,7 @@ test.each(versionsOf(describeLogDirs))('version %i tells the replicas and their 
   if (v >= 4) expect(result).toMatchObject({ totalBytes: 400, usableBytes: 300 })
 })
 
-test('a directory whose disk is full is cordoned: nothing new comes there', async () => {
+test('reports a log directory as cordoned if its disk is full', async () => {
   expect((await asked(5, true)).result?.isCordoned).toBe(true)
   expect((await asked(5, false)).result?.isCordoned).toBe(false)
 })

@@ -5,7 +5,7 @@ import { describeProducers } from './describe-producers.ts'
 import { ask } from './testing/ask.ts'
 import { ledTopic } from './testing/led-topic.ts'
 
-test('a replica tells the producers that it knows, also while another broker leads', async () => {
+test('a replica returns its active producers even if it is a follower', async () => {
   const { services, partition } = await ledTopic()
   appendTo(partition.log, 1, { producerId: 7, producerEpoch: 0, baseSequence: 0 })
   partition.follow(partitionImage({ leader: 2, leaderEpoch: 2 }))

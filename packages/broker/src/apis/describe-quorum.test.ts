@@ -1,4 +1,4 @@
-// What administrators are told of the quorum: by a real one of raft, led by broker 1.
+// Tests DescribeQuorum with a fixed Raft status in which broker 1 is the leader.
 
 import { type DescribeQuorumResponse, errorCodes } from '@klamm/protocol'
 import type { Status } from '@klamm/raft'
@@ -40,7 +40,7 @@ const topics = [
 ]
 
 for (const apiVersion of versionsOf(describeQuorum)) {
-  test(`version ${apiVersion} tells who votes and how far everybody is`, async () => {
+  test(`version ${apiVersion} returns voters, observers and their log end offsets`, async () => {
     const response = await ask(describeQuorum, services(), { apiVersion }, { topics })
     const [found, second] = response.topics[0]?.partitions ?? []
     expect(found).toMatchObject({ leaderId: 1, leaderEpoch: 7, highWatermark: 41 })
@@ -57,7 +57,7 @@ for (const apiVersion of versionsOf(describeQuorum)) {
   })
 }
 
-test('who does not lead the quorum any more says so', async () => {
+test('returns NOT_CONTROLLER if the broker is no longer the quorum leader', async () => {
   const response = await ask(
     describeQuorum,
     services({ role: 'follower' }),

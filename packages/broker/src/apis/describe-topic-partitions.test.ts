@@ -24,7 +24,7 @@ function threeTopics(configs: Readonly<Record<string, string>> = {}): AdminServi
   return servicesOf(cluster)
 }
 
-test('a partition is told with who is eligible to lead it', async () => {
+test('returns a partition with its eligible leader replicas', async () => {
   const cluster = clusterOf()
   const { topicId } = cluster.createPartition('t', [3, 2, 1], [['min.insync.replicas', '2']])
   cluster.kill([3])
@@ -55,7 +55,7 @@ test('a partition is told with who is eligible to lead it', async () => {
   expect(response.nextCursor).toBe(null)
 })
 
-test('pages follow each other through all topics, by name', async () => {
+test('the cursor pages through all topics in name order', async () => {
   const services = threeTopics()
   const pages: unknown[] = []
   let cursor: { topicName: string; partitionIndex: number } | null = null
@@ -74,7 +74,7 @@ test('pages follow each other through all topics, by name', async () => {
   ])
 })
 
-test('the broker has a limit of its own, and a page has one partition at least', async () => {
+test('the broker’s limit caps the page size, and a page has at least one partition', async () => {
   const services = threeTopics({ 'max.request.partition.size.limit': '3' })
   const own = await describe(services, { responsePartitionLimit: 100 })
   expect(short(own.topics)).toEqual([
@@ -86,7 +86,7 @@ test('the broker has a limit of its own, and a page has one partition at least',
   expect(short(least.topics)).toEqual([['a', [0]]])
 })
 
-test('topics asked for are sorted, each once; those that are not there say so', async () => {
+test('sorts and deduplicates the requested topics, and returns errors for unknown ones', async () => {
   const topics = ['c', 'no such', 'a', 'nowhere', 'c'].map(name => ({ name }))
   const response = await describe(threeTopics(), { topics })
   expect(response.topics.map(({ name, errorCode }) => [name, errorCode])).toEqual([

@@ -1,4 +1,4 @@
-// Requests that other brokers pass on.
+// Tests Envelope, which carries the requests that other brokers forward to the controller.
 
 import { DecodeError, encodePrincipal, errorCodes, KafkaError } from '@klamm/protocol'
 import { expect, test, vi } from 'vitest'
@@ -15,7 +15,7 @@ function asked(handleEnvelope: () => Promise<Uint8Array>) {
   return ask(envelope, { handleEnvelope }, { apiVersion: 0 }, request)
 }
 
-test('the controller knows who has asked the other broker, and takes him for nobody else', async () => {
+test('handles a forwarded request with the original client’s principal and address', async () => {
   const handleEnvelope = vi.fn(() => Promise.resolve(new Uint8Array()))
   await asked(handleEnvelope)
   expect(handleEnvelope).toHaveBeenCalledExactlyOnceWith(
@@ -28,7 +28,7 @@ test('the controller knows who has asked the other broker, and takes him for nob
   )
 })
 
-test('the answer is passed back as it is', async () => {
+test('returns the inner response unchanged', async () => {
   const answer = await asked(() => Promise.resolve(Uint8Array.of(3)))
   expect(answer.errorCode).toBe(0)
   expect(answer.responseData).toEqual(Uint8Array.of(3))
@@ -37,12 +37,12 @@ test('the answer is passed back as it is', async () => {
 test.each([
   ['a broker that is not the controller', new KafkaError('NOT_CONTROLLER'), 'NOT_CONTROLLER'],
   ['garbage of a client', new DecodeError('cut off'), 'INVALID_REQUEST'],
-] as const)('%s is an answer, not the end of the connection', async (_what, failure, error) => {
+] as const)('%s causes an error response, not a disconnect', async (_what, failure, error) => {
   const answer = await asked(() => Promise.reject(failure))
   expect(answer).toEqual({ responseData: null, errorCode: errorCodes[error] })
 })
 
-test('a bug is a bug', async () => {
+test('rethrows an unexpected error', async () => {
   await expect(asked(() => Promise.reject(new TypeError('of undefined')))).rejects.toThrow(
     TypeError,
   )

@@ -14,7 +14,10 @@ import { produce, replicatedTopic } from './testing/replicated-topic.ts'
 
 type Topic = Awaited<ReturnType<typeof replicatedTopic>>
 
-/** Opens a consumer's session for all partitions, from their ends. Returns its next fetch. */
+/**
+ * Opens a consumer's fetch session at the high watermark of every partition. Returns a function
+ * that sends the session's next fetch.
+ */
 async function consuming({ services, led }: Topic, access?: Access) {
   const options = { apiVersion: 13, ...(access && { access }) }
   const limits = { maxWaitMs: 0, minBytes: 1, maxBytes: 1_000_000 }
@@ -43,7 +46,7 @@ function topicsOf(replicas: readonly Partition[]): FetchRequest['topics'] {
   return [{ topic: '', topicId, partitions }]
 }
 
-/** The ISR that the leader counts on after a lag check, including a proposal to shrink it. */
+/** The leader's ISR after a lag check, or the smaller ISR that it proposes as a result. */
 function isrAfterLagCheck({ leader: { leader }, services }: Topic): readonly number[] {
   leader?.tick(services.clock.monotonicMs())
   const proposal = leader?.takeEffects().find(effect => effect.kind === 'proposeIsr')
@@ -73,14 +76,14 @@ test('replicating and consuming a record visits as many partitions among 2,500 a
   expect(await visitsAmong(2_500)).toEqual(few)
 })
 
-test('a leader without sessions still replicates every partition at once', async () => {
+test('a leader without sessions still replicates every partition without delay', async () => {
   const { led } = await replicatedTopic(2_100, 0)
   await produce(led.at(-1))
   await produce(led[0])
   expect([led[0]?.highWatermark, led.at(-1)?.highWatermark]).toEqual([1, 1])
 })
 
-test('an idle follower learns a new log start offset at once', async () => {
+test('an idle follower learns a new log start offset immediately', async () => {
   const { leader, replica, wait } = await replicatedTopic(3)
   await produce(leader)
   await wait(2_000)
@@ -90,7 +93,7 @@ test('an idle follower learns a new log start offset at once', async () => {
   expect(leader.leader?.lowWatermark()).toBe(1)
 })
 
-test('an idle follower is told at once of a new leader epoch, and fetches in it', async () => {
+test('an idle follower learns of a new leader epoch immediately and resumes fetching', async () => {
   const { leader, replica, fetcher, wait } = await replicatedTopic(3)
   const image = partitionImage({ leaderEpoch: 2, partitionEpoch: 2 })
   leader.lead(image, brokers)
@@ -103,7 +106,7 @@ test('an idle follower is told at once of a new leader epoch, and fetches in it'
   expect([leader.highWatermark, replica.highWatermark]).toEqual([1, 1])
 })
 
-test('skipped fetches keep a follower in the ISR, until it has been silent for the lag time', async () => {
+test('skipped fetches keep a follower in the ISR, until it stops fetching for the max lag time', async () => {
   const topic = await replicatedTopic(3)
   const { leader, follower, wait } = topic
   await wait(100_000)
@@ -116,7 +119,7 @@ test('skipped fetches keep a follower in the ISR, until it has been silent for t
   expect(isrAfterLagCheck(topic)).toEqual([1])
 })
 
-test('fetches of other partitions do not keep a follower in the ISR of one that it lacks', async () => {
+test('a follower leaves a partition’s ISR if it fetches only other partitions', async () => {
   const topic = await replicatedTopic(3)
   const { leader, replica, fetcher, wait } = topic
   fetcher.remove(replica)
@@ -128,7 +131,7 @@ test('fetches of other partitions do not keep a follower in the ISR of one that 
 test('a follower that is removed from the ISR while idle is proposed again', async () => {
   const { leader, follower, wait } = await replicatedTopic(3)
   await wait(60_000)
-  // It was fenced, and registers again without a restart.
+  // The follower was fenced and registers again without a restart.
   leader.brokersChanged({ ...brokers, eligible: new Map([[1, 10]]) })
   leader.lead(partitionImage({ isr: [1], partitionEpoch: 2 }), brokers)
   follower.brokerEpoch = 21
@@ -138,7 +141,7 @@ test('a follower that is removed from the ISR while idle is proposed again', asy
   expect(leader.leader?.maximalIsr).toEqual([1, 2])
 })
 
-test('a new broker epoch and a full disk reach the leaders of idle partitions', async () => {
+test('leaders of idle partitions learn of a follower’s new broker epoch and full disk', async () => {
   const { leader, follower, wait } = await replicatedTopic(3)
   follower.brokerEpoch = 21
   await wait(1_000)
@@ -148,7 +151,7 @@ test('a new broker epoch and a full disk reach the leaders of idle partitions', 
   expect(leader.leader?.followers.get(2)?.hasDiskSpace).toBe(false)
 })
 
-test('the session corrects the progress that a delayed, older fetch has set back', async () => {
+test('the session restores a follower’s offset after a delayed older fetch rewinds it', async () => {
   const { leader, services, wait } = await replicatedTopic(3)
   await produce(leader)
   await wait(2_000)
@@ -158,7 +161,7 @@ test('the session corrects the progress that a delayed, older fetch has set back
   expect(leader.leader?.followers.get(2)?.logEndOffset).toBe(1)
 })
 
-test('a parked consumer fetch is answered when an idle partition gets a record', async () => {
+test('a parked consumer fetch completes when an idle partition gets a record', async () => {
   const topic = await replicatedTopic(3)
   const next = await consuming(topic)
   const waiting = next({ maxWaitMs: 10_000 })
@@ -167,7 +170,7 @@ test('a parked consumer fetch is answered when an idle partition gets a record',
   expect(await waiting).toMatchObject([{ partitionIndex: 1, records: [expect.anything()] }])
 })
 
-test('an idle consumer sees a new log start offset and the end of the leadership', async () => {
+test('an idle consumer sees a new log start offset and the broker’s loss of leadership', async () => {
   const topic = await replicatedTopic(3)
   const { leader } = topic
   await produce(leader)
@@ -178,7 +181,7 @@ test('an idle consumer sees a new log start offset and the end of the leadership
   expect(await next()).toMatchObject([{ errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER }])
 })
 
-test('an idle consumer is refused when it loses its permission', async () => {
+test('an idle consumer gets an authorization error when it loses its permission', async () => {
   const source = {
     rules: undefined as AccessRules | undefined,
     topicName: () => 'orders',

@@ -1,4 +1,4 @@
-// Fetch in each version through its bytes.
+// Tests every version of Fetch through its wire encoding.
 
 import { errorCodes, type Fetch, type RequestOf } from '@klamm/protocol'
 import { expect, test } from 'vitest'
@@ -61,7 +61,7 @@ async function produced(partition: Partition, value: string): Promise<Uint8Array
   return batch
 }
 
-test.each(versionsOf(fetch))('v%i gives the batches as they are stored', async apiVersion => {
+test.each(versionsOf(fetch))('v%i returns the stored batches unchanged', async apiVersion => {
   const { services, partition } = await ledTopic()
   await produced(partition, 'a')
   const second = await produced(partition, 'b')
@@ -74,7 +74,7 @@ test.each(versionsOf(fetch))('v%i gives the batches as they are stored', async a
   else expect(responses[0]?.topic).toBe('orders')
 })
 
-test.each(versionsOf(fetch))('v%i tells errors per partition', async apiVersion => {
+test.each(versionsOf(fetch))('v%i returns errors per partition', async apiVersion => {
   const { services } = await ledTopic()
   const beyond = await ask(fetch, services, { apiVersion }, request(5))
   expect(beyond.responses[0]?.partitions[0]?.errorCode).toBe(errorCodes.OFFSET_OUT_OF_RANGE)
@@ -86,7 +86,7 @@ test.each(versionsOf(fetch))('v%i tells errors per partition', async apiVersion 
   expect(elsewhere.nodeEndpoints).toMatchObject([{ nodeId: 2, host: 'broker-2' }])
 })
 
-test.each(versionsOf(fetch))('v%i: who may have a successor calls nothing lost', async version => {
+test.each(versionsOf(fetch))('v%i: a possibly stale leader returns no range error', async version => {
   const { services } = await ledTopic()
   const cutOff = { ...services, confirmNotFenced: async () => false }
   const { responses, nodeEndpoints } = await ask(fetch, cutOff, { apiVersion: version }, request(5))
@@ -97,7 +97,7 @@ test.each(versionsOf(fetch))('v%i: who may have a successor calls nothing lost',
   expect(nodeEndpoints).toEqual([])
 })
 
-test('a client that says it is a follower is read for as a consumer', async () => {
+test('treats a client that claims to be a follower as a consumer', async () => {
   const { services, partition } = await ledTopic()
   await produced(partition, 'a')
   const before = partition.leader?.followers.size
@@ -107,7 +107,7 @@ test('a client that says it is a follower is read for as a consumer', async () =
   expect(partition.leader?.followers.size).toBe(before)
 })
 
-test('a session tells only what is new', async () => {
+test('an incremental fetch returns only the partitions that changed', async () => {
   const { services, partition } = await ledTopic()
   await produced(partition, 'a')
   const apiVersion = 13
@@ -126,7 +126,7 @@ test('a session tells only what is new', async () => {
   })
 })
 
-test('a session is that of one user: others neither go on with it nor end it', async () => {
+test('a session belongs to one user: other users can neither use nor close it', async () => {
   const { services, partition } = await ledTopic()
   await produced(partition, 'a')
   const as = (name: string, sessionId: number, sessionEpoch: number) => {
@@ -140,14 +140,14 @@ test('a session is that of one user: others neither go on with it nor end it', a
   expect((await as('alice', sessionId, 1)).errorCode).toBe(errorCodes.NONE)
 })
 
-test('a session that is not there is an error of the request', async () => {
+test('returns a top-level error for an unknown session id', async () => {
   const { services } = await ledTopic()
   const asked = request(0, { sessionId: 77, sessionEpoch: 3 })
   const answer = await ask(fetch, services, { apiVersion: 12 }, asked)
   expect(answer.errorCode).toBe(errorCodes.FETCH_SESSION_ID_NOT_FOUND)
 })
 
-test('a fetch that waits is answered when there is something', async () => {
+test('a waiting fetch completes when records arrive', async () => {
   const { services, partition, clock } = await ledTopic()
   const waiting = ask(fetch, services, { apiVersion: 12 }, request(0, { maxWaitMs: 0x7fffffff }))
   await settled()
@@ -158,7 +158,7 @@ test('a fetch that waits is answered when there is something', async () => {
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('a fetch of nothing calls back what its follower has waiting, of brokers alone', async () => {
+test('an empty fetch completes the follower’s waiting fetch, but only if a broker sends it', async () => {
   const { services, partition } = await ledTopic()
   partition.lead(partitionImage({ leaderEpoch: 2 }), brokers)
   const replicaState = { replicaId: 2, replicaEpoch: 20 }
@@ -191,7 +191,7 @@ test('a fetch of nothing calls back what its follower has waiting, of brokers al
   await waiting
 })
 
-test('no client waits for longer than five minutes', async () => {
+test('caps a client’s maxWaitMs at five minutes', async () => {
   const { services, clock } = await ledTopic()
   const waiting = ask(fetch, services, { apiVersion: 12 }, request(0, { maxWaitMs: 0x7fffffff }))
   await settled()
@@ -199,7 +199,7 @@ test('no client waits for longer than five minutes', async () => {
   expect((await waiting).responses[0]?.partitions[0]?.errorCode).toBe(0)
 })
 
-test('a client gets no more at once than its quota, and does not wait for what it cannot get', async () => {
+test('caps a response at the client’s quota and does not wait for a larger minBytes', async () => {
   const { services, partition } = await ledTopic()
   const batch = await produced(partition, 'a')
   await produced(partition, 'b')

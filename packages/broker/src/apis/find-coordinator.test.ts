@@ -18,7 +18,7 @@ function world(leaders: readonly number[] | undefined, fenced: readonly number[]
   return { ensured, needs }
 }
 
-/** The one coordinator of an answer, wherever the version has it. */
+/** Looks up one key and returns its coordinator, in whichever format the API version uses. */
 async function find(needs: ReturnType<typeof world>['needs'], apiVersion: number, key: string) {
   const request = apiVersion >= 4 ? { coordinatorKeys: [key] } : { key }
   const response = await ask(findCoordinator, needs, { apiVersion }, request)
@@ -35,7 +35,7 @@ const nowhere = {
 }
 
 for (const apiVersion of versionsOf(findCoordinator)) {
-  test(`in version ${apiVersion} a group is at the leader of its partition`, async () => {
+  test(`version ${apiVersion} returns the leader of the group’s offsets partition`, async () => {
     const { needs } = world([1, 2, 3])
     for (const key of ['a', 'b', 'c', 'd']) {
       const nodeId = 1 + shardPartition(key, 3)
@@ -48,19 +48,19 @@ for (const apiVersion of versionsOf(findCoordinator)) {
     }
   })
 
-  test(`in version ${apiVersion} the first question brings the topic into being`, async () => {
+  test(`in version ${apiVersion} the first request creates __consumer_offsets`, async () => {
     const { ensured, needs } = world(undefined)
     expect(await find(needs, apiVersion, 'g')).toEqual(nowhere)
     expect(ensured).toEqual(['__consumer_offsets'])
   })
 }
 
-test('a partition without a leader, or whose leader is fenced, is for later', async () => {
+test('returns COORDINATOR_NOT_AVAILABLE if the leader is missing or fenced', async () => {
   expect(await find(world([-1]).needs, 6, 'g')).toEqual(nowhere)
   expect(await find(world([2], [2]).needs, 6, 'g')).toEqual(nowhere)
 })
 
-test('several keys are answered in order, each by itself', async () => {
+test('returns a separate result for each key, in request order', async () => {
   const { needs } = world([1, -1])
   const coordinatorKeys = ['a', 'b', 'c']
   const response = await ask(findCoordinator, needs, { apiVersion: 4 }, { coordinatorKeys })

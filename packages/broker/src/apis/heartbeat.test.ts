@@ -6,7 +6,7 @@ import { ask, versionsOf } from './testing/ask.ts'
 import { fakeGroups } from './testing/fake-groups.ts'
 
 for (const apiVersion of versionsOf(heartbeat)) {
-  test(`version ${apiVersion} is passed on and answered`, async () => {
+  test(`version ${apiVersion} reaches the coordinator and returns its result`, async () => {
     const asked: HeartbeatRequest[] = []
     const groups = fakeGroups({
       async heartbeat(request) {
@@ -21,7 +21,7 @@ for (const apiVersion of versionsOf(heartbeat)) {
     expect(response.errorCode).toBe(errorCodes.REBALANCE_IN_PROGRESS)
   })
 
-  test(`in version ${apiVersion} a refusal is the error`, async () => {
+  test(`version ${apiVersion} returns a coordinator error as its error code`, async () => {
     const groups = fakeGroups({
       heartbeat: () => Promise.reject(new KafkaError('NOT_COORDINATOR', 'elsewhere')),
     })
@@ -30,7 +30,7 @@ for (const apiVersion of versionsOf(heartbeat)) {
   })
 }
 
-test('a client that goes away takes its request with it', async () => {
+test('aborts the request when the client disconnects', async () => {
   const gone = new AbortController()
   const groups = fakeGroups({ heartbeat: (_request, signal) => Promise.reject(signal.reason) })
   gone.abort(new Error('gone'))

@@ -1,4 +1,4 @@
-// What clients are told is served, and in which versions: a promise to every client there is.
+// Pins the APIs and version ranges that the broker advertises, because clients depend on them.
 
 import { apiNameOf } from '@klamm/protocol'
 import { expect, test } from 'vitest'
@@ -9,8 +9,8 @@ const ranges = advertised(handlers).map(({ apiKey, minVersion, maxVersion }) => 
   return `${apiNameOf(apiKey)} ${minVersion}-${maxVersion}`
 })
 
-// Older clients stay with the lowest, see KIP-896: KafkaJS needs DeleteTopics 1, aiokafka
-// FindCoordinator 1, and librdkafka takes Produce 0 for "knows compression" (KAFKA-18659).
+// Older clients need the lowest versions (see KIP-896): KafkaJS needs DeleteTopics 1, aiokafka
+// needs FindCoordinator 1, and librdkafka detects compression support by Produce 0 (KAFKA-18659).
 const promised = [
   'Produce 0-13',
   'Fetch 4-18',
@@ -19,7 +19,7 @@ const promised = [
   'OffsetCommit 2-10',
   'OffsetFetch 1-10',
   'FindCoordinator 0-6',
-  // 0 and 1 are still asked for (KAFKA-19444).
+  // Some clients still require versions 0 and 1 (KAFKA-19444).
   'JoinGroup 0-9',
   'Heartbeat 0-4',
   'LeaveGroup 0-5',
@@ -84,7 +84,7 @@ test('every API is advertised from the oldest to the newest version that clients
   expect(ranges).toEqual(promised)
 })
 
-test('handlers stand in the order of their keys, each key once', () => {
+test('handlers are sorted by API key, without duplicates', () => {
   const keys = handlers.map(({ schema }) => schema.key)
   expect(keys).toEqual([...new Set(keys)].sort((a, b) => a - b))
 })

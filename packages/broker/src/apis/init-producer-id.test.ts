@@ -1,4 +1,4 @@
-// InitProducerId in each version through its bytes.
+// Tests every version of InitProducerId through its wire encoding.
 
 import { errorCodes } from '@klamm/protocol'
 import { expect, test } from 'vitest'
@@ -19,7 +19,7 @@ test.each(versionsOf(initProducerId))(
   },
 )
 
-test('an idempotent producer may have any time-out for transactions, and any id it had', async () => {
+test('ignores an idempotent producer’s transaction timeout and previous producer id', async () => {
   for (const transactionTimeoutMs of [0, -1, 2 ** 31 - 1]) {
     const request = { ...plain, producerId: 0, producerEpoch: 0, transactionTimeoutMs }
     const answer = await ask(initProducerId, services, { apiVersion: 5 }, request)
@@ -31,7 +31,7 @@ test.each([
   ['an id without an epoch', { producerId: 5 }, 'INVALID_REQUEST'],
   ['an epoch without an id', { producerEpoch: 5 }, 'INVALID_REQUEST'],
   ['a transactional id that is empty', { transactionalId: '' }, 'INVALID_REQUEST'],
-] as const)('%s is refused', async (_what, changes, error) => {
+] as const)('rejects %s', async (_what, changes, error) => {
   const answer = await ask(initProducerId, services, { apiVersion: 5 }, { ...plain, ...changes })
   expect(answer).toEqual({
     throttleTimeMs: 0,

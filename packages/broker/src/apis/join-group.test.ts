@@ -31,7 +31,7 @@ function coordinator(answer: JoinReply | KafkaError = reply) {
 }
 
 for (const apiVersion of versionsOf(joinGroup)) {
-  test(`version ${apiVersion} is passed on and answered`, async () => {
+  test(`version ${apiVersion} reaches the coordinator and returns its result`, async () => {
     const { asked, needs } = coordinator()
     const request = { groupId: 'g', memberId: 'a', sessionTimeoutMs: 9, rebalanceTimeoutMs: 8 }
     const response = await ask(joinGroup, needs, { apiVersion }, { ...request, protocols })
@@ -57,7 +57,7 @@ for (const apiVersion of versionsOf(joinGroup)) {
     })
   })
 
-  test(`in version ${apiVersion} an error leaves nothing half said`, async () => {
+  test(`in version ${apiVersion} an error response has no generation, leader or members`, async () => {
     for (const answer of [
       { ...reply, error: 'MEMBER_ID_REQUIRED' as const, ...nothingSaid },
       new KafkaError('NOT_COORDINATOR', 'elsewhere'),
@@ -69,7 +69,7 @@ for (const apiVersion of versionsOf(joinGroup)) {
       expect(response).toMatchObject({
         errorCode: errorCodes[error],
         generationId: -1,
-        // Null is not known before version 7.
+        // The protocol name is nullable only in version 7 and later.
         protocolName: apiVersion >= 7 ? null : '',
         leader: '',
         memberId: isRefused ? '' : 'a',
@@ -103,7 +103,7 @@ test('the member is described by its client id and address', async () => {
   ])
 })
 
-test('what a group keeps is its own, not a view of the frame', async () => {
+test('copies the protocol metadata so that the group does not retain the request buffer', async () => {
   const { asked, needs } = coordinator()
   await ask(joinGroup, needs, { apiVersion: 9 }, { groupId: 'g', protocols })
   expect(asked[0]?.protocols[0]?.metadata.buffer.byteLength).toBe(2)

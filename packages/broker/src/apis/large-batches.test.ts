@@ -13,7 +13,7 @@ import { ask } from './testing/ask.ts'
 import { ledTopic } from './testing/led-topic.ts'
 import { finish, type LedTopic, lookUp, send } from './testing/records.ts'
 
-/** A few hundred bytes that decompress to so many MiB. */
+/** Returns a batch of a few hundred bytes that decompresses to the given number of MiB. */
 function inflating(mebibytes: number): RawBatch {
   const records = [{ offsetDelta: 0, value: new Uint8Array(mebibytes * 2 ** 20) }]
   return { compression: 'zstd', body: rawBatch({ compression: 'zstd', records }).subarray(61) }
@@ -53,13 +53,13 @@ test('a producer keeps its order across connections, and its retry is stored onc
   expect(topic.partition.log.logEndOffset).toBe(2)
 })
 
-test('connections take turns in the worker', async () => {
+test('the worker serves connections round-robin', async () => {
   const topic = await ledTopic()
   const sent = [1, 1, 1, 2].map(connectionId => send(topic, rawBatch(large), { connectionId }))
   expect(await offsetsOf(topic, sent)).toEqual([0, 2, 3, 1])
 })
 
-test('all requests share one allowance per iteration of the event loop', async () => {
+test('all requests share one decompression budget per event loop iteration', async () => {
   const topic = await ledTopic()
   const run = vi.spyOn(topic.worker, 'run')
   const medium = inflating(3)
@@ -67,14 +67,14 @@ test('all requests share one allowance per iteration of the event loop', async (
   await settled()
   expect(topic.partition.log.logEndOffset).toBe(2)
   expect(await offsetsOf(topic, sent)).toEqual([0, 1, 2, 3])
-  // The others waited for the next iteration; ordinary load does not start the worker.
+  // The other two batches waited for the next iteration; ordinary load does not start the worker.
   expect(run).not.toHaveBeenCalled()
 })
 
 test.each([
   ['another broker', false],
   ['this broker in a later epoch', true],
-])('nothing is appended if %s leads after the validation', async (_who, leadsAgain) => {
+])('nothing is appended if %s is the leader when validation finishes', async (_who, leadsAgain) => {
   const topic = await ledTopic()
   const sent = [send(topic, rawBatch(large)), send(topic, rawBatch())]
   await settled()
@@ -101,10 +101,10 @@ test('a batch that waits too long, or whose worker fails, gets a retriable error
   expect(await offsetsOf(topic, again)).toEqual(['REQUEST_TIMED_OUT', 1])
 })
 
-test('the bytes that wait for validation are limited over all connections', async () => {
+test('limits the total bytes awaiting validation across all connections', async () => {
   const topic = await ledTopic({ 'max.message.bytes': '100000000' })
   const { produceQueue, recordWork } = topic.services
-  // Too large to try on the event loop, so nothing finds out there that it is no gzip.
+  // Too large to validate on the event loop, so the invalid gzip is detected only in the worker.
   const batch = rawBatch({ compression: 'gzip', body: new Uint8Array(maxQueuedProduceBytes / 16) })
   const errors: string[] = []
   const add = (connectionId: number) => {
@@ -119,10 +119,11 @@ test('the bytes that wait for validation are limited over all connections', asyn
   expect(errors.slice(1)).toEqual(Array(16).fill('INVALID_RECORD'))
 })
 
-test('a waiting batch counts with its size after recompression', async () => {
+test('a batch counts against the queue limit with its size after recompression', async () => {
   const configs = { 'compression.type': 'uncompressed', 'max.message.bytes': '100000000' }
   const topic = await ledTopic(configs)
-  // The clock does not advance, so the worker finishes nothing. These leave room for 1.5 MiB.
+  // The clock does not advance, so the worker finishes nothing. The 16 filler batches leave 1.5 MiB
+  // of the queue free.
   const body = new Uint8Array((maxQueuedProduceBytes - 1.5 * 2 ** 20) / 16)
   const filler = rawBatch({ compression: 'gzip', body })
   const [small, errors] = [rawBatch(inflating(1)), [] as string[]]
@@ -195,7 +196,7 @@ test('ListOffsets yields to the event loop between many small batches', async ()
   expect(await finish(topic, found)).toMatchObject({ offset: 4_999 })
 })
 
-test('a lookup notices that its log has lost records, or its leader, meanwhile', async () => {
+test('a running lookup detects deleted records and the loss of leadership', async () => {
   const topic = await withFalseMaxTimestamps(3)
   const { partition } = topic
   const shortened = lookUp(topic, 2)

@@ -5,7 +5,7 @@ import { leaveGroup } from './leave-group.ts'
 import { ask, versionsOf } from './testing/ask.ts'
 import { fakeGroups } from './testing/fake-groups.ts'
 
-/** Everybody may leave but `x`. */
+/** A fake coordinator that knows every member except `x`. */
 function coordinator() {
   const asked: LeaveRequest[] = []
   const groups = fakeGroups({
@@ -22,7 +22,7 @@ function coordinator() {
 }
 
 for (const apiVersion of versionsOf(leaveGroup).filter(version => version < 3)) {
-  test(`in version ${apiVersion} one member leaves, and its error is the request's`, async () => {
+  test(`in version ${apiVersion} one member leaves, with its error at the top level`, async () => {
     const { asked, needs } = coordinator()
     const leave = (memberId: string) => {
       return ask(leaveGroup, needs, { apiVersion }, { groupId: 'g', memberId })
@@ -59,7 +59,7 @@ for (const apiVersion of versionsOf(leaveGroup).filter(version => version >= 3))
 }
 
 for (const apiVersion of versionsOf(leaveGroup)) {
-  test(`in version ${apiVersion} a refusal is the error of the request`, async () => {
+  test(`version ${apiVersion} returns a coordinator error at the top level`, async () => {
     const groups = fakeGroups({
       leaveGroup: () => Promise.reject(new KafkaError('NOT_COORDINATOR', 'elsewhere')),
     })

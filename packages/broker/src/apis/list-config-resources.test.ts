@@ -8,7 +8,7 @@ import { clusterOf, servicesOf } from './testing/cluster.ts'
 const [topicType, brokerType, groupType] = [2, 4, 32]
 
 for (const apiVersion of versionsOf(alterConfigs)) {
-  test(`version ${apiVersion} of AlterConfigs puts back what is not named`, async () => {
+  test(`version ${apiVersion} of AlterConfigs resets omitted configs to their defaults`, async () => {
     const cluster = clusterOf()
     cluster.createPartition('a', [1], [['retention.ms', '5']])
     const services = servicesOf(cluster)
@@ -24,7 +24,7 @@ for (const apiVersion of versionsOf(alterConfigs)) {
   })
 }
 
-test('topics and brokers are listed always, groups when something was set for them', async () => {
+test('lists all topics and brokers, but only groups that have a config set', async () => {
   const cluster = clusterOf()
   cluster.createPartition('a', [1])
   const services = servicesOf(cluster)
@@ -43,6 +43,6 @@ test('topics and brokers are listed always, groups when something was set for th
     cluster.controller.incrementalAlterConfigs([{ type: 'group', name: 'g', changes }], false),
   )
   expect(await list(1, [groupType])).toEqual(['g'])
-  // Only subscriptions to client metrics: there are none.
+  // Version 0 lists only client metrics subscriptions, and there are none.
   expect(await list(0, [])).toEqual([])
 })

@@ -6,7 +6,7 @@ import { ask, versionsOf } from './testing/ask.ts'
 import { fakeGroups } from './testing/fake-groups.ts'
 
 for (const apiVersion of versionsOf(listGroups)) {
-  test(`version ${apiVersion} lists groups by the filters it has`, async () => {
+  test(`version ${apiVersion} lists groups with the filters that it supports`, async () => {
     const asked: ListGroupsRequest[] = []
     const groups = fakeGroups({
       async listGroups(request) {
@@ -35,7 +35,7 @@ for (const apiVersion of versionsOf(listGroups)) {
     })
   })
 
-  test(`in version ${apiVersion} groups that are loading are an error of the whole`, async () => {
+  test(`version ${apiVersion} returns a top-level error while groups are loading`, async () => {
     const groups = fakeGroups({
       listGroups: () => Promise.reject(new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', 'wait')),
     })

@@ -1,4 +1,4 @@
-// ListOffsets in each version through its bytes.
+// Tests every version of ListOffsets through its wire encoding.
 
 import { errorCodes, filterBatch, readBatchHeader } from '@klamm/protocol'
 import { expect, test, vi } from 'vitest'
@@ -55,7 +55,7 @@ async function offsetOf(
   return topics[0]?.partitions[0]
 }
 
-test.each(versionsOf(listOffsets))('v%i tells the ends of a partition', async apiVersion => {
+test.each(versionsOf(listOffsets))('v%i returns the earliest and latest offset', async apiVersion => {
   const { services } = await filled()
   const latest = await offsetOf(services, -1, { apiVersion })
   expect(latest).toMatchObject({ errorCode: 0, offset: 5, timestamp: -1 })
@@ -70,17 +70,17 @@ test.each([
   [103, 3, 300],
   [250, 3, 300],
   [301, -1, -1],
-])('the first record at or after %i is the one at %i', async (asked, offset, timestamp) => {
+])('a lookup of timestamp %i returns offset %i', async (asked, offset, timestamp) => {
   const { services } = await filled()
   expect(await offsetOf(services, asked)).toMatchObject({ errorCode: 0, offset, timestamp })
 })
 
-test('the record with the greatest timestamp', async () => {
+test('timestamp -3 finds the record with the greatest timestamp', async () => {
   const { services } = await filled()
   expect(await offsetOf(services, -3)).toMatchObject({ errorCode: 0, offset: 3, timestamp: 300 })
 })
 
-test('a false promise of a late timestamp does not have the whole log opened', async () => {
+test('a batch with a falsely high max timestamp does not cause a scan of the whole log', async () => {
   const { services, partition } = await ledTopic()
   for (let timestamp = 1; timestamp <= 100; timestamp++)
     produce(partition, { values: ['a'], timestamp })
@@ -96,7 +96,7 @@ test.each([
   [-4, 8],
   [-5, 9],
   [-6, 11],
-])('what timestamp %i stands for is known from v%i on', async (timestamp, since) => {
+])('the special timestamp %i is supported in v%i and later', async (timestamp, since) => {
   const { services } = await filled()
   const codes = versionsOf(listOffsets).map(async apiVersion => {
     return (await offsetOf(services, timestamp, { apiVersion }))?.errorCode
@@ -106,7 +106,7 @@ test.each([
   )
 })
 
-test('records before the start of the log are not found, though their batch is there', async () => {
+test('skips records before the log start offset even if their batch is still stored', async () => {
   const { services, partition } = await filled()
   if (partition.leader !== undefined) partition.startAt(partition.leader, 1)
   await settled()
@@ -116,7 +116,7 @@ test('records before the start of the log are not found, though their batch is t
   expect(await offsetOf(services, -3)).toMatchObject({ errorCode: 0, offset: 4, timestamp: 200 })
 })
 
-test('a batch that compaction has emptied is passed over', async () => {
+test('skips a batch that compaction has emptied', async () => {
   const { services, partition } = await ledTopic({ 'message.timestamp.type': 'LogAppendTime' })
   for (const value of ['a', 'b']) produce(partition, { values: [value] })
   await settled()
@@ -130,25 +130,25 @@ test('a batch that compaction has emptied is passed over', async () => {
   }
 })
 
-test.each(versionsOf(listOffsets))('v%i: who may have a successor knows no end', async version => {
+test.each(versionsOf(listOffsets))('v%i: a possibly stale leader reports no log end', async version => {
   const { services } = await filled()
   const cutOff = { ...services, confirmNotFenced: async () => false }
   const isRefused = { errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER, offset: -1 }
   const change = { apiVersion: version }
   expect(await offsetOf(cutOff, -1, change)).toMatchObject(isRefused)
   expect(await offsetOf(cutOff, 1_000, change)).toMatchObject(isRefused)
-  // What it has, others have too.
+  // Lookups that find a record still succeed, because a new leader would have the same record.
   expect(await offsetOf(cutOff, 300, change)).toMatchObject({ errorCode: 0, offset: 3 })
   expect(await offsetOf(cutOff, -2, change)).toMatchObject({ errorCode: 0, offset: 0 })
 })
 
-test('tiered storage has nothing here', async () => {
+test('the tiered storage timestamps -4 and -5 report that all records are local', async () => {
   const { services } = await filled()
   expect(await offsetOf(services, -4)).toMatchObject({ errorCode: 0, offset: 0 })
   expect(await offsetOf(services, -5, { apiVersion: 9 })).toMatchObject({ offset: -1 })
 })
 
-test('a batch that cannot be opened is an error of its partition, not of the broker', async () => {
+test('a batch that cannot be decompressed causes only a partition-level error', async () => {
   const { services, partition } = await ledTopic()
   storeUnvalidated(partition, { compression: 'gzip', body: new Uint8Array(30) })
   await settled()
@@ -160,7 +160,7 @@ test('a batch that cannot be opened is an error of its partition, not of the bro
   expect(await offsetOf(services, -1)).toMatchObject({ errorCode: 0, offset: 1 })
 })
 
-test('a damaged log is an error of its partition, and its owner hears of it', async () => {
+test('a corrupt log causes a partition-level error, and the corruption is reported', async () => {
   const { services, partition, damages } = await filled()
   damage({ partition })
   for (const timestamp of [0, -3]) {
@@ -170,7 +170,7 @@ test('a damaged log is an error of its partition, and its owner hears of it', as
   expect(damages).toHaveLength(2)
 })
 
-test('a new leader that may lag behind what clients were told says so (KIP-207)', async () => {
+test('a new leader with a lagging high watermark returns OFFSET_NOT_AVAILABLE (KIP-207)', async () => {
   const { services, partition } = await filled()
   produce(partition, { values: ['late'], timestamp: 900 })
   partition.lead(partitionImage({ leaderEpoch: 2, partitionEpoch: 2 }), brokers)
@@ -179,7 +179,7 @@ test('a new leader that may lag behind what clients were told says so (KIP-207)'
   for (const timestamp of [-1, -3, 900])
     codes.push((await offsetOf(services, timestamp))?.errorCode)
   expect(codes).toEqual(codes.map(() => errorCodes.OFFSET_NOT_AVAILABLE))
-  // What is found is committed, whatever else may be.
+  // A record below the high watermark is known to be committed, so this lookup succeeds.
   expect(await offsetOf(services, 300)).toMatchObject({ errorCode: 0, offset: 3 })
 })
 
@@ -188,7 +188,7 @@ test.each([
   ['an epoch of the future', { currentLeaderEpoch: 2 }, 'UNKNOWN_LEADER_EPOCH'],
   ['a partition led elsewhere', { index: 1 }, 'NOT_LEADER_OR_FOLLOWER'],
   ['a topic that is not there', { name: 'nothing' }, 'UNKNOWN_TOPIC_OR_PARTITION'],
-] as const)('%s is refused', async (_what, changes, error) => {
+] as const)('rejects a request for %s', async (_what, changes, error) => {
   const { services } = await filled()
   expect((await offsetOf(services, -1, changes))?.errorCode).toBe(errorCodes[error])
 })

@@ -8,7 +8,7 @@ import { clusterOf, servicesOf } from './testing/cluster.ts'
 const named = (...names: string[]) => names.map(name => ({ topicId: zeroUuid, name }))
 
 for (const apiVersion of versionsOf(metadata)) {
-  test(`version ${apiVersion} tells the brokers that are there and the topics asked for`, async () => {
+  test(`version ${apiVersion} returns the live brokers and the requested topics`, async () => {
     const cluster = clusterOf()
     const { topicId } = cluster.createPartition('t', [3, 2])
     cluster.createPartition('other', [1])
@@ -45,7 +45,7 @@ for (const apiVersion of versionsOf(metadata)) {
     ])
   })
 
-  test(`version ${apiVersion} of a broker that has just started says that it cannot tell yet`, async () => {
+  test(`version ${apiVersion} returns LEADER_NOT_AVAILABLE until the broker catches up`, async () => {
     const cluster = clusterOf()
     cluster.createPartition('t', [3, 2])
     const services = { ...servicesOf(cluster), hasCaughtUp: () => false }
@@ -58,7 +58,7 @@ for (const apiVersion of versionsOf(metadata)) {
     ])
   })
 
-  test(`version ${apiVersion} tells of all topics when it is asked for all`, async () => {
+  test(`version ${apiVersion} returns all topics on request`, async () => {
     const cluster = clusterOf()
     cluster.createTopic('a', { partitionCount: 3 })
     cluster.createTopic('__consumer_offsets')
@@ -72,14 +72,14 @@ for (const apiVersion of versionsOf(metadata)) {
   })
 }
 
-test('no topics asked for are no topics, from version 1 on', async () => {
+test('in version 1 and later, an empty topic list returns no topics', async () => {
   const cluster = clusterOf()
   cluster.createTopic('a')
   const response = await ask(metadata, servicesOf(cluster), { apiVersion: 1 }, { topics: [] })
   expect(response.topics).toEqual([])
 })
 
-test('a partition whose leader is gone has none', async () => {
+test('reports no leader for a partition whose only replica is offline', async () => {
   const cluster = clusterOf()
   cluster.createPartition('t', [3])
   cluster.kill([3])
@@ -91,7 +91,7 @@ test('a partition whose leader is gone has none', async () => {
   })
 })
 
-test('topics are found by id, and an id that is gone is echoed', async () => {
+test('finds topics by id, and returns an unknown id with UNKNOWN_TOPIC_ID', async () => {
   const cluster = clusterOf()
   const { topicId } = cluster.createTopic('t')
   const gone = 'AQAAAAAAAAAAAAAAAAAAAQ'
@@ -103,14 +103,14 @@ test('topics are found by id, and an id that is gone is echoed', async () => {
   ])
 })
 
-test.each([null, 't'])('a version before 12 refuses to be asked by id (name %s)', async name => {
+test.each([null, 't'])('versions before 12 reject a lookup by id (name %s)', async name => {
   const topics = [{ topicId: 'AQAAAAAAAAAAAAAAAAAAAQ', name }]
   const response = await ask(metadata, servicesOf(clusterOf()), { apiVersion: 11 }, { topics })
   expect(response.topics.map(({ errorCode }) => errorCode)).toEqual([errorCodes.INVALID_REQUEST])
   expect(response.brokers).toEqual([])
 })
 
-test('an id counts for more than the name beside it', async () => {
+test('a topic id takes precedence over the name sent with it', async () => {
   const cluster = clusterOf()
   const { topicId } = cluster.createTopic('old')
   cluster.createTopic('new')
@@ -126,7 +126,7 @@ test('an id counts for more than the name beside it', async () => {
   ])
 })
 
-test('a topic that is asked for twice is told once', async () => {
+test('returns a topic once if the request repeats its name or its id', async () => {
   const cluster = clusterOf()
   const { topicId } = cluster.createTopic('t')
   const byId = { topicId, name: null }
@@ -136,7 +136,7 @@ test('a topic that is asked for twice is told once', async () => {
   expect(response.topics.map(({ name }) => name)).toEqual(['t', 'nothing', 't'])
 })
 
-test('a topic that is not there is created meanwhile, where that is allowed', async () => {
+test('starts creating an unknown topic if auto-creation is allowed', async () => {
   const asked = async (
     allowAutoTopicCreation: boolean,
     configs: Readonly<Record<string, string>> = {},
@@ -160,7 +160,7 @@ test('a topic that is not there is created meanwhile, where that is allowed', as
   ])
 })
 
-test('authorized operations are told when they are asked for', async () => {
+test('returns authorized operations if requested', async () => {
   const cluster = clusterOf()
   cluster.createTopic('t')
   const request = {
@@ -169,12 +169,12 @@ test('authorized operations are told when they are asked for', async () => {
     includeTopicAuthorizedOperations: true,
   }
   const response = await ask(metadata, servicesOf(cluster), { apiVersion: 8 }, request)
-  // What Kafka 4 answers when nothing is forbidden.
+  // The values that Kafka 4 returns when all operations are allowed.
   expect(response.clusterAuthorizedOperations).toBe(8096)
   expect(response.topics[0]?.topicAuthorizedOperations).toBe(3576)
 })
 
-test('a controller that clients cannot reach is not named', async () => {
+test('returns a live broker as the controller id if the controller is offline', async () => {
   const cluster = clusterOf()
   cluster.kill([2])
   const response = await ask(metadata, servicesOf(cluster), { apiVersion: 9 }, { topics: [] })

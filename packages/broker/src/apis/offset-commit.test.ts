@@ -11,7 +11,7 @@ const idOfNone = 'AAAAAAAAAAAAAAAAAAAABg'
 const metadata = metadataOf([{ name: 't', id: idOfT, leaders: [1, 2] }])
 const hasCaughtUp = () => true
 
-/** Partition 1 is always too much. */
+/** A fake coordinator that always returns OFFSET_METADATA_TOO_LARGE for partition 1. */
 function coordinator() {
   const asked: OffsetCommitRequest[] = []
   const groups = fakeGroups({
@@ -41,7 +41,7 @@ function topic(name: string, topicId: string, ...partitions: number[]) {
 for (const apiVersion of versionsOf(offsetCommit)) {
   const isById = apiVersion >= 10
 
-  test(`version ${apiVersion} is passed on, and every partition has its result`, async () => {
+  test(`version ${apiVersion} reaches the coordinator and returns per-partition results`, async () => {
     const { asked, needs } = coordinator()
     const topics = [topic('t', idOfT, 0, 1, 2), topic('none', idOfNone, 0)]
     const request = { groupId: 'g', generationIdOrMemberEpoch: 3, memberId: 'a', topics }
@@ -80,7 +80,7 @@ for (const apiVersion of versionsOf(offsetCommit)) {
     ])
   })
 
-  test(`in version ${apiVersion} a refusal is the error of every partition`, async () => {
+  test(`version ${apiVersion} returns a coordinator error for every partition`, async () => {
     const groups = fakeGroups({
       commitOffsets: () => Promise.reject(new KafkaError('ILLEGAL_GENERATION', 'old')),
     })
@@ -97,7 +97,7 @@ for (const apiVersion of versionsOf(offsetCommit)) {
   })
 }
 
-test('when nothing asked for exists the group is not bothered', async () => {
+test('does not call the coordinator if none of the partitions exists', async () => {
   const needs = { groups: fakeGroups({}), metadata, hasCaughtUp }
   for (const topics of [[], [topic('none', idOfNone, 0)], [topic('t', idOfT, 7)]]) {
     const response = await ask(offsetCommit, needs, { apiVersion: 9 }, { groupId: 'g', topics })
@@ -105,21 +105,21 @@ test('when nothing asked for exists the group is not bothered', async () => {
   }
 })
 
-test('a broker that has just started does not say that topics do not exist', async () => {
+test('a broker that has just started returns NOT_COORDINATOR, not an unknown topic', async () => {
   const needs = { groups: fakeGroups({}), metadata: metadataOf([]), hasCaughtUp: () => false }
   const request = { groupId: 'g', topics: [topic('t', idOfT, 0)] }
   const response = await ask(offsetCommit, needs, { apiVersion: 9 }, request)
   expect(response.topics[0]?.partitions[0]?.errorCode).toBe(errorCodes.NOT_COORDINATOR)
 })
 
-test('a retention is for the versions that have one', async () => {
+test('passes retentionTimeMs to the coordinator only in versions 2 to 4', async () => {
   const { asked, needs } = coordinator()
   const request = { groupId: 'g', retentionTimeMs: 1_000, topics: [topic('t', idOfT, 0)] }
   for (const apiVersion of [2, 4, 5]) await ask(offsetCommit, needs, { apiVersion }, request)
   expect(asked.map(({ retentionMs }) => retentionMs)).toEqual([1_000, 1_000, undefined])
 })
 
-test('metadata and instance id are passed on', async () => {
+test('passes the offset metadata and the group instance id to the coordinator', async () => {
   const { asked, needs } = coordinator()
   const partitions = [{ ...partition(0), committedMetadata: 'note' }]
   const topics = [{ name: 't', topicId: idOfT, partitions }]

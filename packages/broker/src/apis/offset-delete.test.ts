@@ -13,7 +13,7 @@ function topic(name: string, ...indexes: number[]) {
   return { name, partitions: indexes.map(partitionIndex => ({ partitionIndex })) }
 }
 
-test('partitions that exist are deleted, every partition has its result', async () => {
+test('deletes the offsets of existing partitions and returns a result per partition', async () => {
   const asked: OffsetDeleteRequest[] = []
   const groups = fakeGroups({
     async deleteOffsets(request) {
@@ -48,7 +48,7 @@ test('partitions that exist are deleted, every partition has its result', async 
   ])
 })
 
-test('an error of the group is the error of the request', async () => {
+test('returns a group error as the top-level error', async () => {
   const unknown = fakeGroups({
     deleteOffsets: async () => ({ error: 'GROUP_ID_NOT_FOUND', topics: [] }),
   })

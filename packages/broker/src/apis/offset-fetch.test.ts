@@ -13,7 +13,10 @@ const metadata = metadataOf([{ name: 't', id: idOfT, leaders: [1, 2] }])
 const found = { partition: 0, offset: 42, leaderEpoch: 3, metadata: 'm' }
 const nothing = { partition: 1, offset: -1, leaderEpoch: -1, metadata: '' }
 
-/** Knows partition 0 of whatever it is asked for; of everything, topic `t`. */
+/**
+ * A fake coordinator with an offset for partition 0 of any requested topic. A request for all
+ * topics returns `all`.
+ */
 function coordinator(all: OffsetFetchReply['topics'] = []) {
   const asked: OffsetFetchRequest[] = []
   const groups = fakeGroups({
@@ -47,7 +50,7 @@ const wireNothing = {
 }
 
 test.each(versionsOf(offsetFetch))(
-  'v%i: a coordinator that may have a successor knows nothing',
+  'v%i: a possibly stale coordinator returns NOT_COORDINATOR',
   async version => {
     const { asked, needs } = coordinator()
     const topics = [{ name: 't', topicId: idOfT, partitionIndexes: [0] }]
@@ -65,7 +68,7 @@ test.each(versionsOf(offsetFetch))(
 )
 
 for (const apiVersion of versionsOf(offsetFetch).filter(version => version < 8)) {
-  test(`version ${apiVersion} asks for one group`, async () => {
+  test(`version ${apiVersion} fetches the offsets of one group`, async () => {
     const { asked, needs } = coordinator()
     const topics = [{ name: 't', partitionIndexes: [0, 1] }]
     const request = { groupId: 'g', topics, requireStable: true }
@@ -85,7 +88,7 @@ for (const apiVersion of versionsOf(offsetFetch).filter(version => version < 8))
     expect(epoch).toBe(apiVersion >= 5 ? 3 : -1)
   })
 
-  test(`in version ${apiVersion} an error of the group is where the version has a place`, async () => {
+  test(`version ${apiVersion} returns a group error in each error field that it has`, async () => {
     const { needs } = coordinator()
     const topics = [{ name: 't', partitionIndexes: [0, 1] }]
     const response = await ask(offsetFetch, needs, { apiVersion }, { groupId: 'broken', topics })
@@ -99,7 +102,7 @@ for (const apiVersion of versionsOf(offsetFetch).filter(version => version < 8))
 for (const apiVersion of versionsOf(offsetFetch).filter(version => version >= 8)) {
   const isById = apiVersion >= 10
 
-  test(`version ${apiVersion} asks for several groups, each with its own outcome`, async () => {
+  test(`version ${apiVersion} fetches several groups, each with its own result`, async () => {
     const { asked, needs } = coordinator()
     const member = { memberId: null, memberEpoch: -1 }
     const t = { name: 't', topicId: idOfT, partitionIndexes: [0, 1] }
@@ -113,7 +116,7 @@ for (const apiVersion of versionsOf(offsetFetch).filter(version => version >= 8)
     const response = await ask(offsetFetch, needs, { apiVersion }, request)
     expect(asked.map(({ groupId }) => groupId)).toEqual(['g', 'broken'])
     const known = { topic: 't', topicId: idOfT, partitions: [0, 1] }
-    // A name that is of no topic may still have offsets; an id that is of none cannot.
+    // An unknown topic name may still have offsets, but an unknown topic id cannot.
     const unknown = { topic: 'none', topicId: undefined, partitions: [0] }
     expect(asked[0]?.topics).toEqual(isById ? [known] : [unknown, known])
     const answers = [
@@ -135,7 +138,7 @@ for (const apiVersion of versionsOf(offsetFetch).filter(version => version >= 8)
   })
 }
 
-test('null asks for everything; what was committed for an earlier topic is left out', async () => {
+test('a null topic list returns all offsets except those from before a topic was recreated', async () => {
   const all = [
     { topic: 't', topicId: idOfT, partitions: [found] },
     { topic: 'gone', topicId: undefined, partitions: [found] },
@@ -156,7 +159,7 @@ test('null asks for everything; what was committed for an earlier topic is left 
   }
   expect(await fetchAll(all, 2)).toMatchObject([{ name: 't' }, { name: 'gone' }])
   expect(await fetchAll(all, 9)).toMatchObject([{ name: 't' }, { name: 'gone' }])
-  // In version 10 a topic without an id cannot be named.
+  // Version 10 identifies topics by id, so a topic without an id is omitted.
   expect(await fetchAll(all, 10)).toMatchObject([{ topicId: idOfT }])
   expect(await fetchAll(stale, 9)).toEqual([])
   expect(await fetchAll(stale, 10)).toEqual([])
@@ -165,7 +168,7 @@ test('null asks for everything; what was committed for an earlier topic is left 
   ).toBe(false)
 })
 
-test('a refusal of the whole request is told for every group', async () => {
+test('a rejection of the whole request sets the error on every group', async () => {
   const context = { apiVersion: 8 } as Parameters<typeof offsetFetch.refuse>[2]
   const member = { memberId: null, memberEpoch: -1, topics: null }
   const groups = ['g', 'h'].map(groupId => ({ groupId, ...member }))

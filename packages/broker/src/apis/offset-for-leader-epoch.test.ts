@@ -1,4 +1,4 @@
-// OffsetForLeaderEpoch in each version through its bytes.
+// Tests every version of OffsetForLeaderEpoch through its wire encoding.
 
 import { errorCodes } from '@klamm/protocol'
 import { expect, test } from 'vitest'
@@ -9,7 +9,7 @@ import { offsetForLeaderEpoch } from './offset-for-leader-epoch.ts'
 import { ask, versionsOf } from './testing/ask.ts'
 import { ledTopic } from './testing/led-topic.ts'
 
-/** Two records in epoch 1, one in epoch 3, which goes on. */
+/** Creates a log with two records in epoch 1 and one in the current epoch, 3. */
 async function filled() {
   const { partition, services } = await ledTopic()
   const append = (values: readonly string[]) =>
@@ -40,7 +40,7 @@ async function endOf(
 }
 
 test.each(versionsOf(offsetForLeaderEpoch))(
-  'v%i tells where an epoch ends, or the one before it',
+  'v%i returns the end offset of the epoch, or of the closest earlier epoch',
   async apiVersion => {
     expect(await endOf(1, { apiVersion })).toEqual([0, 1, 2])
     expect(await endOf(2, { apiVersion })).toEqual([0, 1, 2])
@@ -48,7 +48,7 @@ test.each(versionsOf(offsetForLeaderEpoch))(
   },
 )
 
-test('an epoch that is none, or not yet, ends nowhere', async () => {
+test('returns end offset -1 for an undefined or future epoch', async () => {
   expect(await endOf(-1)).toEqual([0, -1, -1])
   expect(await endOf(9)).toEqual([0, -1, -1])
 })
@@ -58,6 +58,6 @@ test.each([
   ['an epoch of the future', { current: 4 }, 'UNKNOWN_LEADER_EPOCH'],
   ['a partition led elsewhere', { partition: 1 }, 'NOT_LEADER_OR_FOLLOWER'],
   ['a topic that is not there', { topic: 'nothing' }, 'UNKNOWN_TOPIC_OR_PARTITION'],
-] as const)('%s is refused', async (_what, changes, error) => {
+] as const)('rejects a request for %s', async (_what, changes, error) => {
   expect(await endOf(1, changes)).toEqual([errorCodes[error], -1, -1])
 })

@@ -1,4 +1,4 @@
-// Quotas on partitions created and deleted (KIP-599): the second of two topics is one too many.
+// Tests the controller mutation quota (KIP-599). The second of two topics exceeds the quota.
 
 import { zeroUuid } from '@klamm/base'
 import { errorCodes } from '@klamm/protocol'
@@ -14,7 +14,7 @@ import { clusterOf, servicesOf } from './testing/cluster.ts'
 const { NONE, THROTTLING_QUOTA_EXCEEDED: refused } = errorCodes
 const topic = { numPartitions: 3, replicationFactor: 1, assignments: [], configs: [] }
 
-/** One partition a second, two at once. */
+/** A quota of one partition per second, with a burst of two. */
 function account(nowMs: number): ClientQuotaUsage {
   return new ClientQuotaUsage({
     produced: [],
@@ -34,7 +34,7 @@ function twoTopics() {
 
 for (const apiVersion of versionsOf(createTopics)) {
   const knows = apiVersion >= 6
-  test(`CreateTopics ${apiVersion}: ${knows ? 'refused' : 'held up'} beyond the quota`, async () => {
+  test(`CreateTopics ${apiVersion}: ${knows ? 'rejected' : 'throttled'} over the quota`, async () => {
     const cluster = clusterOf()
     const topics = ['t', 'u'].map(name => ({ ...topic, name }))
     const options = { apiVersion, account: account(cluster.nowMs) }
@@ -53,7 +53,7 @@ for (const apiVersion of versionsOf(createTopics)) {
 
 for (const apiVersion of versionsOf(createPartitions)) {
   const knows = apiVersion >= 3
-  test(`CreatePartitions ${apiVersion}: only what is added counts`, async () => {
+  test(`CreatePartitions ${apiVersion}: only the added partitions count against the quota`, async () => {
     const { cluster, services, account } = twoTopics()
     const topics = ['t', 'u'].map(name => ({ name, count: 6, assignments: null }))
     const options = { apiVersion, account }
@@ -69,7 +69,7 @@ for (const apiVersion of versionsOf(createPartitions)) {
 
 for (const apiVersion of versionsOf(deleteTopics)) {
   const knows = apiVersion >= 5
-  test(`DeleteTopics ${apiVersion}: what is deleted counts as well`, async () => {
+  test(`DeleteTopics ${apiVersion}: deleted partitions count against the quota`, async () => {
     const { cluster, services, account } = twoTopics()
     const names = ['none', 't', 'u']
     const topics = names.map(name => ({ name, topicId: zeroUuid }))

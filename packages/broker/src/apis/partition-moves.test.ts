@@ -1,4 +1,4 @@
-// Moving partitions and their leadership, as administrators ask for it, on one controller:
+// Tests the admin requests that move replicas and leadership, against a single controller:
 // AlterPartitionReassignments, ListPartitionReassignments, ElectLeaders and UnregisterBroker.
 
 import { errorCodes } from '@klamm/protocol'
@@ -11,7 +11,7 @@ import { ask, versionsOf } from './testing/ask.ts'
 import { clusterOf, servicesOf } from './testing/cluster.ts'
 import { unregisterBroker } from './unregister-broker.ts'
 
-/** Topic `a` with partitions on brokers 1 and 2, and 2 and 1. */
+/** Creates topic `a` with two partitions, whose replicas are [1, 2] and [2, 1]. */
 function withTopic(): TestCluster {
   const cluster = clusterOf()
   const assignments = [
@@ -27,7 +27,7 @@ const moveTo = (replicas: readonly number[] | null, partitionIndex = 0) => ({
 })
 
 for (const apiVersion of versionsOf(alterPartitionReassignments)) {
-  test(`version ${apiVersion} moves a partition; the move is listed until it is cancelled`, async () => {
+  test(`version ${apiVersion} starts a reassignment, which is listed until cancelled`, async () => {
     const services = servicesOf(withTopic())
     const alter = async (request: ReturnType<typeof moveTo>) => {
       const answer = await ask(alterPartitionReassignments, services, { apiVersion }, request)
@@ -49,7 +49,7 @@ for (const apiVersion of versionsOf(alterPartitionReassignments)) {
   })
 }
 
-test('the number of replicas stays when the client wants that', async () => {
+test('rejects a replication factor change if the request does not allow it', async () => {
   const services = servicesOf(withTopic())
   const request = { ...moveTo([1, 2, 3]), allowReplicationFactorChange: false }
   const fixed = await ask(alterPartitionReassignments, services, { apiVersion: 1 }, request)
@@ -63,7 +63,7 @@ test('the number of replicas stays when the client wants that', async () => {
 })
 
 for (const apiVersion of versionsOf(electLeaders)) {
-  test(`version ${apiVersion} gives a partition back to its preferred leader`, async () => {
+  test(`version ${apiVersion} moves leadership back to the preferred leader`, async () => {
     const cluster = withTopic()
     const services = servicesOf(cluster)
     cluster.kill([1])
@@ -73,7 +73,7 @@ for (const apiVersion of versionsOf(electLeaders)) {
       return answer.replicaElectionResults
     }
     const result = (partitionId: number, errorCode: number) => ({ partitionId, errorCode })
-    // It has not caught up yet.
+    // Broker 1 has not rejoined the ISR yet.
     expect(await elect([{ topic: 'a', partitions: [0, 1] }])).toMatchObject([
       {
         topic: 'a',
@@ -91,13 +91,13 @@ for (const apiVersion of versionsOf(electLeaders)) {
   })
 }
 
-test('a type of election that does not exist is refused', async () => {
+test('rejects an unknown election type', async () => {
   const request = { electionType: 7, topicPartitions: null }
   const answer = await ask(electLeaders, servicesOf(withTopic()), { apiVersion: 2 }, request)
   expect(answer.errorCode).toBe(errorCodes.INVALID_REQUEST)
 })
 
-test('a broker that is unregistered is forgotten, and leads nothing', async () => {
+test('UnregisterBroker removes a broker’s registration and its leadership', async () => {
   const cluster = withTopic()
   const unregister = async () => {
     const options = { apiVersion: 0 }

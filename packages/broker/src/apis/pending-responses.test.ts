@@ -1,4 +1,4 @@
-// Waiting for several partitions with one timer.
+// Tests waiting for the results of several partitions with a single timer.
 
 import { TestClock } from '@klamm/base/testing'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -25,7 +25,7 @@ function pendingOf(partitions: number) {
   return { clock, abort, told, gaveUp, tell, wait, isOver: () => isOver }
 }
 
-test('it is over when the last partition has been told', async () => {
+test('settles when the last partition has its result', async () => {
   const { clock, told, gaveUp, tell, wait, isOver } = pendingOf(2)
   wait()
   tell[1]?.('NONE')
@@ -39,7 +39,7 @@ test('it is over when the last partition has been told', async () => {
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('without partitions, or when all were told at once, nothing is waited for', async () => {
+test('settles immediately if there are no partitions or all already have a result', async () => {
   for (const count of [0, 2]) {
     const { clock, tell, wait, isOver } = pendingOf(count)
     for (const each of tell) each('NONE')
@@ -50,7 +50,7 @@ test('without partitions, or when all were told at once, nothing is waited for',
   }
 })
 
-test('when the time is up the rest is given up, and later news change nothing', async () => {
+test('on timeout, fails the remaining partitions and ignores later results', async () => {
   const { clock, told, gaveUp, tell, wait, isOver } = pendingOf(2)
   wait()
   tell[0]?.('NONE')
@@ -63,7 +63,7 @@ test('when the time is up the rest is given up, and later news change nothing', 
   expect(told).toHaveLength(2)
 })
 
-test.each([['before'], ['while']])('a client that goes %s it waits ends it', async when => {
+test.each([['before'], ['while']])('settles if the client disconnects %s it waits', async when => {
   const { clock, abort, gaveUp, wait, isOver } = pendingOf(1)
   if (when === 'before') abort.abort(new Error('closed'))
   wait(0x7fffffff)
@@ -74,7 +74,7 @@ test.each([['before'], ['while']])('a client that goes %s it waits ends it', asy
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('a time that is negative is over', async () => {
+test('a negative timeout expires immediately', async () => {
   const { clock, told, wait } = pendingOf(1)
   wait(-5)
   clock.advance(0)

@@ -41,7 +41,7 @@ test.each(Object.entries(malformedRecords))('%s is rejected with every codec', a
   expect(topic.partition.log.logEndOffset).toBe(0)
 })
 
-test('without validation a batch is stored as it is, unless its count cannot fit', async () => {
+test('without validation a batch is stored unchecked, unless its record count is impossible', async () => {
   const topic = await ledTopic({ 'record.validation.enable': 'false' })
   const baseTimestamp = topic.clock.wallMs()
   for (const compression of compressionNames) {
@@ -64,7 +64,7 @@ test.each([
   expect((await send(await ledTopic(), batch)).error).toBe(error)
 })
 
-test('1,500 similar JSON values of 4 kB, gzip, are stored in a compacted topic', async () => {
+test('a compacted topic accepts a gzip batch of 1,500 similar 4 kB JSON values', async () => {
   const topic = await ledTopic({ 'cleanup.policy': 'compact' })
   const values = Array.from({ length: 1_500 }, (_, id) =>
     JSON.stringify({ id, a: 'x'.repeat(4e3) }),
@@ -115,8 +115,8 @@ test.each(['none', 'zstd'] as const)('a false max timestamp is corrected (%s)', 
 
 const invalid = 'INVALID_TIMESTAMP'
 
-// The stored max timestamp, or the error: by default, without a limit for the future, and with a
-// limit of ten minutes for the past.
+// Each row has a timestamp and the stored max timestamp or error under three topic configs: the
+// defaults, no limit on future timestamps, and a limit of ten minutes on past timestamps.
 test.each([
   [-1n, -1n, -1n, -1n],
   [-2n, -1n, -1n, invalid],
@@ -126,7 +126,7 @@ test.each([
   [32_503_680_000_000n, invalid, 32_503_680_000_000n, invalid],
   [2n ** 53n + 1n, invalid, 2n ** 53n + 1n, invalid],
   [longMax, invalid, longMax, invalid],
-])('a record with the timestamp %s', async (baseTimestamp, ...expected) => {
+])('validates a record with the timestamp %s according to the topic config', async (baseTimestamp, ...expected) => {
   const batch = rawBatch({ baseTimestamp, maxTimestamp: 7 })
   const results = []
   for (const configs of [{}, anyFuture, { 'message.timestamp.before.max.ms': '600000' }]) {
@@ -143,7 +143,7 @@ test.each([
   expect([...readRecords(lastBatch(stamping))]).toMatchObject([{ timestamp: now }])
 })
 
-test('the timestamps of the records count, not the base timestamp', async () => {
+test('validates the timestamps of the records, not the base timestamp', async () => {
   const topic = await ledTopic({ 'message.timestamp.before.max.ms': '1000' })
   const now = topic.clock.wallMs()
   for (const baseTimestamp of [0n, longMin]) {
@@ -158,7 +158,7 @@ test('the timestamps of the records count, not the base timestamp', async () => 
   })
 })
 
-test('a LogAppendTime flag from a producer is cleared, or rejected by such a topic', async () => {
+test('a producer’s LogAppendTime flag is cleared, or rejected by a LogAppendTime topic', async () => {
   const batch = rawBatch({ attributes: batchAttribute.logAppendTime })
   const topic = await ledTopic()
   expect((await send(topic, batch)).error).toBe('NONE')

@@ -1,4 +1,4 @@
-// Produce in each version through its bytes, and what acks mean.
+// Tests every version of Produce through its wire encoding, and the semantics of `acks`.
 
 import { zeroUuid } from '@klamm/base'
 import { errorCodes, type Produce, type RequestOf } from '@klamm/protocol'
@@ -60,7 +60,7 @@ function handled(services: Parameters<typeof produce.handle>[0], sent: Partial<R
   return produce.handle(services, context(9), sent as Request)
 }
 
-test.each(versionsOf(produce))('v%i appends and tells the first offset', async apiVersion => {
+test.each(versionsOf(produce))('v%i appends and returns the base offset', async apiVersion => {
   const { services, partition } = await ledTopic()
   await ask(produce, services, { apiVersion }, request({ values: ['a', 'b'] }))
   const { responses } = await ask(produce, services, { apiVersion }, request({ values: ['c'] }))
@@ -73,7 +73,7 @@ test.each(versionsOf(produce))('v%i appends and tells the first offset', async a
   expect(partition.log.durableEndOffset).toBe(3)
 })
 
-test.each(versionsOf(produce))('v%i says who leads instead, as far as it can', async apiVersion => {
+test.each(versionsOf(produce))('v%i redirects to the leader (named from v10)', async apiVersion => {
   const { services } = await ledTopic()
   const answer = await ask(produce, services, { apiVersion }, request({ index: 1 }))
   const [partition] = answer.responses[0]?.partitionResponses ?? []
@@ -93,7 +93,7 @@ test.each([
   [12, { records: [new Uint8Array(100)] }, 'INVALID_RECORD'],
   [12, { name: '__consumer_offsets' }, 'INVALID_TOPIC_EXCEPTION'],
   [13, { id: internalTopicId }, 'INVALID_TOPIC_EXCEPTION'],
-] as const)('v%i of %j is refused with %s', async (apiVersion, sent, error) => {
+] as const)('v%i rejects %j with %s', async (apiVersion, sent, error) => {
   const { services, partition } = await ledTopic()
   const { responses } = await ask(produce, services, { apiVersion }, request(sent))
   expect(responses[0]?.partitionResponses[0]?.errorCode).toBe(errorCodes[error])
@@ -111,14 +111,14 @@ test('zstd needs v7', async () => {
   expect(codes).toEqual([errorCodes.UNSUPPORTED_COMPRESSION_TYPE, 0])
 })
 
-test.each([[-2], [2], [100]])('acks=%i is none', async acks => {
+test.each([[-2], [2], [100]])('rejects acks=%i as invalid', async acks => {
   const { services, partition } = await ledTopic()
   const { responses } = await ask(produce, services, { apiVersion: 9 }, request({}, { acks }))
   expect(responses[0]?.partitionResponses[0]?.errorCode).toBe(errorCodes.INVALID_REQUIRED_ACKS)
   expect(partition.log.logEndOffset).toBe(0)
 })
 
-test('records at fault are named', async () => {
+test('lists the invalid records in recordErrors', async () => {
   const { services } = await ledTopic({ 'cleanup.policy': 'compact' })
   const { responses } = await ask(produce, services, { apiVersion: 9 }, request())
   expect(responses[0]?.partitionResponses[0]).toMatchObject({
@@ -127,7 +127,7 @@ test('records at fault are named', async () => {
   })
 })
 
-test('acks=0 is not answered, once the records are durable', async () => {
+test('acks=0 completes without a response once the records are durable', async () => {
   const { services, partition } = await ledTopic()
   const answer = handled(services, request({}, { acks: 0 }))
   expect(partition.log).toMatchObject({ logEndOffset: 1, durableEndOffset: 0 })
@@ -162,7 +162,7 @@ test.each([
   })
 })
 
-test('acks=all waits for the other replicas until the time is up', async () => {
+test('acks=all waits for the other replicas until the request times out', async () => {
   const { services, partition, clock } = await ledTopic()
   partition.lead(partitionImage({ leaderEpoch: 2, partitionEpoch: 2 }), {
     brokerEpoch: 10,
@@ -183,7 +183,7 @@ test('acks=all waits for the other replicas until the time is up', async () => {
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('a leadership that ends while records wait is told, with the present leader', async () => {
+test('a waiting request gets NOT_LEADER_OR_FOLLOWER and a leader hint on leadership loss', async () => {
   const { services, partition } = await ledTopic()
   partition.lead(partitionImage({ leaderEpoch: 2, partitionEpoch: 2 }), {
     brokerEpoch: 10,
@@ -201,7 +201,7 @@ test('a leadership that ends while records wait is told, with the present leader
   expect(nodeEndpoints).toHaveLength(1)
 })
 
-test('requests of one connection are appended in their order, before any is awaited', async () => {
+test('requests of one connection are appended in order, before any is awaited', async () => {
   const { services, partition } = await ledTopic()
   const answers = ['a', 'b', 'c'].map(value => handled(services, request({ values: [value] })))
   expect(partition.log.logEndOffset).toBe(3)

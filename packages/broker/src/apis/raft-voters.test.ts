@@ -1,4 +1,4 @@
-// AddRaftVoter and RemoveRaftVoter: what is asked of the quorum, and what becomes of a refusal.
+// Tests the quorum changes that AddRaftVoter and RemoveRaftVoter request, and their errors.
 
 import { TestClock } from '@klamm/base/testing'
 import { errorCodes, KafkaError } from '@klamm/protocol'
@@ -24,7 +24,7 @@ const four = { voterId: 4, voterDirectoryId: directoryId }
 const voter = { nodeId: 4, directoryId }
 
 for (const apiVersion of versionsOf(addRaftVoter)) {
-  test(`version ${apiVersion} of AddRaftVoter has a replica vote`, async () => {
+  test(`version ${apiVersion} of AddRaftVoter makes a replica a voter`, async () => {
     const needs = services()
     const request = { ...four, clusterId: 'ours', timeoutMs: 1_000 }
     const answer = await ask(addRaftVoter, needs, { apiVersion }, request)
@@ -34,7 +34,7 @@ for (const apiVersion of versionsOf(addRaftVoter)) {
   })
 }
 
-test('a vote is taken away; a cluster taken for another one is left alone', async () => {
+test('RemoveRaftVoter removes a voter, but rejects a request with another cluster id', async () => {
   const needs = services()
   const remove = async (clusterId: string | null) => {
     const answer = await ask(removeRaftVoter, needs, { apiVersion: 0 }, { ...four, clusterId })
@@ -46,7 +46,7 @@ test('a vote is taken away; a cluster taken for another one is left alone', asyn
   expect(needs.changes).toHaveLength(1)
 })
 
-test.each(['VOTER_NOT_FOUND', 'NOT_CONTROLLER'] as const)('%s is answered', async name => {
+test.each(['VOTER_NOT_FOUND', 'NOT_CONTROLLER'] as const)('returns the quorum’s error %s', async name => {
   const needs = services(new KafkaError(name, 'so it is'))
   const answer = await ask(removeRaftVoter, needs, { apiVersion: 0 }, four)
   expect(answer.errorCode).toBe(errorCodes[name])

@@ -1,4 +1,4 @@
-// AlterUserScramCredentials and DescribeUserScramCredentials: what is told, and what is not.
+// Tests AlterUserScramCredentials and DescribeUserScramCredentials, which must not expose secrets.
 
 import { errorCodes } from '@klamm/protocol'
 import { expect, test } from 'vitest'
@@ -43,7 +43,7 @@ function describe(cluster: TestCluster, ...users: string[]) {
 const { NONE, DUPLICATE_RESOURCE, RESOURCE_NOT_FOUND } = errorCodes
 const { UNACCEPTABLE_CREDENTIAL, UNSUPPORTED_SASL_MECHANISM, UNSUPPORTED_VERSION } = errorCodes
 
-test('users are made, described and deleted; what was made of a password is not shown', async () => {
+test('creates, describes and deletes users without exposing salts or password hashes', async () => {
   const cluster = upgraded()
   expect(await alter(cluster, [upsertion('b'), upsertion('a', { mechanism: 1 })])).toEqual([
     ['b', NONE],
@@ -68,7 +68,7 @@ function told(mechanism: number) {
   return { mechanism, iterations: 8_192 }
 }
 
-test('what is kept of a password cannot be used to log in', async () => {
+test('does not store the salted password, which could be used to authenticate', async () => {
   const cluster = upgraded()
   await alter(cluster, [upsertion('a')])
   const kept = JSON.stringify(cluster.image.toRecords())
@@ -83,13 +83,13 @@ test.each([
   [[upsertion('a', { mechanism: 3 })], [], UNSUPPORTED_SASL_MECHANISM],
   [[upsertion('a'), upsertion('a')], [], DUPLICATE_RESOURCE],
   [[upsertion('a')], [deletion('a', 1)], RESOURCE_NOT_FOUND],
-])('%j and %j: nothing of it is done', async (upsertions, deletions, errorCode) => {
+])('rejects upsertions %j with deletions %j and changes nothing', async (upsertions, deletions, errorCode) => {
   const cluster = upgraded()
   expect(await alter(cluster, upsertions, deletions)).toEqual([[upsertions[0]?.name, errorCode]])
   expect(cluster.image.users.isEmpty).toBe(true)
 })
 
-test('before the upgrade nobody writes what brokers of the last release cannot read', async () => {
+test('rejects credentials before the cluster upgrade, as older brokers cannot read them', async () => {
   const cluster = clusterOf()
   expect(await alter(cluster, [upsertion('a')])).toEqual([['a', UNSUPPORTED_VERSION]])
 })
@@ -97,7 +97,7 @@ test('before the upgrade nobody writes what brokers of the last release cannot r
 test.each([
   ['somebody may make ACLs', { root: '' }],
   ['he can log in', { securityProtocol: 0 }],
-])('the first user waits until %s', async (_, options) => {
+])('the first user cannot be created until %s', async (_, options) => {
   const cluster = upgraded(options)
   expect(await alter(cluster, [upsertion('a')])).toEqual([['a', errorCodes.POLICY_VIOLATION]])
   expect(cluster.image.users.isEmpty).toBe(true)

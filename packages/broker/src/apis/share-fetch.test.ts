@@ -31,7 +31,7 @@ test('the record limit is exact in mode 1, and rounded up to a batch in mode 0',
   expect(await b.acquired(100)).toEqual([])
 })
 
-test('only records whose bytes fit into maxBytes are acquired, and at least one batch', async () => {
+test('acquires only the records that fit in maxBytes, but at least one batch', async () => {
   const { a } = await started([jobs(5), jobs(5), jobs(5), jobs(5)])
   expect(await a.take(100, { maxBytes: 1 })).toMatchObject({ acquired: ['0-4 x1'] })
   const { acquired, offsets } = await a.take(100, { maxBytes: 2 * jobs(5).length + 1 })
@@ -39,7 +39,7 @@ test('only records whose bytes fit into maxBytes are acquired, and at least one 
 })
 
 test.each(['none', 'gzip'] as const)(
-  'a large batch (%s) is cut down to the acquired records',
+  'a large batch (%s) is trimmed to the acquired records',
   async compression => {
     const { a } = await started([jobs(1_000, { compression })])
     let sentBytes = 0
@@ -67,7 +67,7 @@ test('one slow record does not stall the partition, and its stored state stays s
   })
 })
 
-test('a lock expires unless it is renewed, and its holder can no longer acknowledge', async () => {
+test('a lock expires unless it is renewed, after which its holder cannot acknowledge', async () => {
   const { broker, a, b } = await started([jobs(2)])
   await a.take(2)
   const parked = b.acquired(5, { maxWaitMs: 60_000 })
@@ -79,7 +79,7 @@ test('a lock expires unless it is renewed, and its holder can no longer acknowle
   expect(await a.acknowledge(ack('accept', 0))).toBe('NONE')
 })
 
-test('malformed acknowledgements are rejected, and none of their partition is applied', async () => {
+test('a malformed acknowledgement fails all acknowledgements for its partition', async () => {
   const { a } = await started([jobs(4)])
   await a.take(4)
   for (const bad of [
@@ -97,7 +97,7 @@ test('malformed acknowledgements are rejected, and none of their partition is ap
   expect(await a.acquired(9)).toEqual(['0-0 x2', '2-3 x2'])
 })
 
-test('an acknowledgement is answered, and a released record delivered, once it is stored', async () => {
+test('confirms an acknowledgement and redelivers a record only after the state is stored', async () => {
   const { broker, a, b } = await started([jobs(3)])
   await a.take(3)
   const gate = Promise.withResolvers<ErrorName>()
@@ -128,7 +128,7 @@ test('a failed write is reported and retried, and nothing is delivered meanwhile
   expect(await a.acquired(2)).toEqual(['1-1 x1'])
 })
 
-test('a new leader delivers all that was not finished, with the stored delivery counts', async () => {
+test('a new leader delivers all unfinished records, with the stored delivery counts', async () => {
   const { broker, a } = await started([jobs(5)])
   await a.take(5)
   await a.acknowledge(ack('accept', 1), ack('release', 2), ack('reject', 3))
@@ -137,7 +137,7 @@ test('a new leader delivers all that was not finished, with the stored delivery 
   expect(await a.acquired(9, { maxWaitMs: 500 })).toEqual(['0-0 x1', '2-2 x2', '4-4 x1'])
 })
 
-test('a leader that the coordinator has fenced answers NOT_LEADER_OR_FOLLOWER', async () => {
+test('a leader that the coordinator has fenced returns NOT_LEADER_OR_FOLLOWER', async () => {
   const { broker, a } = await started([jobs(2)])
   await a.take(1)
   broker.persister.gate = Promise.resolve('FENCED_LEADER_EPOCH')
@@ -159,7 +159,7 @@ test('a new session sees an offset reset, and a reset beyond the log skips no la
   expect(await parked).toEqual(['4-4 x1'])
 })
 
-test('a fetch waits for a state that the coordinator does not have yet', async () => {
+test('a fetch waits until the coordinator has state for the share partition', async () => {
   const broker = await ShareBroker.open()
   broker.persister.states.clear()
   await broker.append([jobs(1)])
@@ -170,7 +170,7 @@ test('a fetch waits for a state that the coordinator does not have yet', async (
   expect(await parked).toEqual(['0-0 x1'])
 })
 
-test('a lost connection or a closed session releases its records at once', async () => {
+test('a lost connection or a closed session releases its records immediately', async () => {
   const backoff = { 'klamm.backoff.type': 'fixed', 'klamm.attempts': 1 }
   const { broker, a, b } = await started([jobs(3)], backoff)
   await a.take(1)
@@ -221,7 +221,7 @@ test('parked fetches get records in the order of their arrival', async () => {
   expect(order).toEqual(['a0-0 x1', 'b1-1 x1', 'a2-2 x1', 'b3-3 x1'])
 })
 
-test('a request behind a parked fetch ends it, and a fetch with acknowledgements does not park', async () => {
+test('a member’s next request completes its parked fetch; a fetch with acks never parks', async () => {
   const { a } = await started([jobs(2)])
   await a.take(2)
   const parked = a.acquired(9, { maxWaitMs: 60_000 })
@@ -261,7 +261,7 @@ test('offsets that compaction or retention has removed are finished', async () =
   expect(broker.persister.states.get(topicIds.jobs)).toEqual({ startOffset: 8, ranges: [] })
 })
 
-test('the last attempt of a record whose consumers were lost goes alone', async () => {
+test('a record whose locks keep expiring is delivered alone on its last attempt', async () => {
   const { broker, a } = await started([jobs(2)], { 'share.delivery.count.limit': 3 })
   for (const count of [1, 2]) {
     expect(await a.acquired(9)).toEqual([`0-1 x${count}`])
@@ -272,14 +272,14 @@ test('the last attempt of a record whose consumers were lost goes alone', async 
   expect(broker.persister.states.get(topicIds.jobs)?.startOffset).toBe(2)
 })
 
-test('a corrupt log delivers no offsets without their bytes', async () => {
+test('acquires no records that cannot be read from a corrupt log', async () => {
   const { broker, a } = await started([jobs(2)])
   damage({ partition: broker.partition() })
   expect(await a.acquired(9)).toEqual([])
   expect(await a.take(9)).toMatchObject({ error: 'NOT_LEADER_OR_FOLLOWER' })
 })
 
-test('a partition on another broker names its leader, until it is forgotten', async () => {
+test('returns the leader of a partition on another broker until it leaves the session', async () => {
   const { a } = await started([])
   const { responses, nodeEndpoints } = await a.fetch({ maxRecords: 1, topics: topicsWith(1) })
   expect(responses[0]?.partitions).toMatchObject([
@@ -301,7 +301,7 @@ test('fetching and acknowledging need Read on the group and on the topic', async
   expect(await a.acknowledge(ack('accept', 0))).toBe('GROUP_AUTHORIZATION_FAILED')
 })
 
-test('an idle share partition is unloaded and leaves no timer, and loads again', async () => {
+test('an idle share partition is unloaded without leaving a timer, and reloads on demand', async () => {
   const { broker, a } = await started([jobs(2)])
   await a.take(1)
   await a.acknowledge(ack('accept', 0))
@@ -312,7 +312,7 @@ test('an idle share partition is unloaded and leaves no timer, and loads again',
   expect(await a.acquired(9, { maxWaitMs: 500 })).toEqual(['1-1 x1'])
 })
 
-test('when the broker holds too many unfinished records, windows shrink', async () => {
+test('the in-flight window shrinks when the broker holds too many unfinished records', async () => {
   const { broker, a } = await started([jobs(300)])
   broker.shares.context.memory.unfinishedRecords += 1_000_000
   expect(await a.acquired(300)).toEqual(['0-99 x1'])

@@ -17,7 +17,7 @@ async function started(replicas = [1, 2], configs = {}) {
   return { broker, persister: broker.persister, member }
 }
 
-test('a leader that was replaced delivers nothing after its lease has ended', async () => {
+test('a leader that was replaced delivers nothing after its lease has expired', async () => {
   const { broker, persister, member } = await started()
   expect(await member.acquired(1)).toEqual(['0-0 x1'])
   persister.gate = Promise.resolve('FENCED_LEADER_EPOCH')
@@ -25,7 +25,7 @@ test('a leader that was replaced delivers nothing after its lease has ended', as
   expect(await member.take(1)).toMatchObject({ acquired: [], error: 'NOT_LEADER_OR_FOLLOWER' })
 })
 
-test('a new leader waits for the lease of the old one', async () => {
+test('a new leader waits for the previous leader’s lease to expire', async () => {
   const { broker, member } = await started()
   await member.take(1)
   broker.newLeaderEpoch([1, 2])
@@ -62,14 +62,14 @@ test('a partition with one replica needs no lease', async () => {
   expect(persister.leaseMs).toBe(0)
 })
 
-test('a higher priority goes first, although only the lower one has a lease', async () => {
+test('delivers the higher-priority topic first even if only the lower one has a lease', async () => {
   const { broker, member } = await started([1, 2], priorities)
   await member.take(1)
   await broker.append([jobs(1)], 'jobs.high')
   expect((await member.take(1)).topicId).toBe(topicIds['jobs.high'])
 })
 
-test('a higher priority goes first, although its lease expires while the other is renewed', async () => {
+test('delivers the higher priority first even if its lease expires during another renewal', async () => {
   const { broker, persister, member } = await started([1, 2], priorities)
   await member.take(5)
   await broker.pass(100)
@@ -85,7 +85,7 @@ test('a higher priority goes first, although its lease expires while the other i
   expect((await taken).topicId).toBe(topicIds['jobs.high'])
 })
 
-test('an acknowledgement does not cancel a fetch that waits for a renewal', async () => {
+test('an acknowledgement does not cancel a fetch that waits for a lease renewal', async () => {
   const { broker, persister, member } = await started()
   await member.take(1)
   await broker.pass(1_000)

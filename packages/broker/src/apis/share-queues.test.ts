@@ -1,5 +1,5 @@
-// What a partition leader does for job queues: dead letters, back-off, order per key, rate limits,
-// priorities, deleting finished records, and counts.
+// Tests the job queue features of a partition leader: dead letters, back-off, per-key ordering,
+// rate limits, priorities, deletion of finished records, and record counts.
 
 import { seededRandom } from '@klamm/base'
 import { BatchBuilder, errorNameOf, type NewRecord, textHeader } from '@klamm/protocol'
@@ -74,7 +74,7 @@ test('a rejected record becomes a dead letter with its content, origin and error
   expect(startOffset()).toBe(1)
 })
 
-test('a record stays unfinished until its dead letter is written, also by a new leader', async () => {
+test('a record stays unfinished until its dead letter is written, even across a leader change', async () => {
   const configs = { ...deadLetters, 'klamm.attempts': 1 }
   const { broker, a, written, startOffset } = await started([jobs(2)], configs)
   broker.configure('topic', 'jobs', { 'klamm.queue.group': 'jobs' })
@@ -92,7 +92,7 @@ test('a record stays unfinished until its dead letter is written, also by a new 
   expect(startOffset()).toBe(1)
 })
 
-test('a topic that does not accept dead letters gets none; removing the config discards them', async () => {
+test('dead letters wait if their topic is not enabled, and are dropped if the config is unset', async () => {
   const { broker, a, written, startOffset } = await started([jobs(1)], deadLetters)
   broker.configure('topic', 'dlq.jobs', { 'errors.deadletterqueue.group.enable': false })
   await a.take(1)
@@ -104,7 +104,7 @@ test('a topic that does not accept dead letters gets none; removing the config d
   expect([written(), startOffset()]).toEqual([[], 1])
 })
 
-test('a record that is too large or unreadable blocks no dead letter, and its own says so', async () => {
+test('an oversized or unreadable record gets a partial dead letter and blocks no others', async () => {
   const noise = seededRandom(1).bytes(5_000)
   const records = batch({ value: noise }, { value: bytesOf('x'.repeat(5_000)) }, { key: noise }, {})
   const unreadable = rawBatch({ body: noise, recordCount: 1 })
@@ -132,7 +132,7 @@ test('a record with too many headers gets a dead letter without them', async () 
   expect(written()[0]?.headers['klamm.omitted']).toContain('it has 100001 headers')
 })
 
-test('the back-off doubles, survives a leader change, and holds up no other record', async () => {
+test('the back-off doubles, survives a leader change, and delays no other record', async () => {
   const { broker, a } = await started([jobs(2)], backoff)
   await a.take(1)
   await a.acknowledge(ack('release', 0))
@@ -150,7 +150,7 @@ test('the back-off doubles, survives a leader change, and holds up no other reco
   expect(acquired).toEqual(['0-0 x3'])
 })
 
-test('a record that was not attempted is available at once, with the same count', async () => {
+test('a record that was not attempted is available immediately, with the same delivery count', async () => {
   const { a } = await started([jobs(1)], { ...backoff, 'klamm.attempts': 1 })
   await a.take(1)
   await a.acknowledge(ack('release', 0, 0, { klammNotAttempted: true }))
@@ -186,7 +186,7 @@ test('a long back-off moves the job to the back-off topic, with its attempts so 
   expect(await a.acquired(9, { maxWaitMs: 500 })).toEqual(['2-2 x2'])
 })
 
-test('with order per key, a record waits until the one before it is finished', async () => {
+test('with per-key ordering, a record waits until its key’s previous record is finished', async () => {
   const keys = ['x', 'x', 'y', null, null, 'y', 'x']
   const records = batch(...keys.map(key => ({ key: key === null ? null : bytesOf(key) })))
   const { broker, a } = await started([records], { ...backoff, 'klamm.ordered': true })
@@ -201,7 +201,7 @@ test('with order per key, a record waits until the one before it is finished', a
   expect(await a.acquired(9)).toEqual(['1-1 x1'])
 })
 
-test("the rate limit is this broker's part of the group's, in a sliding window", async () => {
+test("the broker enforces its share of the group's rate limit over a sliding window", async () => {
   const { broker, a } = await started([jobs(50)], { 'klamm.rate.max': 20 })
   expect(await a.acquired(4)).toEqual(['0-3 x1'])
   await broker.pass(600)
@@ -211,7 +211,7 @@ test("the rate limit is this broker's part of the group's, in a sliding window",
   expect(await parked).toEqual(['10-13 x1'])
 })
 
-test('a higher priority goes first, and a lower one does not starve', async () => {
+test('delivers the higher-priority topic first without starving the lower one', async () => {
   const { broker, a } = await started([jobs(5)], { 'klamm.priority.topics': 'jobs.high,jobs' })
   await broker.append([jobs(21)], 'jobs.high')
   let order = ''
@@ -244,7 +244,7 @@ test('records that an offset reset has made unfinished are not deleted', async (
   expect(broker.partition().log.logStartOffset).toBe(2)
 })
 
-test('counts tell waiting, active and backing-off records apart', async () => {
+test('counts waiting, active and backing-off records separately', async () => {
   const { broker, a } = await started([jobs(5), batch({ timestamp: 7_000 }, {})], backoff)
   await a.take(5)
   await a.acknowledge(ack('release', 0), ack('accept', 1, 2))
@@ -256,7 +256,7 @@ test('counts tell waiting, active and backing-off records apart', async () => {
 })
 
 test.each(['klamm.version', 'share.version'])(
-  'counts need %s, but a starting broker does not claim that it is disabled',
+  'record counts require %s, but a starting broker does not report it as disabled',
   async name => {
     const broker = await ShareBroker.open()
     broker.apply([{ kind: 'featureLevel', name, level: 0 }])

@@ -31,7 +31,7 @@ function coordinator() {
 }
 
 for (const apiVersion of versionsOf(syncGroup)) {
-  test(`version ${apiVersion} is passed on and answered`, async () => {
+  test(`version ${apiVersion} reaches the coordinator and returns its result`, async () => {
     const { asked, needs } = coordinator()
     const response = await ask(syncGroup, needs, { apiVersion }, request)
     expect(asked[0]).toEqual({
@@ -51,7 +51,7 @@ for (const apiVersion of versionsOf(syncGroup)) {
     expect([...response.assignment]).toEqual([6])
   })
 
-  test(`in version ${apiVersion} a refusal has no assignment`, async () => {
+  test(`in version ${apiVersion} an error response has no assignment`, async () => {
     const groups = fakeGroups({
       syncGroup: () => Promise.reject(new KafkaError('NOT_COORDINATOR', 'elsewhere')),
     })
@@ -61,7 +61,7 @@ for (const apiVersion of versionsOf(syncGroup)) {
   })
 }
 
-test('from version 5 on the protocol must be said, and its being wrong is not asked further', async () => {
+test('version 5 rejects a missing protocol type or name without calling the coordinator', async () => {
   const needs = { groups: fakeGroups({}) }
   for (const missing of [{ protocolType: null }, { protocolName: null }]) {
     const response = await ask(syncGroup, needs, { apiVersion: 5 }, { ...request, ...missing })

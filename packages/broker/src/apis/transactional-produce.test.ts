@@ -63,7 +63,7 @@ async function partitionWithCoordinator() {
     const { topics } = await ask(listOffsets, services, { apiVersion: 8 }, request)
     return topics[0]?.partitions[0]?.offset
   }
-  /** The coordinator's next response waits for the returned function. */
+  /** Holds back the coordinator's next response until the returned function is called. */
   const holdNext = (): ((error: ErrorName) => void) => {
     const { promise, resolve } = Promise.withResolvers<ErrorName>()
     coordinator.answers.push(promise)
@@ -75,7 +75,7 @@ async function partitionWithCoordinator() {
 test.each([
   [v1, true],
   [v2, false],
-])('Produce v%i asks the coordinator once per transaction', async (apiVersion, verifyOnly) => {
+])('Produce v%i calls the coordinator once per transaction', async (apiVersion, verifyOnly) => {
   const { send, mark, coordinator } = await partitionWithCoordinator()
   expect([await send(apiVersion, 0), await send(apiVersion, 1)]).toEqual(['NONE', 'NONE'])
   const topics = [{ name: 'orders', partitions: [0] }]
@@ -103,7 +103,7 @@ test.each([
   expect(log.logEndOffset).toBe(0)
 })
 
-test('a coordinator that does not respond costs a retriable error', async () => {
+test('returns a retriable error if the coordinator does not respond', async () => {
   const { send, holdNext, clock } = await partitionWithCoordinator()
   holdNext()
   const sent = send(v1, 0)
@@ -135,7 +135,7 @@ test("under v2 the previous transaction's marker does not fail the next one", as
   expect(await sent).toBe('NONE')
 })
 
-test('a coordinator older than the last marker is not asked', async () => {
+test('does not verify with a coordinator whose epoch is older than the last marker’s', async () => {
   const { send, mark, coordinator } = await partitionWithCoordinator()
   await mark(false, { coordinatorEpoch: 2 })
   expect(await send(v1, 0)).toBe('NOT_ENOUGH_REPLICAS')
@@ -171,7 +171,7 @@ test.each([
   ['an older coordinator', { coordinatorEpoch: 0 }, 'TRANSACTION_COORDINATOR_FENCED'],
   ['no producer id', { producerId: -1 }, 'INVALID_REQUEST'],
   ['the open epoch, from an admin client', { transactionVersion: 0 }, 'NONE'],
-])('fencing of a marker with %s', async (_what, fields, expected) => {
+])('applies the fencing rules to a marker with %s', async (_what, fields, expected) => {
   const { send, mark, partition } = await partitionWithCoordinator()
   await mark(true, { producerEpoch: 3 })
   await send(v2, 0, { producerEpoch: 3 })
@@ -179,7 +179,7 @@ test.each([
   expect(partition.lastStableOffset).toBe(expected === 'NONE' ? 3 : 1)
 })
 
-test('a v2 marker may repeat the last epoch, which cannot be bumped', async () => {
+test('a v2 marker may repeat the maximum epoch, which cannot be bumped', async () => {
   const { send, mark } = await partitionWithCoordinator()
   await send(v2, 0, { producerEpoch: 32_767 })
   expect(await mark(false, { producerEpoch: 32_767, transactionVersion: 2 })).toBe('NONE')
@@ -195,7 +195,7 @@ test('no marker is written before the cluster is upgraded', async () => {
   expect([errorNameOf(errorCode), log.logEndOffset]).toEqual(['UNSUPPORTED_VERSION', 0])
 })
 
-test('markers of internal and unknown topics', async () => {
+test('returns per-partition errors for markers on internal and unknown topics', async () => {
   const { mark, groups, log } = await partitionWithCoordinator()
   expect(await mark(true, {}, 'missing')).toBe('UNKNOWN_TOPIC_OR_PARTITION')
   expect(await mark(true, {}, '__transaction_state')).toBe('INVALID_TOPIC_EXCEPTION')
@@ -226,7 +226,7 @@ test('an open transaction bounds read_committed Fetch and ListOffsets', async ()
   ])
 })
 
-test('a parked fetch gets the aborted list once the marker is committed', async () => {
+test('a parked fetch gets the aborted transactions once the marker is committed', async () => {
   const topic = await partitionWithCoordinator()
   const { send, mark, read, partition } = topic
   partition.lead(partitionImage({ leaderEpoch: 2, partitionEpoch: 2 }), brokers)

@@ -51,7 +51,7 @@ async function broker(verified: Partial<Verified> = {}, features?: readonly stri
   return { needs, claims, commit, fetch }
 }
 
-test.each(versionsOf(txnOffsetCommit))('v%i takes effect with the marker', async apiVersion => {
+test.each(versionsOf(txnOffsetCommit))('v%i takes effect at the commit marker', async apiVersion => {
   const { needs, claims, commit, fetch } = await broker()
   expect(await commit(apiVersion)).toEqual(['NONE', 'UNKNOWN_TOPIC_OR_PARTITION'])
   const transactionVersion = apiVersion >= 5 ? 2 : 1
@@ -90,14 +90,14 @@ test('a topic id that was unknown to the ACL check is not committed', async () =
   expect([(await errors)?.[0], needs.log.logEndOffset]).toEqual(['COORDINATOR_LOAD_IN_PROGRESS', 0])
 })
 
-test('a member of an unknown group gets the error that its version knows', async () => {
+test('a member of an unknown group gets an error that its API version supports', async () => {
   const { commit } = await broker()
   const member = { memberId: 'a', generationIdOrMemberEpoch: 1 }
   const errors = [(await commit(5, member))?.[0], (await commit(6, member))?.[0]]
   expect(errors).toEqual(['ILLEGAL_GENERATION', 'GROUP_ID_NOT_FOUND'])
 })
 
-test('without transaction.version it is unsupported', async () => {
+test('TxnOffsetCommit is unsupported without transaction.version', async () => {
   const { claims, commit } = await broker({}, [])
   expect([(await commit(3))?.[0], claims]).toEqual(['UNSUPPORTED_VERSION', []])
 })

@@ -6,7 +6,7 @@ import { servicesOf } from './testing/cluster.ts'
 import { updateFeatures } from './update-features.ts'
 
 for (const apiVersion of versionsOf(updateFeatures)) {
-  test(`version ${apiVersion} of UpdateFeatures raises levels and tells why not`, async () => {
+  test(`version ${apiVersion} of UpdateFeatures raises a level or returns an error`, async () => {
     const cluster = new TestCluster()
     const update = (feature: string, upgradeType: number, allowDowngrade: boolean) => {
       const featureUpdates = [{ feature, maxVersionLevel: 1, upgradeType, allowDowngrade }]

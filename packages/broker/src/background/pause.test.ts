@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { settled } from '../testing/turns.ts'
 import { pause } from './pause.ts'
 
-test('a pause ends when its time is over, also when that has changed meanwhile', async () => {
+test('a pause ends after its duration, even if the duration changes during the pause', async () => {
   const clock = new TestClock()
   let [durationMs, ended] = [60_000, 0]
   const begin = () => {
@@ -27,7 +27,7 @@ test('a pause ends when its time is over, also when that has changed meanwhile',
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('also one of no length lets others run', async () => {
+test('a zero-length pause still yields to the event loop', async () => {
   const clock = new TestClock()
   let rounds = 0
   const { signal } = new AbortController()

@@ -1,4 +1,4 @@
-// What is left of batches, record by record.
+// Tests which records of a batch the log cleaner retains.
 
 import { concatBytes, type Random } from '@klamm/base'
 import { seededTest } from '@klamm/base/testing'
@@ -29,7 +29,7 @@ function batchOf(baseOffset: number, entries: readonly Entry[], compression?: 'g
 }
 
 interface Options {
-  /** Of these the keys are noted; of all by default. */
+  /** The batches whose keys are indexed. Default: all batches. */
   readonly dirty?: readonly Uint8Array[]
   readonly isNeeded?: readonly boolean[]
   readonly wallMs?: number
@@ -61,7 +61,7 @@ function recordsOf(batches: readonly Uint8Array[]): string[] {
   })
 }
 
-test('of every key the last record is left, where it was', () => {
+test('retains the last record of every key at its original offset', () => {
   const batches = [
     batchOf(0, [
       ['a', '1'],
@@ -85,18 +85,18 @@ test('of every key the last record is left, where it was', () => {
   expect(left.every(batch => verifyCrc(batch))).toBe(true)
 })
 
-test('a batch that is needed for its header stays without records', () => {
+test('retains a batch as an empty header if its header is still needed', () => {
   const batches = [batchOf(0, [['a', '1']]), batchOf(1, [['a', '2']])]
   const [first] = compacted(batches, { isNeeded: [true, false] })
   expect(first).toBeInstanceOf(Uint8Array)
   const header = readBatchHeader(first as Uint8Array)
   expect(header).toMatchObject({ baseOffset: 0, lastOffsetDelta: 0, recordCount: 0 })
-  // Once is enough.
+  // A batch that is already empty is not rewritten.
   expect(compacted([first as Uint8Array], { isNeeded: [true] })).toEqual(['same'])
   expect(compacted([first as Uint8Array])).toEqual(['gone'])
 })
 
-test('an unlimited delete.retention.ms gives a horizon that every reader holds exactly', () => {
+test('an unlimited delete.retention.ms gives a delete horizon that a double holds exactly', () => {
   const batches = [batchOf(0, [['a', null]])]
   const first = after(batches, compacted(batches, { deleteRetentionMs: Number.MAX_SAFE_INTEGER }))
   const [batch = new Uint8Array()] = first
@@ -113,7 +113,7 @@ test('an expired tombstone is kept while a replica may not have it', () => {
   expect(compacted(first, later)).toEqual(['gone'])
 })
 
-test('a tombstone stays for its time after it was first compacted, then it goes', () => {
+test('removes a tombstone delete.retention.ms after it was first compacted', () => {
   const batches = [
     batchOf(0, [['a', '1']]),
     batchOf(1, [
@@ -130,7 +130,7 @@ test('a tombstone stays for its time after it was first compacted, then it goes'
   expect(recordsOf(after(first, compacted(first, { dirty: [], wallMs: 5_100 })))).toEqual(['2 b=1'])
 })
 
-test('records without a key go, markers and what cannot be opened stay', () => {
+test('removes records without a key, but retains markers and unreadable batches', () => {
   const marker = { producerId: 1, producerEpoch: 0, coordinatorEpoch: 0, isCommit: true }
   const batches = [
     batchOf(0, [[null, 'x']]),

@@ -57,7 +57,7 @@ async function compacting(
     const batch = batchOf({ key, values: [value], ...producer })
     expect(appendProduced(partition, batch, options).error).toBe('NONE')
   }
-  /** A round, with all its steps. */
+  /** Advances the clock through one complete compaction round. */
   const pass = async () => {
     await settled()
     clock.advance(backoffMs)
@@ -81,7 +81,7 @@ function recordsOf({ partition: { log } }: Pick<Replica, 'partition'>): string[]
   })
 }
 
-test('older records of a key go, offsets and the end stay, and it is not done twice', async () => {
+test('removes a key’s older records, preserves offsets, and leaves a clean log unchanged', async () => {
   const { clock, partition, task, failures, produce, round } = await compacting()
   for (let i = 0; i < 9; i++) produce(`k${i % 3}`, `${i}`)
   await settled()
@@ -97,7 +97,7 @@ test('older records of a key go, offsets and the end stay, and it is not done tw
   expect([clock.pendingTimers, failures]).toEqual([0, []])
 })
 
-test('a round looks at an idle log once, however many passes another log needs', async () => {
+test('a round scans an idle log once, however many passes another log needs', async () => {
   const { partition, current, settings, task, produce, round } = await compacting()
   const idle = (await openReplica(eager)).partition
   current.add(Object.defineProperty(idle, 'partitionIndex', { value: 1 }))
@@ -111,7 +111,7 @@ test('a round looks at an idle log once, however many passes another log needs',
   await task[Symbol.asyncDispose]()
 })
 
-test('a log that is not to be compacted stays as it is', async () => {
+test('does not compact a log with cleanup.policy=delete', async () => {
   const { task, produce, round } = await compacting({ ...eager, 'cleanup.policy': 'delete' })
   for (let i = 0; i < 5; i++) produce('k', `${i}`)
   await settled()
@@ -119,7 +119,7 @@ test('a log that is not to be compacted stays as it is', async () => {
   await task[Symbol.asyncDispose]()
 })
 
-test('it can be switched off while it runs, and on again', async () => {
+test('compaction can be disabled and re-enabled at run time', async () => {
   const { settings, task, produce, round } = await compacting()
   settings.isEnabled = false
   for (let i = 0; i < 5; i++) produce('k', `${i}`)
@@ -130,7 +130,7 @@ test('it can be switched off while it runs, and on again', async () => {
   await task[Symbol.asyncDispose]()
 })
 
-test('a rate that was too low is forgotten as soon as it is changed', async () => {
+test('raising the rate limit ends a wait that the old limit caused', async () => {
   const { settings, task, produce, round } = await compacting()
   settings.maxBytesPerSecond = 0
   for (let i = 0; i < 5; i++) produce('k', `${i}`)
@@ -141,7 +141,7 @@ test('a rate that was too low is forgotten as soon as it is changed', async () =
   await task[Symbol.asyncDispose]()
 })
 
-test('what a restart derives from a compacted log is what was known', async () => {
+test('a restart rebuilds the same leader epochs and producer state from a compacted log', async () => {
   const { store, clock, partition, task, produce, round } = await compacting()
   const producer = { producerId: 7, producerEpoch: 0 }
   for (let i = 0; i < 8; i++) produce('k', `${i}`, { ...producer, baseSequence: i })
@@ -159,7 +159,7 @@ test('what a restart derives from a compacted log is what was known', async () =
   await task[Symbol.asyncDispose]()
 })
 
-test('a log that is cut off or goes while it is compacted is left alone', async () => {
+test('abandons the compaction of a log that is truncated, removed or corrupt', async () => {
   for (const event of ['cut', 'gone', 'damaged'] as const) {
     let onClean = (): void => undefined
     const cleaner: Cleaner = {
@@ -194,7 +194,7 @@ function baseOffsetsOf({ partition: { log } }: Pick<Replica, 'partition'>): numb
 }
 
 test.each(Object.entries(malformedRecords))(
-  'a stored batch with %s stays, replaces no key, and does not stop compaction',
+  'a stored batch with %s is retained, supersedes no key, and does not stop compaction',
   async (_what, malformed) => {
     const { partition, task, failures, produce, pass } = await compacting()
     produce('k', 'the malformed batch has this key too')

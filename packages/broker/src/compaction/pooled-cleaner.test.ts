@@ -5,7 +5,7 @@ import { batchOf } from '../partition/testing/replica.ts'
 import { KeyOffsets } from './key-offsets.ts'
 import { PooledCleaner } from './pooled-cleaner.ts'
 
-test('a thread notes keys and cleans batches as it would be done here', async () => {
+test('a worker thread indexes keys and cleans batches like the inline cleaner', async () => {
   await using cleaner = new PooledCleaner()
   const old = batchOf({ key: 'k', values: ['1', '2'], baseOffset: 0 })
   const batches = concatBytes([old, batchOf({ key: 'k', values: ['3'], baseOffset: 2 })])
@@ -19,6 +19,6 @@ test('a thread notes keys and cleans batches as it would be done here', async ()
   expect(await cleaner.clean({ ...task, isNeeded: [] })).toEqual(['gone', 'same'])
 })
 
-test('a pool that was never used has nothing to close', async () => {
+test('a pool that was never used can be disposed', async () => {
   await new PooledCleaner()[Symbol.asyncDispose]()
 })

@@ -37,7 +37,7 @@ async function compacting(replicas = [1]) {
       throw error
     },
   })
-  /** With a producer id, in a transaction. */
+  /** Appends a record. If `producerId` is given, the record is transactional. */
   const put = (key: string, value: string, producerId?: number, producerEpoch = 0): void => {
     const producer = { producerId, producerEpoch, baseSequence: 0, isTransactional: true }
     appendTo(log, 1, { key, values: [value], ...(producerId === undefined ? {} : producer) })
@@ -136,7 +136,7 @@ test('nothing remains of an expired producer whose records were aborted', async 
   expect(await compact()).toEqual([])
 })
 
-test('markers stay while a replica is out of sync, which may lack them', async () => {
+test('retains markers while an out-of-sync replica may still lack them', async () => {
   const { partition, put, end, compact } = await compacting([1, 2])
   put('filler', '')
   put('k', 'aborted', 1, 0)

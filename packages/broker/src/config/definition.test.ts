@@ -5,10 +5,10 @@ import { brokerDefinitions, groupDefinitions, topicDefinitions } from './definit
 const isValid = (definition: ConfigDefinition, value: string) =>
   problemWith(definition, value) === undefined
 
-test('every default is a value of its config', () => {
+test('every default is a valid value for its config', () => {
   for (const definitions of [topicDefinitions, brokerDefinitions, groupDefinitions]) {
     for (const [name, definition] of definitions) {
-      // What must not be empty is only ever left out.
+      // A config that must not be empty may still be left unset, so its default is not checked.
       const value = definition.nonEmpty === true ? undefined : definition.default
       if (value === undefined) continue
       expect([name, problemWith(definition, value)]).toEqual([name, undefined])
@@ -16,11 +16,11 @@ test('every default is a value of its config', () => {
   }
 })
 
-test('every synonym of a topic config is a config of brokers of the same type', () => {
+test('every synonym of a topic config is a broker config of the same type', () => {
   for (const [name, { synonyms = [], type }] of topicDefinitions) {
     for (const synonym of synonyms) {
       const definition = brokerDefinitions.get(synonym)
-      // Hours and minutes fit in less.
+      // Synonyms in hours or minutes hold smaller values, so they are ints.
       const types = synonym.endsWith('.hours') || synonym.endsWith('.minutes') ? ['int'] : [type]
       expect([name, synonym, types.includes(definition?.type ?? 'class')]).toEqual([
         name,
@@ -31,7 +31,7 @@ test('every synonym of a topic config is a config of brokers of the same type', 
   }
 })
 
-test('numbers are whole, within their type and within their range', () => {
+test('an integer must be whole and within the ranges of its type and its config', () => {
   const int = { type: 'int', min: 1, max: 9, alsoAllowed: -1 } as const
   for (const value of ['1', ' 9 ', '+3', '-1']) expect(isValid(int, value)).toBe(true)
   for (const value of ['0', '10', '-2', '', 'x', '1.5', '1e3', '0x1', '99999999999999999999']) {
@@ -54,14 +54,14 @@ test('a double may have a fraction and an exponent', () => {
   }
 })
 
-test('a boolean is true or false in any case', () => {
+test('a boolean is true or false, case-insensitively', () => {
   for (const value of ['true', 'FALSE', ' True ']) {
     expect(isValid({ type: 'boolean' }, value)).toBe(true)
   }
   for (const value of ['', '1', 'yes']) expect(isValid({ type: 'boolean' }, value)).toBe(false)
 })
 
-test('lists take known elements, each once, and none', () => {
+test('a list accepts only allowed elements, without duplicates, and may be empty', () => {
   const list = { type: 'list', oneOf: ['compact', 'delete'] } as const
   for (const value of ['compact', 'compact, delete', '']) expect(isValid(list, value)).toBe(true)
   for (const value of ['compact,', 'compact,compact', 'other']) {
@@ -76,7 +76,7 @@ test('throttled replicas are * or pairs of partition and broker', () => {
   for (const value of ['0', '*,0:1', '0:1:2', 'a:b']) expect(isValid(list, value)).toBe(false)
 })
 
-test('choices tell case apart unless they say otherwise', () => {
+test('allowed values are case-sensitive unless ignoreCase is set', () => {
   const choice = { type: 'string', oneOf: ['CreateTime', 'LogAppendTime'] } as const
   expect(isValid(choice, 'CreateTime')).toBe(true)
   expect(isValid(choice, 'createtime')).toBe(false)

@@ -22,7 +22,7 @@ function layers(given: { broker?: Values; brokerDefault?: Values; static?: Value
 
 const own = (values: Values = {}) => new Map(Object.entries(values))
 
-test('the nearest layer wins, and all of them are told', () => {
+test('the most specific layer wins, and all layers are returned as synonyms', () => {
   const all = layers({
     broker: { 'message.max.bytes': '4' },
     brokerDefault: { 'message.max.bytes': '3' },
@@ -43,7 +43,7 @@ test('the nearest layer wins, and all of them are told', () => {
   expect(topicValue('max.message.bytes', own(), layers())).toBe('1048588')
 })
 
-test('retention in hours, minutes and milliseconds: the finest one that is set wins', () => {
+test('log.retention.ms overrides log.retention.minutes, which overrides the hours', () => {
   const retention = (given: Values) => topicValue('retention.ms', own(), layers({ static: given }))
   expect(retention({})).toBe('604800000')
   expect(retention({ 'log.retention.hours': '2' })).toBe('7200000')
@@ -52,7 +52,7 @@ test('retention in hours, minutes and milliseconds: the finest one that is set w
   expect(retention({ 'log.retention.hours': '-1' })).toBe('-1')
 })
 
-test('every config of a topic is answered, sorted, with its documentation', () => {
+test('returns every topic config, sorted and with its documentation', () => {
   const entries = topicEntries(own(), layers())
   expect(entries.length).toBe(40)
   expect(entries.map(({ name }) => name)).toEqual(entries.map(({ name }) => name).sort())
@@ -63,7 +63,7 @@ test('every config of a topic is answered, sorted, with its documentation', () =
   }
 })
 
-test('every config of a broker is answered; only some can be changed while it runs', () => {
+test('returns every broker config, and marks the non-dynamic ones as read-only', () => {
   const entries = brokerEntries(layers({ static: { 'node.id': '1' } }))
   const find = (name: string) => entries.find(entry => entry.name === name)
   expect(entries.length).toBe(staticBrokerDefinitions.size)
@@ -72,28 +72,28 @@ test('every config of a broker is answered; only some can be changed while it ru
   expect(find('broker.rack')).toMatchObject({ value: undefined, source: 'default', synonyms: [] })
 })
 
-test('a password is never told, nor that it is in another layer', () => {
+test('never returns a password, not even as a synonym', () => {
   const entries = brokerEntries(layers({ static: { 'ssl.key.password': 'hunter2-canary' } }))
   const entry = entries.find(({ name }) => name === 'ssl.key.password')
   expect(entry).toMatchObject({ value: undefined, isSensitive: true, source: 'staticBroker' })
   expect(JSON.stringify(entries)).not.toContain('hunter2-canary')
 })
 
-test('what exists only at run time is told once it is set', () => {
+test('returns a dynamic-only config only once it is set', () => {
   const name = 'leader.replication.throttled.rate'
   const find = (given: BrokerLayers) => brokerEntries(given).find(entry => entry.name === name)
   expect(find(layers())).toBe(undefined)
   expect(find(layers({ broker: { [name]: '5' } }))).toMatchObject({ value: '5' })
 })
 
-test('the default of all brokers tells only what was set for all brokers', () => {
+test('the cluster-wide broker default lists only configs that were set cluster-wide', () => {
   const entries = brokerDefaultEntries(own({ 'message.max.bytes': '3' }))
   expect(entries.map(({ name, value, source }) => [name, value, source])).toEqual([
     ['message.max.bytes', '3', 'dynamicDefaultBroker'],
   ])
 })
 
-test('a topic config has numbers that a program can count with', () => {
+test('topicConfig() parses config strings into typed values', () => {
   expect(topicConfig(own(), layers())).toEqual({
     isCompacted: false,
     isDeleted: true,
@@ -134,7 +134,7 @@ test('a topic config has numbers that a program can count with', () => {
   })
 })
 
-test('a group has its own values, else those of the brokers for groups', () => {
+test('a group config falls back to the broker’s group.* config', () => {
   const name = 'consumer.session.timeout.ms'
   const find = (values: Values, given: BrokerLayers) =>
     groupEntries(own(values), given).find(entry => entry.name === name)
@@ -144,7 +144,7 @@ test('a group has its own values, else those of the brokers for groups', () => {
   expect(find({ [name]: '60000' }, brokers)).toMatchObject({ value: '60000', source: 'group' })
 })
 
-test('every config of a group is answered, also where brokers have none for all groups', () => {
+test('returns every group config, including those without a broker-level synonym', () => {
   const entries = groupEntries(own(), layers())
   expect(entries.length).toBe(31)
   for (const { name, value, synonyms } of entries) {

@@ -1,4 +1,4 @@
-// Listeners as operators write them.
+// Tests the parsing and validation of listener configs.
 
 import { expect, test } from 'vitest'
 import { brokerKey } from './broker-key.ts'
@@ -7,7 +7,7 @@ import { listenerValue, planListeners } from './listeners.ts'
 const plan = (config: Readonly<Record<string, string>>) =>
   planListeners(new Map(Object.entries(config)))
 
-test('names, protocols and what clients are told', () => {
+test('parses listener names, security protocols and advertised addresses', () => {
   expect(
     plan({
       listeners: 'internal://[::1]:9092, EXTERNAL://:9093,SSL://127.0.0.1:0',
@@ -40,7 +40,7 @@ test.each([
   expect(plan(config)).toContain(problem)
 })
 
-test('a config of one listener holds for that one alone', () => {
+test('a per-listener config applies only to that listener', () => {
   const name = 'listener.name.external.sasl.enabled.mechanisms'
   const config = new Map([[name, 'PLAIN']])
   expect(listenerValue(config, 'EXTERNAL', 'sasl.enabled.mechanisms')).toBe('PLAIN')

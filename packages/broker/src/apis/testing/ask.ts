@@ -1,5 +1,6 @@
-// Asks a handler as a client of a given version does: the request and its answer go through the
-// bytes of that version, and a refusal is answered as dispatch answers it.
+// Calls a handler as a client of a given API version would. The request and the response are
+// encoded and decoded in that version, and a `KafkaError` becomes an error response, as it does in
+// the broker's request dispatch.
 
 import { concatBytes } from '@klamm/base'
 import {
@@ -39,7 +40,7 @@ export interface AskOptions {
   readonly signal?: AbortSignal
 }
 
-/** The answer as the client reads it. Fields left out of `request` have their defaults. */
+/** Returns the response as the client decodes it. Fields omitted from `request` get defaults. */
 export async function ask<Needs, S extends ServedSchema>(
   handler: Handler<Needs, S>,
   needs: Needs,
@@ -71,7 +72,7 @@ export async function ask<Needs, S extends ServedSchema>(
     .body
 }
 
-/** Every version the handler serves. */
+/** Returns every API version that the handler supports. */
 export function versionsOf({ versions: [first, last] }: Pick<Handler<never>, 'versions'>) {
   return Array.from({ length: last - first + 1 }, (_, i) => first + i)
 }

@@ -1,4 +1,4 @@
-// Services of a broker next to a controller that commits at once, for tests of admin handlers.
+// Broker services with a controller that commits immediately, for tests of admin handlers.
 
 import { TestCluster } from '../../metadata/testing/test-cluster.ts'
 import type { BrokerServices } from '../services.ts'
@@ -14,14 +14,14 @@ export type AdminServices = Pick<
   | 'topicsOnDemand'
 >
 
-/** Brokers 1 to 3, unfenced; broker 1 is asked. */
+/** Creates a cluster with the unfenced brokers 1 to 3. Broker 1 handles the requests. */
 export function clusterOf(staticConfigs: Readonly<Record<string, string>> = {}): TestCluster {
   const cluster = new TestCluster({ staticConfigs: new Map(Object.entries(staticConfigs)) })
   cluster.start([1, 2, 3], 'zone-a')
   return cluster
 }
 
-/** `ensured` hears of topics that are to be created. */
+/** The names of topics that a handler asks to auto-create are appended to `ensured`. */
 export function servicesOf(cluster: TestCluster, ensured: string[] = []): AdminServices {
   return {
     brokerId: 1,

@@ -1,4 +1,4 @@
-// A group coordinator that gives the answers a test prepares and remembers what it was asked.
+// A fake group coordinator whose methods are supplied by the test.
 
 import type { GroupCoordinator } from '../../coordinator/group/group-coordinator.ts'
 

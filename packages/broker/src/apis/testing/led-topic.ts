@@ -1,5 +1,5 @@
-// A topic whose first partition this broker leads alone, on a store in memory, for handlers that
-// read and write it; its second one is led by broker 2.
+// A topic on an in-memory store, for tests of handlers that read and write partitions. This broker
+// is the leader and only replica of partition 0. Broker 2 leads partition 1.
 
 import { seededRandom } from '@klamm/base'
 import { type Clock, silentLogger } from '@klamm/base/env'

@@ -1,4 +1,4 @@
-// Metadata for tests of handlers: a few topics whose leaders are said.
+// Metadata for handler tests: a few topics whose partition leaders the test specifies.
 
 import { imageAfter, MetadataImage, type MetadataRecord } from '../../metadata/index.ts'
 import type { MetadataService } from '../../quorum/quorum-services.ts'
@@ -7,11 +7,11 @@ export interface TestTopic {
   readonly name: string
   /** 22 characters of base64url. */
   readonly id: string
-  /** By partition; -1 for none. */
+  /** The leader's broker id for each partition, or -1 for no leader. */
   readonly leaders: readonly number[]
 }
 
-/** Brokers 1 to 3 at `broker-<id>:909<id>`, those in `fenced` fenced. */
+/** Registers brokers 1 to 3 at `broker-<id>:909<id>`. Those listed in `fenced` are fenced. */
 export function metadataOf(
   topics: readonly TestTopic[],
   fenced: readonly number[] = [],

@@ -1,4 +1,4 @@
-// Produce and ListOffsets against `ledTopic`, for tests of what the broker does with records.
+// Helpers that send Produce and ListOffsets to a `ledTopic`, for tests of record handling.
 
 import { errorNameOf } from '@klamm/protocol'
 import { settled } from '../../testing/turns.ts'
@@ -22,7 +22,7 @@ export async function send(
   return { ...answer, error: errorNameOf(answer?.errorCode ?? -1) }
 }
 
-/** Asks for the offset of a timestamp in `orders-0`. */
+/** Looks up the offset for a timestamp in `orders-0`. */
 export async function lookUp({ services }: LedTopic, timestamp: number) {
   const partitions = [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp }]
   const request = { replicaId: -1, topics: [{ name: 'orders', partitions }] }

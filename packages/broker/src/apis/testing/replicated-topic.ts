@@ -1,5 +1,5 @@
-// A topic of many partitions that broker 1 leads with the real Fetch handler, and broker 2 follows
-// with the real fetcher. It counts the partitions that either side looks at.
+// A topic with many partitions that broker 1 leads with the real Fetch handler and broker 2 follows
+// with the real fetcher. The fixture counts how many partitions each side visits.
 
 import { seededRandom } from '@klamm/base'
 import { NetworkError, silentLogger } from '@klamm/base/env'

@@ -1,5 +1,5 @@
-// Broker 1 with real logs and share partitions, a share coordinator and an internal producer that a
-// test controls, and members of group `jobs` that talk to it through the wire format.
+// A fixture for share group tests: broker 1 with real logs and share partitions, a fake share
+// coordinator and internal producer, and members of group `jobs` that use the wire format.
 
 import { concatBytes, seededRandom } from '@klamm/base'
 import { silentLogger } from '@klamm/base/env'
@@ -52,10 +52,10 @@ export const topicIds = {
 
 type Topic = keyof typeof topicIds
 
-/** Keeps one state for each topic, and fences earlier loads as the real one does. */
+/** Stores one state per topic. As in the real persister, a load fences the earlier loads. */
 class FakePersister implements SharePersister {
   readonly states = new Map<string, ShareState>()
-  /** Requests wait for this, and fail if it gives an error. */
+  /** Loads and writes wait for this promise, and fail if it resolves to an error. */
   gate: Promise<ErrorName> = Promise.resolve('NONE')
   writeCount = 0
   /** The lease duration of the last write. */

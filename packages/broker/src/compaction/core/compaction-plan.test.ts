@@ -1,11 +1,11 @@
-// When a log is compacted, and up to where.
+// Tests when a log is compacted, and up to which offset.
 
 import { expect, test } from 'vitest'
 import { type CompactableBatch, type CompactionLimits, compactionPlan } from './compaction-plan.ts'
 
 const nowMs = 1_000_000
 
-/** Everything but the last batch is compacted at once. */
+/** Limits under which everything but the last batch is compacted immediately. */
 const eager: CompactionLimits = {
   minCompactionLagMs: 0,
   maxCompactionLagMs: Number.MAX_SAFE_INTEGER,
@@ -22,7 +22,7 @@ interface Facts {
   readonly maxRecords?: number
 }
 
-/** Of batches with ten records and 100 bytes each. */
+/** Plans the compaction of a log whose batches have ten records and 100 bytes each. */
 function planned(limits: Partial<CompactionLimits>, facts: Facts) {
   const { agesMs, cleanEndOffset = 0, logStartOffset = 0, maxRecords = 1e6 } = facts
   const all = agesMs.map((ageMs, i): CompactableBatch => {
@@ -56,27 +56,27 @@ function planned(limits: Partial<CompactionLimits>, facts: Facts) {
 
 const old = [900, 800, 700, 600, 500]
 
-test('all is compacted but the last batch, which tells where the log ends', () => {
+test('compacts everything but the last batch, which determines the log end offset', () => {
   const plan = { dirtyOffset: 0, endOffset: 40, recordCount: 40, dirtyRatio: 1 }
   expect(planned({}, { agesMs: old })).toEqual(plan)
   expect(planned({}, { agesMs: [900] })).toBeUndefined()
   expect(planned({}, { agesMs: [] })).toBeUndefined()
 })
 
-test('what is not stable is left alone', () => {
+test('does not compact beyond the last stable offset', () => {
   expect(planned({}, { agesMs: old, lastStableOffset: 30 })?.endOffset).toBe(30)
   expect(planned({}, { agesMs: old, lastStableOffset: 29 })?.endOffset).toBe(20)
   expect(planned({}, { agesMs: old, lastStableOffset: 9 })).toBeUndefined()
 })
 
-test('the newest records stay as long as they are few and young', () => {
+test('skips the newest records while they are within both segment.bytes and segment.ms', () => {
   const limits = { segmentBytes: 200, segmentMs: 750 }
   expect(planned(limits, { agesMs: old })?.endOffset).toBe(30)
   expect(planned({ ...limits, segmentBytes: 1_000 }, { agesMs: old })?.endOffset).toBe(20)
   expect(planned({ segmentBytes: 1_000, segmentMs: 5_000 }, { agesMs: old })).toBeUndefined()
 })
 
-test('a log waits until enough of it is new', () => {
+test('waits until the log reaches min.cleanable.dirty.ratio', () => {
   const facts = { agesMs: old, cleanEndOffset: 30 }
   expect(planned({ minCleanableDirtyRatio: 0.26 }, facts)).toBeUndefined()
   expect(planned({ minCleanableDirtyRatio: 0.25 }, facts)).toEqual({
@@ -88,7 +88,7 @@ test('a log waits until enough of it is new', () => {
   expect(planned({}, { agesMs: old, cleanEndOffset: 40 })).toBeUndefined()
 })
 
-test('records stay at least as long as they are to, and nothing waits for ever', () => {
+test('honours min.compaction.lag.ms and max.compaction.lag.ms', () => {
   expect(planned({ minCompactionLagMs: 750 }, { agesMs: old })?.endOffset).toBe(20)
   const waiting = { minCleanableDirtyRatio: 0.9, segmentBytes: 1_000, segmentMs: 5_000 }
   const facts = { agesMs: old, cleanEndOffset: 10 }
@@ -96,12 +96,12 @@ test('records stay at least as long as they are to, and nothing waits for ever',
   expect(planned({ ...waiting, maxCompactionLagMs: 650 }, facts)?.endOffset).toBe(30)
 })
 
-test('no more records are taken at once than there is memory for, but a batch always', () => {
+test('plans at most maxRecords records per pass, but at least one batch', () => {
   expect(planned({}, { agesMs: old, maxRecords: 25 })?.endOffset).toBe(20)
   expect(planned({}, { agesMs: old, maxRecords: 1 })?.endOffset).toBe(10)
 })
 
-test('a log that begins after its clean part has none', () => {
+test('treats the whole log as dirty if it starts after the clean end offset', () => {
   const facts = { agesMs: old, cleanEndOffset: 10, logStartOffset: 20 }
   expect(planned({}, facts)).toMatchObject({ dirtyOffset: 20, endOffset: 40, dirtyRatio: 1 })
 })

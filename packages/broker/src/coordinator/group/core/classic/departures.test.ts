@@ -33,7 +33,7 @@ test('after a leave and a fail-over the remaining members rebalance without wait
   expect(summary(next.failOver())).toBe('stable a')
 })
 
-test('a leave and its retry are answered only when the departure is committed', () => {
+test('a leave and its retry get responses only when the departure is committed', () => {
   const shard = groupOf('a', 'b')
   shard.commitsAtOnce = false
   const leaves = [shard.leave([{ memberId: 'b' }]), shard.leave([{ memberId: 'b' }])]
@@ -87,7 +87,7 @@ test('the group becomes empty when its last stored member has left during a reba
   expect(next.groups.table.logged.get('g')?.members).toEqual([])
 })
 
-test('in-process members survive a fail-over within their run, and only that', () => {
+test('in-process members survive a fail-over only within one run of the cluster', () => {
   expect(summary(embedded().failOver({ runId: 'first' }))).toBe('stable b,a')
   expect(summary(embedded().failOver({ runId: 'second' }))).toBe('preparingRebalance a')
 })

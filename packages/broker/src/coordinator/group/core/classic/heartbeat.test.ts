@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { joinAll, stableGroup, syncAll } from '../../../testing/form-group.ts'
 import { TestShard } from '../../../testing/test-shard.ts'
 
-test('a heartbeat says in each state what the member has to do', () => {
+test('a heartbeat returns the appropriate error code in each group state', () => {
   const shard = new TestShard()
   const beat = (generationId: number) => shard.heartbeat({ memberId: 'a', generationId })
   expect(beat(0)).toBe('UNKNOWN_MEMBER_ID')
@@ -17,7 +17,7 @@ test('a heartbeat says in each state what the member has to do', () => {
   expect(beat(2)).toBe('UNKNOWN_MEMBER_ID')
 })
 
-test('a member that is silent for its session time-out is out, and the others rejoin', () => {
+test('removes a member when its session times out, and the others rejoin', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a', 'b'], { sessionTimeoutMs: 10_000 })
   shard.advance(9_000)
@@ -30,7 +30,7 @@ test('a member that is silent for its session time-out is out, and the others re
   expect(shard.join({ memberId: 'a' }).reply).toMatchObject({ generationId: 2, leader: 'a' })
 })
 
-test('heartbeats keep a member in through a rebalance and while it completes', () => {
+test('heartbeats keep a session alive while a rebalance is preparing and completing', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a', 'b'])
   shard.join({}, 'c')
@@ -50,7 +50,7 @@ test('heartbeats keep a member in through a rebalance and while it completes', (
   expect(shard.heartbeat({ memberId: 'b', generationId: 2 })).toBe('UNKNOWN_MEMBER_ID')
 })
 
-test('a refused heartbeat does not keep anybody in', () => {
+test('a rejected heartbeat does not extend the session', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a', 'b'])
   shard.advance(9_000)
@@ -60,7 +60,7 @@ test('a refused heartbeat does not keep anybody in', () => {
   expect(shard.groups.groups.get('g')?.members.has('b')).toBe(false)
 })
 
-test('who waits for the coordinator is not silent; the session begins again with the answer', () => {
+test('a session does not expire during a pending join, and restarts with the response', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a', 'b'], { rebalanceTimeoutMs: 40_000 })
   const a = shard.join({ memberId: 'a', rebalanceTimeoutMs: 40_000 })
@@ -79,7 +79,7 @@ test('who waits for the coordinator is not silent; the session begins again with
   expect(sync.reply.error).toBe('REBALANCE_IN_PROGRESS')
 })
 
-test('an expiry that empties the group is tried again until it can be logged', () => {
+test('an expiry that empties the group is retried until it can be written to the log', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a'])
   shard.refusal = 'NOT_ENOUGH_REPLICAS'
@@ -91,7 +91,7 @@ test('an expiry that empties the group is tried again until it can be logged', (
   expect(shard.groups.table.logged.get('g')?.members).toEqual([])
 })
 
-test('a heartbeat of who has never been in a generation does not cut its wait short', () => {
+test('a heartbeat from a new member does not shorten the timeout of its first join', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a'], { sessionTimeoutMs: 100_000, rebalanceTimeoutMs: 100_000 })
   const b = shard.join({}, 'b')

@@ -26,7 +26,7 @@ test('the first member leads a group of one after the initial delay', () => {
   })
 })
 
-test('the initial delay grows while members keep coming, up to the rebalance time-out', () => {
+test('the initial delay grows while members keep joining, up to the rebalance timeout', () => {
   const shard = new TestShard({ config: { initialRebalanceDelayMs: 3_000 } })
   const first = shard.join({ rebalanceTimeoutMs: 8_000 }, 'a')
   for (const [id, waitMs] of [
@@ -45,7 +45,7 @@ test('the initial delay grows while members keep coming, up to the rebalance tim
   expect(first.reply.members.map(({ memberId }) => memberId)).toEqual(['a', 'b', 'c', 'd'])
 })
 
-test('the initial delay ends when nobody else comes', () => {
+test('the initial delay ends when no further member joins', () => {
   const shard = new TestShard({ config: { initialRebalanceDelayMs: 3_000 } })
   const first = shard.join({}, 'a')
   shard.advance(1_000)
@@ -55,14 +55,14 @@ test('the initial delay ends when nobody else comes', () => {
   expect(first.reply.members).toHaveLength(2)
 })
 
-test('only the leader is told who the members are', () => {
+test('only the leader receives the member list', () => {
   const shard = new TestShard()
   const [a, b] = joinAll(shard, ['a', 'b'])
   expect(a?.reply.members).toHaveLength(2)
   expect(b?.reply).toMatchObject({ leader: 'a', members: [], generationId: 1, error: 'NONE' })
 })
 
-test('a dynamic member that must come back with its id is not a member before it does', () => {
+test('after MEMBER_ID_REQUIRED, a dynamic member is added only when it rejoins with its id', () => {
   const shard = new TestShard()
   const first = shard.join({ requiresKnownMemberId: true }, 'a')
   expect(first.reply).toMatchObject({
@@ -76,7 +76,7 @@ test('a dynamic member that must come back with its id is not a member before it
   expect(second.reply).toMatchObject({ error: 'NONE', memberId: 'a', generationId: 1 })
 })
 
-test('an id that is not used within the session time-out is forgotten, and the group with it', () => {
+test('a pending member id expires after the session timeout, and so does its empty group', () => {
   const shard = new TestShard()
   shard.join({ requiresKnownMemberId: true, sessionTimeoutMs: 7_000 }, 'a')
   shard.advance(6_999)
@@ -86,7 +86,7 @@ test('an id that is not used within the session time-out is forgotten, and the g
   expect(shard.join({ memberId: 'a' }).reply.error).toBe('UNKNOWN_MEMBER_ID')
 })
 
-test('a rebalance waits for a member that was given an id', () => {
+test('a rebalance waits for a pending member that has received its id', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a'])
   shard.join({ requiresKnownMemberId: true }, 'b')
@@ -96,7 +96,7 @@ test('a rebalance waits for a member that was given an id', () => {
   expect(rejoin.reply.members).toHaveLength(2)
 })
 
-test('a given id that expires does not hold up the rebalance any longer', () => {
+test('a rebalance stops waiting for a pending member whose id expires', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a'])
   shard.join({ requiresKnownMemberId: true, sessionTimeoutMs: 8_000 }, 'b')
@@ -105,7 +105,7 @@ test('a given id that expires does not hold up the rebalance any longer', () => 
   expect(rejoin.reply.members).toHaveLength(1)
 })
 
-test('an unknown member id is refused, whether or not the group exists', () => {
+test('rejects an unknown member id, whether or not the group exists', () => {
   const shard = new TestShard()
   expect(shard.join({ memberId: 'x' }).reply.error).toBe('UNKNOWN_MEMBER_ID')
   stableGroup(shard, ['a'])
@@ -113,14 +113,14 @@ test('an unknown member id is refused, whether or not the group exists', () => {
   expect(reply).toMatchObject({ error: 'UNKNOWN_MEMBER_ID', memberId: 'x', generationId: -1 })
 })
 
-test('a given id cannot be used with an instance id', () => {
+test('a pending member id cannot be used with a group instance id', () => {
   const shard = new TestShard()
   shard.join({ requiresKnownMemberId: true }, 'a')
   const { reply } = shard.join({ memberId: 'a', groupInstanceId: 'i' })
   expect(reply.error).toBe('UNKNOWN_MEMBER_ID')
 })
 
-test('session time-outs outside the configured range are refused', () => {
+test('rejects session timeouts outside the configured range', () => {
   const shard = new TestShard()
   const asked = [5_999, 6_000, 1_800_000, 1_800_001].map(sessionTimeoutMs => {
     return shard.join({ groupId: `g${sessionTimeoutMs}`, sessionTimeoutMs })
@@ -134,17 +134,17 @@ test('session time-outs outside the configured range are refused', () => {
   ])
 })
 
-test('the empty group id is refused', () => {
+test('rejects an empty group id', () => {
   expect(new TestShard().join({ groupId: '' }).reply.error).toBe('INVALID_GROUP_ID')
 })
 
-test('a negative rebalance time-out means the session time-out', () => {
+test('a negative rebalance timeout defaults to the session timeout', () => {
   const shard = new TestShard()
   joinAll(shard, ['a'], { sessionTimeoutMs: 9_000, rebalanceTimeoutMs: -1 })
   expect(shard.groups.groups.get('g')?.member('a')?.rebalanceTimeoutMs).toBe(9_000)
 })
 
-test('the protocol that most members prefer among those all support is selected', () => {
+test('selects the most preferred protocol among those that all members support', () => {
   const shard = new TestShard()
   const list = (...names: string[]) => names.map(name => ({ name, metadata: new Uint8Array(1) }))
   shard.join({ protocols: list('sticky', 'range') }, 'a')
@@ -154,7 +154,7 @@ test('the protocol that most members prefer among those all support is selected'
   expect(c.reply.protocolName).toBe('range')
 })
 
-test('a member of another protocol type, or with nothing in common, is refused', () => {
+test('rejects a member with another protocol type or without a common protocol', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a'])
   const errors = [
@@ -169,7 +169,7 @@ test('a member of another protocol type, or with nothing in common, is refused',
   expect(shard.groups.groups.has('new')).toBe(false)
 })
 
-test('an empty group takes members of another protocol type', () => {
+test('an empty group accepts members of another protocol type', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a'])
   shard.leave([{ memberId: 'a' }])
@@ -178,7 +178,7 @@ test('an empty group takes members of another protocol type', () => {
   expect(join.reply).toMatchObject({ error: 'NONE', protocolType: 'connect', generationId: 3 })
 })
 
-test('a new member makes everybody join again', () => {
+test('a new member triggers a rebalance', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a', 'b'])
   const c = shard.join({}, 'c')
@@ -189,7 +189,7 @@ test('a new member makes everybody join again', () => {
   expect(c.reply).toMatchObject({ generationId: 2, leader: 'a' })
 })
 
-test('who does not join again within the longest rebalance time-out is out', () => {
+test('removes members that do not rejoin within the longest rebalance timeout', () => {
   const shard = new TestShard()
   const sessionTimeoutMs = 100_000
   stableGroup(shard, ['a', 'b'], { rebalanceTimeoutMs: 20_000, sessionTimeoutMs })
@@ -202,7 +202,7 @@ test('who does not join again within the longest rebalance time-out is out', () 
   expect(shard.heartbeat({ memberId: 'a' })).toBe('UNKNOWN_MEMBER_ID')
 })
 
-test('the leader that joins again forces a rebalance, another member does not', () => {
+test('a rejoin by the leader forces a rebalance, but a rejoin by another member does not', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a', 'b'])
   expect(shard.join({ memberId: 'b' }).reply).toMatchObject({
@@ -216,7 +216,7 @@ test('the leader that joins again forces a rebalance, another member does not', 
   expect(stateOf(shard)).toBe('preparingRebalance')
 })
 
-test('a member that subscribes to something else forces a rebalance', () => {
+test('a member that changes its subscription forces a rebalance', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a', 'b'])
   const b = shard.join({ memberId: 'b', protocols: range(2) })
@@ -225,7 +225,7 @@ test('a member that subscribes to something else forces a rebalance', () => {
   expect(a.reply.members[1]?.metadata).toEqual(new Uint8Array([2]))
 })
 
-test('a join repeated while the leader assigns tells of the same generation', () => {
+test('a repeated join during CompletingRebalance returns the same generation', () => {
   const shard = new TestShard()
   joinAll(shard, ['a', 'b'])
   const again = [shard.join({ memberId: 'a' }), shard.join({ memberId: 'b' })]
@@ -234,7 +234,7 @@ test('a join repeated while the leader assigns tells of the same generation', ()
   expect(again[1]?.reply).toMatchObject({ generationId: 1, leader: 'a', members: [] })
 })
 
-test('a join with other metadata while the leader assigns begins again', () => {
+test('a join with changed metadata during CompletingRebalance restarts the rebalance', () => {
   const shard = new TestShard()
   joinAll(shard, ['a', 'b'])
   const waiting = shard.sync({ memberId: 'b' })
@@ -244,7 +244,7 @@ test('a join with other metadata while the leader assigns begins again', () => {
   expect(a.reply.generationId).toBe(2)
 })
 
-test('of two joins of one member the later counts and the earlier is answered too', () => {
+test('a member’s second join replaces its first, which gets REBALANCE_IN_PROGRESS', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a', 'b'])
   const first = shard.join({ memberId: 'a' })
@@ -254,7 +254,7 @@ test('of two joins of one member the later counts and the earlier is answered to
   expect(second.reply.members[0]?.metadata).toEqual(new Uint8Array([9]))
 })
 
-test('a group takes no more members than group.max.size', () => {
+test('a group accepts no more members than group.max.size', () => {
   const shard = new TestShard({ config: { maxSize: 2 } })
   const joins = joinAll(shard, ['a', 'b', 'c'])
   expect(joins.map(({ reply }) => reply.error)).toEqual(['NONE', 'NONE', 'GROUP_MAX_SIZE_REACHED'])
@@ -266,7 +266,7 @@ test('a group takes no more members than group.max.size', () => {
   expect(shard.groups.groups.get('g')?.members.size).toBe(2)
 })
 
-test('a group that was loaded with more members than are allowed keeps those that rejoin first', () => {
+test('a group loaded with more than group.max.size members keeps those that rejoin first', () => {
   const before = new TestShard()
   stableGroup(before, ['a', 'b', 'c'])
   const shard = before.failOver({ config: { maxSize: 2 } })
@@ -276,7 +276,7 @@ test('a group that was loaded with more members than are allowed keeps those tha
   expect([...(shard.groups.groups.get('g')?.members.keys() ?? [])]).toEqual(['b', 'c'])
 })
 
-test('a new member whose join is never answered is given up after five minutes', () => {
+test('removes a new member whose join is still pending after five minutes', () => {
   const shard = new TestShard()
   const long = { sessionTimeoutMs: 1_000_000, rebalanceTimeoutMs: 1_000_000 }
   stableGroup(shard, ['a'], long)
@@ -287,7 +287,7 @@ test('a new member whose join is never answered is given up after five minutes',
   expect(b.reply).toMatchObject({ error: 'UNKNOWN_MEMBER_ID', memberId: '' })
 })
 
-test('who had something in common with the group has it with another coordinator, too', () => {
+test('after a fail-over, a new member can join with a common but unselected protocol', () => {
   const shard = new TestShard()
   const both = ['roundrobin', 'range'].map(name => ({ name, metadata: new Uint8Array(1) }))
   shard.join({ protocols: both }, 'a')
@@ -300,7 +300,7 @@ test('who had something in common with the group has it with another coordinator
   expect(b.reply).toMatchObject({ error: 'NONE', protocolName: 'range' })
 })
 
-test('members may say much, and all of a group not more than fits', () => {
+test('accepts large member metadata until the group reaches its byte limit', () => {
   const shard = new TestShard({ config: { maxBytes: 20_000 } })
   const large = [{ name: 'range', metadata: new Uint8Array(9_000) }]
   const joins = ['a', 'b', 'c'].map(id => shard.join({ protocols: large }, id))
@@ -311,7 +311,7 @@ test('members may say much, and all of a group not more than fits', () => {
   expect(shard.groups.groups.get('g')?.members.size).toBe(2)
 })
 
-test('what clients have kept in memory is bounded over all groups; who was in stays in', () => {
+test('limits the memory of all groups together, but lets existing members rejoin', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a', 'b'])
   const protocols = [{ name: 'range', metadata: new Uint8Array(9_000) }]

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { joinAll, stableGroup, syncAll } from '../../../testing/form-group.ts'
 import { TestShard } from '../../../testing/test-shard.ts'
 
-test('a member that leaves makes the others join again', () => {
+test('a member that leaves makes the others rejoin', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a', 'b'])
   expect(shard.leave([{ memberId: 'a' }]).reply.members).toEqual([
@@ -11,7 +11,7 @@ test('a member that leaves makes the others join again', () => {
   expect(shard.join({ memberId: 'b' }).reply).toMatchObject({ leader: 'b', generationId: 2 })
 })
 
-test('the last member to leave leaves an empty group behind, in the log too', () => {
+test('the group becomes empty when its last member leaves, and stays so after a fail-over', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a'])
   shard.leave([{ memberId: 'a' }])
@@ -27,7 +27,7 @@ test('the last member to leave leaves an empty group behind, in the log too', ()
   }
 })
 
-test('leaving is answered when it is logged that the group is empty', () => {
+test('responds to the last leave only when the empty group is committed to the log', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a'])
   shard.commitsAtOnce = false
@@ -74,7 +74,7 @@ test('an administrator removes a static member by its instance id, not with a wr
   expect(shard.groups.groups.get('g')?.state).toBe('empty')
 })
 
-test('who was only given an id may leave with it', () => {
+test('a pending member can leave with the id that it received', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a'])
   shard.join({ requiresKnownMemberId: true }, 'b')
@@ -83,7 +83,7 @@ test('who was only given an id may leave with it', () => {
   expect(rejoin.reply.generationId).toBe(2)
 })
 
-test('what a removed member waits for is answered', () => {
+test('the pending join of a removed member fails with UNKNOWN_MEMBER_ID', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a', 'b'])
   const join = shard.join({ memberId: 'a' })
@@ -94,7 +94,7 @@ test('what a removed member waits for is answered', () => {
   expect(sync.reply.error).toBe('ILLEGAL_GENERATION')
 })
 
-test('a member removed while it waits for its assignment is answered', () => {
+test('the pending sync of a removed member fails with UNKNOWN_MEMBER_ID', () => {
   const shard = new TestShard()
   joinAll(shard, ['a', 'b'])
   const sync = shard.sync({ memberId: 'b' })
@@ -102,7 +102,7 @@ test('a member removed while it waits for its assignment is answered', () => {
   expect(sync.reply.error).toBe('UNKNOWN_MEMBER_ID')
 })
 
-test('leaving during the first wait does not cut it short', () => {
+test('a leave does not shorten the initial rebalance delay', () => {
   const shard = new TestShard({ config: { initialRebalanceDelayMs: 3_000 } })
   const a = shard.join({}, 'a')
   shard.join({}, 'b')
@@ -112,7 +112,7 @@ test('leaving during the first wait does not cut it short', () => {
   expect(a.reply.members).toHaveLength(1)
 })
 
-test('nobody can leave a group that does not exist, and it does not exist afterwards', () => {
+test('leaving an unknown group fails and does not create the group', () => {
   const shard = new TestShard()
   expect(shard.leave([{ memberId: 'a' }]).reply.members[0]?.error).toBe('UNKNOWN_MEMBER_ID')
   expect(shard.groups.groups.size).toBe(0)

@@ -19,7 +19,7 @@ function members(...lists: readonly (readonly string[])[]): readonly Member[] {
   }))
 }
 
-test('common is what every member supports', () => {
+test('commonProtocols() returns the protocols that every member supports', () => {
   expect([...commonProtocols(members(['a', 'b', 'c'], ['c', 'b'], ['x', 'b', 'c']))]).toEqual([
     'b',
     'c',
@@ -28,16 +28,16 @@ test('common is what every member supports', () => {
   expect(commonProtocols([]).size).toBe(0)
 })
 
-test('a vote goes to the first protocol of a member that all support', () => {
+test('each member votes for the first of its protocols that all members support', () => {
   expect(selectProtocol(members(['own', 'a', 'b'], ['b', 'a'], ['b', 'a']))).toBe('b')
   expect(selectProtocol(members(['a', 'b'], ['a', 'b'], ['b', 'a']))).toBe('a')
 })
 
-test('of equally many votes the first counts', () => {
+test('in a tie, the protocol that got the first vote wins', () => {
   expect(selectProtocol(members(['b', 'a'], ['a', 'b']))).toBe('b')
 })
 
-test('without a common protocol or members nothing is selected', () => {
+test('selects nothing if there are no members or no common protocol', () => {
   expect(selectProtocol(members(['a'], ['b']))).toBeUndefined()
   expect(selectProtocol([])).toBeUndefined()
 })

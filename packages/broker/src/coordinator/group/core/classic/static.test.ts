@@ -22,7 +22,7 @@ function restart(shard: TestShard, id: string, newId: string, names = ['t']) {
   return shard.join({ groupInstanceId: `i-${id}`, protocols: topics(names) }, newId)
 }
 
-test('a static member gets its id at once, it need not come back with it', () => {
+test('a static member joins immediately, without the MEMBER_ID_REQUIRED round trip', () => {
   const shard = new TestShard()
   const join = shard.join({ groupInstanceId: 'i', requiresKnownMemberId: true }, 'a')
   shard.advance(0)
@@ -30,7 +30,7 @@ test('a static member gets its id at once, it need not come back with it', () =>
   expect(join.reply.members[0]?.groupInstanceId).toBe('i')
 })
 
-test('a restarted static member finds its assignment again without a rebalance', () => {
+test('a restarted static member gets its assignment back without a rebalance', () => {
   const shard = staticGroup()
   const join = restart(shard, 'b', 'b2')
   expect(join.reply).toMatchObject({
@@ -47,14 +47,14 @@ test('a restarted static member finds its assignment again without a rebalance',
   expect(shard.heartbeat({ memberId: 'a' })).toBe('NONE')
 })
 
-test('a restarted static leader is told to skip the assignment and who the members are', () => {
+test('a restarted static leader receives skipAssignment and the member list', () => {
   const shard = staticGroup()
   const { reply } = restart(shard, 'a', 'a2')
   expect(reply).toMatchObject({ memberId: 'a2', leader: 'a2', skipAssignment: true })
   expect(reply.members.map(({ memberId }) => memberId)).toEqual(['a2', 'b'])
 })
 
-test('a restarted static leader that cannot skip is not told that it leads', () => {
+test('a restarted static leader without skipAssignment support is not named as the leader', () => {
   const shard = staticGroup()
   const join = shard.join(
     { groupInstanceId: 'i-a', protocols: topics(['t']), supportsSkippingAssignment: false },
@@ -63,7 +63,7 @@ test('a restarted static leader that cannot skip is not told that it leads', () 
   expect(join.reply).toMatchObject({ leader: 'a', members: [], skipAssignment: false })
 })
 
-test('the return of a static member is answered when its new id is committed', () => {
+test('responds to a restarted static member only when its new id is committed', () => {
   const shard = staticGroup()
   shard.commitsAtOnce = false
   const join = restart(shard, 'b', 'b2')
@@ -75,7 +75,7 @@ test('the return of a static member is answered when its new id is committed', (
   expect(after.heartbeat({ memberId: 'b', groupInstanceId: 'i-b' })).toBe('FENCED_INSTANCE_ID')
 })
 
-test('a return that cannot be logged has changed nothing', () => {
+test('a static member’s rejoin changes nothing if it cannot be written to the log', () => {
   const shard = staticGroup()
   shard.refusal = 'NOT_ENOUGH_REPLICAS'
   expect(restart(shard, 'b', 'b2').error).toBe('NOT_ENOUGH_REPLICAS')
@@ -83,7 +83,7 @@ test('a return that cannot be logged has changed nothing', () => {
   expect(shard.heartbeat({ memberId: 'b2', groupInstanceId: 'i-b' })).toBe('FENCED_INSTANCE_ID')
 })
 
-test('the old process of a restarted static member is fenced everywhere', () => {
+test('the old process of a restarted static member is fenced on every request', () => {
   const shard = staticGroup()
   restart(shard, 'b', 'b2')
   const old = { memberId: 'b', groupInstanceId: 'i-b' }
@@ -95,14 +95,14 @@ test('the old process of a restarted static member is fenced everywhere', () => 
   expect(shard.committedOffsetOf()).toBe(-1)
 })
 
-test('without its instance id the old process is simply unknown', () => {
+test('the old process gets UNKNOWN_MEMBER_ID if it omits its instance id', () => {
   const shard = staticGroup()
   restart(shard, 'b', 'b2')
   expect(shard.heartbeat({ memberId: 'b' })).toBe('UNKNOWN_MEMBER_ID')
   expect(shard.heartbeat({ memberId: 'b2', groupInstanceId: 'i-x' })).toBe('UNKNOWN_MEMBER_ID')
 })
 
-test('what the old process waits for is answered when the new one comes', () => {
+test('the old process’s pending join is fenced when the new process joins', () => {
   const shard = staticGroup()
   shard.join({}, 'c')
   const waiting = shard.join({ memberId: 'b', groupInstanceId: 'i-b', protocols: topics(['t']) })
@@ -113,14 +113,14 @@ test('what the old process waits for is answered when the new one comes', () => 
   expect(b2.reply).toMatchObject({ error: 'NONE', generationId: 2 })
 })
 
-test('a static member that comes back with other topics makes everybody join again', () => {
+test('a static member that restarts with different topics triggers a rebalance', () => {
   const shard = staticGroup()
   const b2 = restart(shard, 'b', 'b2', ['t', 'u'])
   expect(b2.isAnswered).toBe(false)
   expect(shard.heartbeat({ memberId: 'a' })).toBe('REBALANCE_IN_PROGRESS')
 })
 
-test('a static member that comes back while the leader assigns begins the rebalance again', () => {
+test('a static member that restarts during CompletingRebalance triggers a new rebalance', () => {
   const shard = new TestShard()
   shard.join({ groupInstanceId: 'i-a', protocols: topics(['t']) }, 'a')
   shard.join({ groupInstanceId: 'i-b', protocols: topics(['t']) }, 'b')
@@ -133,7 +133,7 @@ test('a static member that comes back while the leader assigns begins the rebala
   expect(b2.reply.generationId).toBe(2)
 })
 
-test('a static member keeps its place through a rebalance it misses', () => {
+test('a static member stays in the group even if it misses a rebalance', () => {
   const shard = new TestShard()
   const slow = { groupInstanceId: 'i-b', sessionTimeoutMs: 100_000, rebalanceTimeoutMs: 20_000 }
   shard.join({ rebalanceTimeoutMs: 20_000 }, 'a')
@@ -147,7 +147,7 @@ test('a static member keeps its place through a rebalance it misses', () => {
   expect(shard.heartbeat({ memberId: 'b', groupInstanceId: 'i-b' })).toBe('ILLEGAL_GENERATION')
 })
 
-test('a static member that is gone is out when its session ends, whatever rebalances happen', () => {
+test('removes an offline static member when its session expires, regardless of rebalances', () => {
   const shard = new TestShard()
   const b = { groupInstanceId: 'i-b', sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 10_000 }
   shard.join({ rebalanceTimeoutMs: 10_000, sessionTimeoutMs: 20_000 }, 'a')
@@ -167,7 +167,7 @@ test('a static member that is gone is out when its session ends, whatever rebala
   expect(shard.groups.groups.get('g')?.members.has('b')).toBe(false)
 })
 
-test('when only static members are left and none is here, the rebalance waits for one', () => {
+test('if only static members remain, the rebalance waits until one of them rejoins', () => {
   const shard = new TestShard()
   const long = { rebalanceTimeoutMs: 10_000, sessionTimeoutMs: 500_000 }
   for (const id of ['a', 'b']) shard.join({ ...long, groupInstanceId: `i-${id}` }, id)
@@ -188,7 +188,7 @@ test('when only static members are left and none is here, the rebalance waits fo
   expect(b.reply.members.map(({ memberId }) => memberId)).toEqual(['a', 'b'])
 })
 
-test('a leader that misses the rebalance hands over to a member that is there', () => {
+test('a leader that misses the rebalance is replaced by a member that rejoined', () => {
   const shard = new TestShard()
   const slow = { groupInstanceId: 'i-a', sessionTimeoutMs: 500_000, rebalanceTimeoutMs: 10_000 }
   shard.join(slow, 'a')
@@ -202,7 +202,7 @@ test('a leader that misses the rebalance hands over to a member that is there', 
   expect(b.reply.members.map(({ memberId }) => memberId)).toEqual(['a', 'b', 'c'])
 })
 
-test('a static member whose return changes the selected protocol makes everybody join again', () => {
+test('a static member whose restart changes the selected protocol triggers a rebalance', () => {
   const shard = new TestShard()
   const both = ['range', 'sticky'].map(name => ({ name, metadata: subscription(['t']) }))
   shard.join({ groupInstanceId: 'i-a', protocols: both }, 'a')
@@ -215,7 +215,7 @@ test('a static member whose return changes the selected protocol makes everybody
   expect(b2.reply).toMatchObject({ generationId: 2, protocolName: 'sticky' })
 })
 
-test('who has not asked for its assignment when it is restarted has to ask after that, too', () => {
+test('a static member that restarts before its SyncGroup is removed if it never syncs', () => {
   const shard = new TestShard()
   const timeouts = { rebalanceTimeoutMs: 20_000, sessionTimeoutMs: 500_000 }
   const protocols = topics(['t'])
@@ -230,7 +230,7 @@ test('who has not asked for its assignment when it is restarted has to ask after
   expect([...(shard.groups.groups.get('g')?.members.keys() ?? [])]).toEqual(['a'])
 })
 
-test('a static member that is restarted during its first join may wait as long as before', () => {
+test('a static member that restarts during its first join keeps the new-member timeout', () => {
   const shard = new TestShard()
   const slow = { rebalanceTimeoutMs: 60_000, sessionTimeoutMs: 500_000 }
   shard.join(slow, 'a')
