@@ -1,4 +1,4 @@
-// Producer ids out of blocks of the controller (IDEM-5).
+// Tests the allocation of producer ids from blocks that the controller assigns (IDEM-5).
 
 import { seededRandom } from '@klamm/base'
 import { LocalNetwork, silentLogger } from '@klamm/base/env'
@@ -12,7 +12,7 @@ import { ProducerIds } from './producer-ids.ts'
 const blockSize = 3
 const { signal } = new AbortController()
 
-/** The controller's blocks follow each other; `error` is what it answers instead of one. */
+/** The controller returns consecutive blocks, or fails with `error` if one is given. */
 function producerIds(error: number = errorCodes.NONE) {
   const clock = new TestClock()
   const network = new LocalNetwork(clock)
@@ -39,7 +39,7 @@ function producerIds(error: number = errorCodes.NONE) {
   return { ids, blocks: () => blockCount }
 }
 
-test('ids are given out one by one, and a new block is asked for when one is used up', async () => {
+test('allocates ids in order, and requests a new block when the current one is used up', async () => {
   const { ids, blocks } = producerIds()
   const given: number[] = []
   for (let i = 0; i < 7; i++) given.push(await ids.next(signal))
@@ -47,14 +47,14 @@ test('ids are given out one by one, and a new block is asked for when one is use
   expect(blocks()).toBe(3)
 })
 
-test('many who wait at once share one request, and nobody gets an id twice', async () => {
+test('concurrent callers share a block request and get distinct ids', async () => {
   const { ids, blocks } = producerIds()
   const given = await Promise.all(Array.from({ length: 5 }, () => ids.next(signal)))
   expect(new Set(given).size).toBe(5)
   expect(blocks()).toBe(2)
 })
 
-test('a refusal of the controller is one that clients try again after', async () => {
+test('a controller error is returned to clients as a retriable error', async () => {
   const { ids } = producerIds(errorCodes.STALE_BROKER_EPOCH)
   await expect(ids.next(signal)).rejects.toMatchObject({
     errorName: 'COORDINATOR_LOAD_IN_PROGRESS',

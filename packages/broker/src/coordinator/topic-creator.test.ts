@@ -1,4 +1,4 @@
-// What the controller is asked for, for which names.
+// Tests which CreateTopics requests are sent to the controller for which topic names.
 
 import { seededRandom } from '@klamm/base'
 import { LocalNetwork, silentLogger } from '@klamm/base/env'
@@ -11,7 +11,7 @@ import { TopicCreator } from './topic-creator.ts'
 
 type Request = RequestOf<typeof CreateTopics>
 
-/** A creator in a cluster of `clusterSize` brokers, and what it asked the controller for. */
+/** A `TopicCreator` in a cluster of `clusterSize` brokers, and the topics that it requested. */
 function creator(clusterSize: number) {
   const asked: Request['topics'][number][] = []
   const clock = new TestClock()
@@ -58,7 +58,7 @@ test.each([
   [1, 1],
   [3, 3],
   [9, 3],
-])('in a cluster of %i an internal topic that wants three replicas has %i', (size, replicas) => {
+])('with %i brokers, an internal topic configured for three replicas gets %i', (size, replicas) => {
   const { topics, asked } = creator(size)
   topics.ensure('__consumer_offsets')
   expect(asked).toEqual([
@@ -72,7 +72,7 @@ test.each([
   ])
 })
 
-test("any other topic is made by the cluster's defaults", () => {
+test("other topics are created with the cluster's defaults", () => {
   const { topics, asked } = creator(3)
   topics.ensure('orders')
   expect(asked).toEqual([
@@ -80,13 +80,13 @@ test("any other topic is made by the cluster's defaults", () => {
   ])
 })
 
-test('the internal topic of something that is not here is not made an ordinary one', () => {
+test('an internal topic without a spec is not created as an ordinary topic', () => {
   const { topics, asked } = creator(3)
   topics.ensure('__transaction_state')
   expect(asked).toEqual([])
 })
 
-test('a topic is asked for once at a time, and at most a hundred are', async () => {
+test('at most one creation per topic, and at most 100 in total, are in flight', async () => {
   const { topics, asked } = creator(3)
   for (let i = 0; i < 200; i++) for (let j = 0; j < 2; j++) topics.ensure(`topic-${i}`)
   expect(asked.map(({ name }) => name)).toEqual(Array.from({ length: 100 }, (_, i) => `topic-${i}`))

@@ -1,4 +1,4 @@
-// Reads for consumers and followers: limits, waiting, waking.
+// Tests fetches by consumers and followers: size limits, long polling and wake-ups.
 
 import { expect, test, vi } from 'vitest'
 import { metadataOf } from '../apis/testing/metadata.ts'
@@ -47,7 +47,7 @@ interface Asked extends Partial<FetchReaderOptions> {
   readonly partitionIndex?: number
   readonly currentLeaderEpoch?: number
   readonly minBytes?: number
-  /** As the metadata have it. */
+  /** The partition's leader according to the metadata. */
   readonly leader?: number
 }
 
@@ -99,7 +99,7 @@ function reading({ partition, clock }: Replica, asked: Asked = {}) {
   return result
 }
 
-test('what is there is answered at once', async () => {
+test('returns available records immediately', async () => {
   const replica = await leading()
   produce(replica)
   await settled()
@@ -111,7 +111,7 @@ test('what is there is answered at once', async () => {
   expect(replica.clock.pendingTimers).toBe(0)
 })
 
-test('a log that turns out to be damaged serves nothing, and its owner hears of it', async () => {
+test('a corrupt log returns KAFKA_STORAGE_ERROR, and the corruption is reported', async () => {
   const replica = await leading()
   produce(replica)
   await settled()
@@ -123,7 +123,7 @@ test('a log that turns out to be damaged serves nothing, and its owner hears of 
   expect(replica.damages).toHaveLength(1)
 })
 
-test('a consumer waits for what is committed, not for what is appended', async () => {
+test('a consumer’s fetch is woken by a commit, not by an append', async () => {
   const replica = await leading()
   const fetch = reading(replica)
   produce(replica)
@@ -134,7 +134,7 @@ test('a consumer waits for what is committed, not for what is appended', async (
   expect(replica.clock.pendingTimers).toBe(0)
 })
 
-test('a follower waits for a tenth of the time that it may lag, a consumer as it likes', async () => {
+test('the wait is capped at a tenth of the maximum lag time for followers, not consumers', async () => {
   const replica = await leading()
   const following = reading(replica, { follower, maxWaitMs: 10_000 })
   const consuming = reading(replica, { maxWaitMs: 10_000 })
@@ -151,7 +151,7 @@ test.each([
   ['has no room', { follower: { ...follower, hasDiskSpace: false } }, 0],
   ['is not in sync', { follower: { replicaId: 3, brokerEpoch: 30, hasDiskSpace: true } }, 0],
   ['has what is not committed', { follower, fetchOffset: 1 }, 1],
-])('a follower that %s waits no longer than usual', async (_, asked, records) => {
+])('a follower that %s waits at most 500 ms', async (_, asked, records) => {
   const replica = await openReplica()
   replica.partition.lead(partitionImage({ replicas: [1, 2, 3, 4], isr: [1, 2, 4] }), brokers)
   if (records > 0) produce(replica)
@@ -177,7 +177,7 @@ test('a follower is woken by an append, before it is durable', async () => {
   expect(fetch.answer?.chunks).toHaveLength(1)
 })
 
-test('a follower that wants its answer now gets what there is, the others go on waiting', async () => {
+test('releasing one follower’s parked fetch completes it, and leaves the others waiting', async () => {
   const replica = await openReplica()
   replica.partition.lead(partitionImage({ replicas: [1, 2, 3] }), brokers)
   const parkedFetches = new ParkedFetches()
@@ -196,7 +196,7 @@ test('a follower that wants its answer now gets what there is, the others go on 
   expect(replica.clock.pendingTimers).toBe(1)
 })
 
-test('a consumer is sent to a replica in its zone, once that has what it wants', async () => {
+test('a consumer is redirected to a replica in its zone once that replica has the records', async () => {
   const replica = await leading()
   produce(replica)
   await settled()
@@ -218,7 +218,7 @@ test('a consumer is sent to a replica in its zone, once that has what it wants',
   }
 })
 
-test('a follower that waits is told at once that the log begins later', async () => {
+test('a follower’s waiting fetch returns immediately when the log start offset advances', async () => {
   const replica = await leading()
   const { partition } = replica
   produce(replica)
@@ -234,7 +234,7 @@ test('a follower that waits is told at once that the log begins later', async ()
   expect(consumer.answer).toBeUndefined()
 })
 
-test('fewer bytes than wanted are answered when the time is up', async () => {
+test('returns fewer than minBytes when maxWaitMs expires', async () => {
   const replica = await leading()
   produce(replica)
   await settled()
@@ -249,7 +249,7 @@ test('fewer bytes than wanted are answered when the time is up', async () => {
   expect(fetch.answer?.chunks).toHaveLength(1)
 })
 
-test('news that are not enough do not make it wait longer', async () => {
+test('new records that do not reach minBytes do not extend the wait', async () => {
   const replica = await leading()
   const fetch = reading(replica, { minBytes: 100_000 })
   for (let i = 1; i <= 4; i++) {
@@ -265,14 +265,14 @@ test('news that are not enough do not make it wait longer', async () => {
   expect(replica.clock.pendingTimers).toBe(0)
 })
 
-test('who does not want to wait is answered empty', async () => {
+test('a fetch with maxWaitMs 0 gets an empty response immediately', async () => {
   const replica = await leading()
   const fetch = reading(replica, { maxWaitMs: 0 })
   await settled()
   expect(fetch.answer).toMatchObject({ error: 'NONE', sizeInBytes: 0, highWatermark: 0 })
 })
 
-test('a waiting fetch hears of the end of the leadership', async () => {
+test('a waiting fetch fails when the broker loses leadership', async () => {
   const replica = await leading()
   const [consumer, other] = [reading(replica), reading(replica, { follower })]
   await settled()
@@ -282,7 +282,7 @@ test('a waiting fetch hears of the end of the leadership', async () => {
   expect(other.answer?.error).toBe('NOT_LEADER_OR_FOLLOWER')
 })
 
-test('a fetch that waits over a new election is fenced', async () => {
+test('a waiting fetch is fenced when the leader epoch changes', async () => {
   const replica = await leading()
   const fetch = reading(replica, { follower })
   await settled()
@@ -291,7 +291,7 @@ test('a fetch that waits over a new election is fenced', async () => {
   expect(fetch.answer?.error).toBe('FENCED_LEADER_EPOCH')
 })
 
-test('a fetch of a follower acknowledges once, when it comes', async () => {
+test('a follower’s fetch updates its replication progress only once, on arrival', async () => {
   const replica = await leading()
   produce(replica)
   await settled()
@@ -303,12 +303,12 @@ test('a fetch of a follower acknowledges once, when it comes', async () => {
   replica.clock.advance(100)
   produce(replica)
   await settled()
-  // It was answered just now; that says nothing new of what the follower has.
+  // The fetch was just answered, which gives no new information about the follower's log.
   expect(followers?.get(2)?.lastFetchMs).toBe(before)
   expect(replica.partition.highWatermark).toBe(1)
 })
 
-test('a follower whose registration is older than one that was seen is refused', async () => {
+test('rejects a follower’s fetch with a stale broker epoch', async () => {
   const replica = await leading()
   reading(replica, { follower })
   const stale = reading(replica, {
@@ -318,7 +318,7 @@ test('a follower whose registration is older than one that was seen is refused',
   expect(stale.answer?.error).toBe('STALE_BROKER_EPOCH')
 })
 
-test('nothing waits for a client that is gone, and no listener stays', async () => {
+test('a waiting fetch completes and leaves no timer when its client disconnects', async () => {
   const replica = await leading()
   const abort = new AbortController()
   const fetch = reading(replica, { signal: abort.signal })
@@ -329,7 +329,7 @@ test('nothing waits for a client that is gone, and no listener stays', async () 
   expect(fetch.answer).toBeDefined()
 })
 
-test('a follower answers consumers, but none that must find the leader', async () => {
+test('a follower serves consumers, unless their fetch is leader-only', async () => {
   const replica = await leading()
   produce(replica)
   await settled()
@@ -347,14 +347,14 @@ test.each([
   ['a partition that does not exist', { partitionIndex: 1 }, 'UNKNOWN_TOPIC_OR_PARTITION'],
   ['an offset beyond the log', { fetchOffset: 5 }, 'OFFSET_OUT_OF_RANGE'],
   ['an offset before it', { fetchOffset: -1 }, 'OFFSET_OUT_OF_RANGE'],
-])('%s is an error without delay', async (_what, asked, error) => {
+])('%s fails the fetch immediately', async (_what, asked, error) => {
   const replica = await leading()
   const fetch = reading(replica, asked)
   await settled()
   expect(fetch.answer?.error).toBe(error)
 })
 
-test('a leader in doubt looks again when it is counted on after all', async () => {
+test('a possibly stale leader repeats the read after confirming that it is not fenced', async () => {
   const replica = await leading()
   const { promise: confirmed, resolve } = Promise.withResolvers<boolean>()
   const fetch = reading(replica, {
@@ -375,7 +375,7 @@ async function committed(count: number): Promise<Replica> {
   return replica
 }
 
-test('while much waits for slow readers a fetch gets one batch, and does not wait', async () => {
+test('at the response memory limit, a fetch gets one batch and does not wait', async () => {
   const replica = await committed(3)
   const memory = new ResponseMemory(10_000, replica.clock)
   memory.changed(10_000)
@@ -385,7 +385,7 @@ test('while much waits for slow readers a fetch gets one batch, and does not wai
   expect(memory.takenBytes).toBe(10_000 + (fetch.answer?.sizeInBytes ?? 0))
 })
 
-test('a fetch gets what is left of the memory, in whole batches', async () => {
+test('a fetch gets as many whole batches as fit in the remaining response memory', async () => {
   const replica = await committed(3)
   const batchBytes = batchOf({ values: ['a'] }).byteLength
   const memory = new ResponseMemory(10_000, replica.clock)
@@ -395,7 +395,7 @@ test('a fetch gets what is left of the memory, in whole batches', async () => {
   expect(fetch.answer?.sizeInBytes).toBe(2 * batchBytes)
 })
 
-test('while far too much waits a fetch waits for room, at most as long as it wants', async () => {
+test('at twice the response memory limit, a fetch waits up to maxWaitMs for memory', async () => {
   const replica = await committed(1)
   const memory = new ResponseMemory(10_000, replica.clock)
   memory.changed(20_000)
@@ -406,14 +406,14 @@ test('while far too much waits a fetch waits for room, at most as long as it wan
   await settled()
   expect(first.answer?.chunks).toHaveLength(1)
   expect(second.answer).toBeUndefined()
-  // The client of the first does not take its answer.
+  // The client of the first fetch does not read its response.
   memory.changed(first.answer?.sizeInBytes ?? 0)
   replica.clock.advance(500)
   await settled()
   expect(second.answer).toMatchObject({ error: 'NONE', sizeInBytes: 0 })
 })
 
-test('a follower that is held up gets its records as soon as it may', async () => {
+test('a throttled follower gets its records as soon as the throttle allows', async () => {
   const replica = await leading()
   const { partition, clock } = replica
   produce(replica)
@@ -434,7 +434,7 @@ test('a follower that is held up gets its records as soon as it may', async () =
   expect(recordBytes).toHaveBeenCalledExactlyOnceWith(partition, 2, fetch.answer?.sizeInBytes)
 })
 
-test('a follower that has yet to hear of a deletion does not wait long', async () => {
+test('a follower that has not yet seen a new log start offset waits at most 500 ms', async () => {
   const replica = await committed(2)
   const { partition, clock } = replica
   partition.startAt(partition.leader!, 1)
@@ -445,7 +445,7 @@ test('a follower that has yet to hear of a deletion does not wait long', async (
   expect(fetch.answer?.logStartOffset).toBe(1)
 })
 
-test('what is committed stays in memory only while consumers wait, or have just been here', async () => {
+test('committed batches stay cached only while consumers wait or have fetched recently', async () => {
   const replica = await leading()
   const { log } = replica.partition
   const nextStays = async (): Promise<boolean> => {

@@ -1,4 +1,4 @@
-// What is said of the data of a broker that does not run, when it is whole and when it is not.
+// Tests the offline inspection of a stopped broker's data directory, both intact and corrupt.
 
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -23,7 +23,7 @@ function files(): ReadonlyMap<string, string> {
   return new Map(data.map(name => [name, readFileSync(join(directory, name), 'latin1')]))
 }
 
-/** Flips a bit in each place of a file where it has this text. */
+/** Flips a bit in every occurrence of `text` in the environment's data file. */
 function flip(environment: string, text: string): void {
   const path = join(directory, environment, 'data.mdb')
   const file = readFileSync(path)
@@ -51,7 +51,7 @@ async function dumped(options: DumpOptions = {}): Promise<DumpedBatch[]> {
   return batches
 }
 
-test('a directory without damage is said to be whole, and is left as it was', async () => {
+test('reports no problems for an intact directory, and does not modify it', async () => {
   const before = files()
   const progress: string[] = []
   const report = await checkDataDirectory(directory, {
@@ -62,7 +62,7 @@ test('a directory without damage is said to be whole, and is left as it was', as
   expect(files()).toEqual(before)
 })
 
-test('flipped bits are told by topic, partition and offset', async () => {
+test('flipped bits are reported by topic, partition and offset', async () => {
   const text = 'orders number 123'
   flip(segmentWith(text), text)
   const { problems, batches } = await checkDataDirectory(directory)
@@ -74,7 +74,7 @@ test('flipped bits are told by topic, partition and offset', async () => {
   expect(damaged.map(({ firstOffset }) => firstOffset)).toEqual([120])
 })
 
-test('what was in a segment that is gone is missing, by offset', async () => {
+test('reports the offset ranges of a deleted segment as missing', async () => {
   const name = segmentWith('orders number 123')
   const within = (await dumped()).filter(({ segment }) => segment === name)
   rmSync(join(directory, name), { recursive: true })
@@ -87,7 +87,7 @@ test('what was in a segment that is gone is missing, by offset', async () => {
   expect(problems).toEqual(expected)
 })
 
-test('the loss of the newest segment is noticed, since the directory was closed cleanly', async () => {
+test('detects the loss of the newest segment if the directory was closed cleanly', async () => {
   rmSync(join(directory, segmentWith(`number ${recordCount - 1}`)), { recursive: true })
   const { problems } = await checkDataDirectory(directory)
   expect(problems).toEqual([
@@ -95,7 +95,7 @@ test('the loss of the newest segment is noticed, since the directory was closed 
   ])
 })
 
-test('with a damaged raft state the topics have ids for names', async () => {
+test('shows topic ids instead of names if the Raft state is corrupt', async () => {
   flip('raft', 'letters')
   const { problems, partitions } = await checkDataDirectory(directory)
   expect(problems).toEqual([{ message: 'the Raft snapshot is corrupt' }])
@@ -103,7 +103,7 @@ test('with a damaged raft state the topics have ids for names', async () => {
   expect((await dumped())[0]?.topic).toMatch(/^[\w-]{22}$/)
 })
 
-test('a file that was cut off and an identity that is damaged are told', async () => {
+test('reports a truncated segment and corrupt directory metadata', async () => {
   const path = join(directory, segmentWith('orders number 0'), 'data.mdb')
   writeFileSync(path, readFileSync(path).subarray(0, 16_384))
   flip('meta', 'MkU3OEVB')
@@ -119,7 +119,7 @@ test('a file that was cut off and an identity that is damaged are told', async (
   ])
 })
 
-test('batches are written out from an offset on, with their records if they are wanted', async () => {
+test('dumps batches from a given offset, optionally with their records', async () => {
   const batches = await dumped({ topic: 'letters', partition: 0, offset: 485, withRecords: true })
   expect(batches).toMatchObject([
     { topic: 'letters', firstOffset: 480, lastOffset: 489, leaderEpoch: 3, compression: 'none' },
@@ -130,7 +130,7 @@ test('batches are written out from an offset on, with their records if they are 
   expect(await dumped({ topic: 'bills' })).toEqual([])
 })
 
-test('a directory that a broker has open is refused, and so is one of somebody else', async () => {
+test('rejects a directory that is in use or is not a broker’s data directory', async () => {
   const engine = openLmdbEngine({ directory, durability: 'os' })
   const inUse = {
     code: 'inUse',

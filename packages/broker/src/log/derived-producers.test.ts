@@ -96,7 +96,7 @@ seededTest('a read_committed reader gets exactly the committed records', 12, asy
       await stored.whenDurable(log.logEndOffset)
       log.checkpointHighWatermark(random.chance(0.5) ? log.logEndOffset : anyOffset)
     } else if (random.chance(0.07)) {
-      // Stored again, as by space reclamation, with headers that know nothing of the outcome.
+      // Rewrite a batch as space reclamation does. Its header does not show commit or abort.
       await stored.whenDurable(log.logEndOffset)
       const infos = [...log.batches(anyOffset, anyOffset + 1)]
       const { chunks } = log.read(anyOffset, 1, log.logEndOffset, true)

@@ -1,4 +1,4 @@
-// What is derived from a log changes with it, and equals what a restart derives.
+// Tests that the state derived from a log follows its changes, and is the same after a restart.
 
 import { seededTest } from '@klamm/base/testing'
 import { markerBatch, readBatchHeader } from '@klamm/protocol'
@@ -19,7 +19,7 @@ function derived(log: ReplicaLog) {
   return { epochs: describeEpochs(log.epochs), producers: log.producers.producers() }
 }
 
-test('the epochs follow an append, a truncation and a restart', async () => {
+test('the leader epoch cache follows an append, a truncation and a restart', async () => {
   const { log } = await opened()
   const epochs = log.epochs
   appendTo(log, 1, { values: ['a', 'b'] })
@@ -32,11 +32,11 @@ test('the epochs follow an append, a truncation and a restart', async () => {
   expect(epochs.latestEpoch).toBeUndefined()
   appendTo(log, 4)
   expect(epochs.epochAt(100)).toBe(4)
-  // Machines hold on to it.
+  // The cache must remain the same object, because state machines keep a reference to it.
   expect(log.epochs).toBe(epochs)
 })
 
-test('the producers follow a truncation: what was cut off may be sent again', async () => {
+test('truncation rolls back the producer state, so truncated batches can be resent', async () => {
   const { log } = await opened()
   const producer = { producerId: 7, producerEpoch: 0 }
   appendTo(log, 1, { ...producer, baseSequence: 0, values: ['a', 'b'] })
@@ -52,7 +52,7 @@ test('the producers follow a truncation: what was cut off may be sent again', as
   expect(log.producers.size).toBe(0)
 })
 
-test('a producer is known after a restart, though its records are deleted', async () => {
+test('producer state survives a restart even if the producer’s records were deleted', async () => {
   const { log, rebuilt } = await opened()
   const producer = { producerId: 7, producerEpoch: 0 }
   for (let i = 0; i < 7; i++) appendTo(log, 1, { ...producer, baseSequence: i })
@@ -64,7 +64,7 @@ test('a producer is known after a restart, though its records are deleted', asyn
   expect(rebuilt().producers).toEqual(log.producers.producers())
 })
 
-test('a producer that has not been here for long is forgotten', async () => {
+test('an idle producer expires', async () => {
   const { log, clock, rebuilt } = await opened()
   appendTo(log, 1, { producerId: 7, producerEpoch: 0, baseSequence: 0 })
   clock.advance(999)
@@ -76,7 +76,7 @@ test('a producer that has not been here for long is forgotten', async () => {
   expect([log.producers.size, rebuilt().producers.length]).toEqual([0, 0])
 })
 
-test('a batch that may still be truncated does not count as the last of its producer', async () => {
+test('a batch that may still be truncated does not count as its producer’s last batch', async () => {
   const { log } = await opened()
   for (let i = 0; i < 3; i++) appendTo(log, 1, { producerId: 7, producerEpoch: 0, baseSequence: i })
   expect(log.lastProducerHeaders(2).next()).toEqual({ done: true, value: new Set([1]) })
@@ -141,7 +141,7 @@ test('after a snapshot, a producer with a bumped epoch must still start at seque
   })
 })
 
-test('the last batches of producers are found in steps, while retention continues', async () => {
+test('the last batches of producers are found incrementally, while retention continues', async () => {
   const { log } = await opened()
   const of = (producerId: number, baseSequence: number) => {
     appendTo(log, 1, { producerId, producerEpoch: 0, baseSequence })
@@ -155,7 +155,7 @@ test('the last batches of producers are found in steps, while retention continue
   expect(steps.next().value).toEqual(new Set([3, 4]))
 })
 
-test('a truncation that concerns no producer leaves their state as it is', async () => {
+test('a truncation that affects no producer does not rebuild the producer state', async () => {
   const { log } = await opened()
   const producer = { producerId: 7, producerEpoch: 0 }
   appendTo(log, 1, { ...producer, baseSequence: 0 })
@@ -167,14 +167,14 @@ test('a truncation that concerns no producer leaves their state as it is', async
   expect(log.producers.size).toBe(0)
 })
 
-test('control batches and batches without a producer leave no producer behind', async () => {
+test('control batches and batches without a producer create no producer state', async () => {
   const { log } = await opened()
   appendTo(log, 1)
   appendTo(log, 1, { producerId: 7, producerEpoch: 0, baseSequence: -1, isControl: true })
   expect(log.producers.size).toBe(0)
 })
 
-test('whoever listens hears of durable ends only', async () => {
+test('onDurable listeners receive an end offset only once it is durable', async () => {
   const { log } = await opened()
   const ends: number[] = []
   log.onDurable(end => ends.push(end))
@@ -185,7 +185,7 @@ test('whoever listens hears of durable ends only', async () => {
   expect(ends).toEqual([2])
 })
 
-test('the greatest timestamp is found below an offset, and the first of equals', async () => {
+test('finds the first batch with the maximum timestamp below an offset', async () => {
   const { log } = await opened()
   appendTo(log, 1, { timestamp: 5 })
   appendTo(log, 1, { timestamp: 9 })
@@ -196,7 +196,7 @@ test('the greatest timestamp is found below an offset, and the first of equals',
   expect(log.batchWithMaxTimestamp(0)).toBeUndefined()
 })
 
-seededTest('after any changes a restart derives the same from what is stored', 10, async random => {
+seededTest('a restart derives the same state after any sequence of changes', 10, async random => {
   const { log, rebuilt } = await opened()
   let epoch = 1
   const sequences = new Map<number, number>()

@@ -1,4 +1,4 @@
-// What is told of the metadata log: by its leader, and by who follows.
+// Tests the metrics of the metadata log on the leader and on followers.
 
 import { TestClock } from '@klamm/base/testing'
 import type { Entry } from '@klamm/raft'
@@ -7,7 +7,7 @@ import { RaftMeter } from './raft-meter.ts'
 
 const entries = (...indexes: number[]) => indexes.map(index => ({ index }) as Entry)
 
-test('a leader tells how long commits take, a follower how much it gets', () => {
+test('a leader reports its commit latency, and a follower its fetch rate', () => {
   const clock = new TestClock()
   const meter = new RaftMeter(clock)
   meter.roleChanged(true)
@@ -25,7 +25,7 @@ test('a leader tells how long commits take, a follower how much it gets', () => 
     fetchRate: 0,
   })
   meter.proposed(3)
-  // Another node leads, and has another entry at this index.
+  // Another node becomes the leader, with a different entry at this index.
   meter.roleChanged(false)
   meter.written(entries(3, 4, 5))
   meter.applied(entries(3, 4, 5))

@@ -1,4 +1,4 @@
-// Where the time of a request goes, and which ones are told to be slow.
+// Tests the breakdown of request time by stage, and which requests are logged as slow.
 
 import { type LogFields, silentLogger } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
@@ -6,7 +6,7 @@ import { Fetch, Heartbeat } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import { maxSlowLinesPerSecond, RequestMeter } from './request-meter.ts'
 
-/** Version 0 of a request without a body; the client calls itself `shop`. */
+/** A version 0 request without a body, with the client id `shop`. */
 function frameOf({ key }: { readonly key: number }): Uint8Array {
   return Uint8Array.of(0, key, 0, 0, 0, 0, 0, 7, 0, 4, ...new TextEncoder().encode('shop'))
 }
@@ -21,7 +21,7 @@ function metered(slowRequestMs = Number.POSITIVE_INFINITY) {
     warn: (_message: string, fields?: LogFields) => void lines.push(fields),
   }
   const meter = new RequestMeter({ clock, log, slowRequestMs })
-  /** A request whose stages take so long, in ms. */
+  /** Simulates a request whose stages take the given times, in ms. */
   const answer = (
     frame: Uint8Array,
     stages: readonly [number, number, number, number],
@@ -40,7 +40,7 @@ function metered(slowRequestMs = Number.POSITIVE_INFINITY) {
   return { clock, meter, lines, answer }
 }
 
-test('the time of a request is split by stage, and its sum counts in one bucket', () => {
+test('the time of a request is split by stage, and the total is counted in one bucket', () => {
   const { clock, meter, answer } = metered()
   answer(heartbeat, [1, 2, 3, 4])
   answer(heartbeat, [0, 1, 0, 0])
@@ -64,16 +64,16 @@ test('the time of a request is split by stage, and its sum counts in one bucket'
   expect([buckets[0], buckets.at(-1), recentBuckets[0], recentBuckets.at(-1)]).toEqual([2, 1, 1, 0])
 })
 
-test('a slow login is logged without what was sent, whatever that looks like', () => {
+test('a slow SASL authentication is logged without any part of the token', () => {
   const { lines, answer } = metered(100)
-  // PLAIN without a request around it. As one it would be of a client with this password as its id.
+  // A raw SASL/PLAIN token. If parsed as a request, the password would be read as the client id.
   const token = new TextEncoder().encode(`\0clientid\0\0${'secret'.repeat(20)}`)
   answer(token, [0, 0, 200, 0], true)
   expect(lines).toMatchObject([{ api: 'SaslAuthenticate', clientId: null }])
   expect(JSON.stringify(lines)).not.toContain('secret')
 })
 
-test('a slow request is logged with who asked, and where the time went', () => {
+test('a slow request is logged with its client and the time spent in each stage', () => {
   const { lines, answer } = metered(100)
   answer(heartbeat, [0, 1, 98, 0])
   expect(lines).toEqual([])
@@ -93,7 +93,7 @@ test('a slow request is logged with who asked, and where the time went', () => {
   ])
 })
 
-test('a request is not slow for waiting as the client asked, nor for answers before its own', () => {
+test('long polling and waiting behind earlier responses do not make a request slow', () => {
   const { lines, answer } = metered(100)
   answer(heartbeat, [0, 1, 1, 500])
   const fetch = frameOf(Fetch)
@@ -103,7 +103,7 @@ test('a request is not slow for waiting as the client asked, nor for answers bef
   expect(lines).toMatchObject([{ api: 'Fetch', handlerMs: 100, waitingMs: 500 }])
 })
 
-test('lines about slow requests are few, and the next one says how many there were', () => {
+test('the slow request log is rate-limited, and the next line reports the omitted count', () => {
   const { clock, lines, answer } = metered(1)
   const more = 3
   for (let i = 0; i < maxSlowLinesPerSecond + more; i++) answer(heartbeat, [0, 1, 0, 0])

@@ -1,9 +1,9 @@
-// What counts as lately.
+// Tests which values a sliding window includes.
 
 import { expect, test } from 'vitest'
 import { SlidingWindow } from './sliding-window.ts'
 
-test('the part before the present one counts, older ones do not', () => {
+test('the window includes the current and the previous interval, but no older ones', () => {
   const recent = new SlidingWindow<number[]>(10, 100, () => [])
   const seen = (nowMs: number) => {
     const { parts, spanMs } = recent.until(nowMs)

@@ -1,9 +1,9 @@
-// What is counted of topics, and for how long.
+// Tests the per-topic traffic counters and their lifetime.
 
 import { expect, test } from 'vitest'
 import { TopicTraffics } from './topic-traffic.ts'
 
-test('a request that is sent to another leader has not failed, one that is refused has', () => {
+test('NOT_LEADER_OR_FOLLOWER does not count as a failed request, but CORRUPT_MESSAGE does', () => {
   const traffics = new TopicTraffics()
   const traffic = traffics.of('id-1')
   for (const error of ['NONE', 'NOT_LEADER_OR_FOLLOWER', 'CORRUPT_MESSAGE'] as const) {
@@ -27,7 +27,7 @@ test('a request that is sent to another leader has not failed, one that is refus
   ])
 })
 
-test('counters are forgotten with their topic, and a new one of its name begins at zero', () => {
+test('counters are deleted with their topic, and a recreated topic starts at zero', () => {
   const traffics = new TopicTraffics()
   traffics.of('id-1').appended(5, 100)
   traffics.of('id-2').appended(1, 10)

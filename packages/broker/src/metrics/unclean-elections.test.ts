@@ -1,11 +1,11 @@
-// Which elections may have lost something, and who counts them.
+// Tests which elections count as unclean, and which broker counts them.
 
 import { expect, test } from 'vitest'
 import { changesBetween, MetadataImage } from '../metadata/index.ts'
 import { TestCluster } from '../metadata/testing/test-cluster.ts'
 import { UncleanElections } from './unclean-elections.ts'
 
-/** One partition on 1 and 2; brokers die and start as it says. Counts of 1 and 2 afterwards. */
+/** Runs `happens` with one partition on brokers 1 and 2, and returns each broker's count. */
 function counted(unclean: boolean, happens: (cluster: TestCluster) => void): number[] {
   const staticConfigs = new Map([['unclean.leader.election.enable', `${unclean}`]])
   const cluster = new TestCluster({ staticConfigs })
@@ -21,11 +21,11 @@ function counted(unclean: boolean, happens: (cluster: TestCluster) => void): num
   return counters.map(({ count }) => count)
 }
 
-test('a leader that was in sync is elected without a loss', () => {
+test('the election of an in-sync replica is not counted', () => {
   expect(counted(true, cluster => cluster.kill([1]))).toEqual([0, 0])
 })
 
-test('one that was not is counted, by itself alone', () => {
+test('the election of an out-of-sync replica is counted only by the new leader', () => {
   const elected = (cluster: TestCluster): void => {
     cluster.kill([2])
     cluster.kill([1])

@@ -1,5 +1,4 @@
-// What connections of a listener may hold together, how many there may be, and when one that is of
-// no use is closed.
+// Tests a listener's limits on memory and connections, and when it closes idle connections.
 
 import { silentLogger } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
@@ -49,7 +48,7 @@ async function withAnswerMemory(limitBytes: number) {
   return { memory, ...(await listening({ responseMemory: memory, limits: () => limits }, clock)) }
 }
 
-test('when requests take all the memory, no more of large ones is read until some end', async () => {
+test('when request memory is exhausted, large requests are not read until others finish', async () => {
   const { memory, clock, asked, connect } = await withRequestMemory(4 * mib)
   const [one, two, small] = [await connect(), await connect(), await connect()]
   one.send(request(1, 4 * mib))
@@ -60,7 +59,7 @@ test('when requests take all the memory, no more of large ones is read until som
   await turns(clock)
   two.send(request(22, mib).subarray(mib / 2))
   await turns(clock)
-  // One frame comes through beyond the limit, the next one waits for its end.
+  // One frame may exceed the limit. The next one waits until memory is released.
   expect(ids(asked)).toEqual([1, 2])
   small.send(request(3))
   await turns(clock)
@@ -73,7 +72,7 @@ test('when requests take all the memory, no more of large ones is read until som
   expect(memory.takenBytes).toBe(0)
 })
 
-test('a connection that closes gives back its half frame at once, the rest as it ends', async () => {
+test('closing frees a partial frame immediately, and in-flight requests as they finish', async () => {
   const { memory, clock, asked, connect } = await withRequestMemory(4 * mib)
   const client = await connect()
   client.send(request(1, mib), request(2, mib).subarray(0, 1000))
@@ -87,7 +86,7 @@ test('a connection that closes gives back its half frame at once, the rest as it
   expect(memory.takenBytes).toBe(0)
 })
 
-test('a request that fails gives its bytes back', async () => {
+test('a failed request releases its memory', async () => {
   const { memory, clock, asked, connect } = await withRequestMemory(4 * mib)
   const client = await connect()
   client.send(request(1, mib))
@@ -97,7 +96,7 @@ test('a request that fails gives its bytes back', async () => {
   expect([memory.takenBytes, client.isClosed]).toEqual([0, true])
 })
 
-test('whoever holds up others with half a request is closed', async () => {
+test('closes a connection whose partial request blocks other connections', async () => {
   const { clock, asked, connect } = await withRequestMemory(4 * mib)
   const [slow, other] = [await connect(), await connect()]
   slow.send(request(1, 50 * mib).subarray(0, 4 * mib + 4))
@@ -112,7 +111,7 @@ test('whoever holds up others with half a request is closed', async () => {
   expect(ids(asked)).toEqual([2])
 })
 
-test('answers that are not taken are counted, and are not when they are', async () => {
+test('responses count toward the memory limit until the client reads them', async () => {
   const { memory, clock, asked, connect } = await withAnswerMemory(8 * mib)
   const client = await connect()
   client.stream.pause()
@@ -129,7 +128,7 @@ test('answers that are not taken are counted, and are not when they are', async 
   expect(memory.takenBytes).toBe(0)
 })
 
-test('answers of a connection that is gone are not counted', async () => {
+test('responses for a closed connection do not count toward the memory limit', async () => {
   const { memory, clock, asked, connect } = await withAnswerMemory(8 * mib)
   const client = await connect()
   client.stream.pause()
@@ -147,7 +146,7 @@ test('answers of a connection that is gone are not counted', async () => {
   expect(memory.takenBytes).toBe(0)
 })
 
-test('who takes no answers is closed when others need the memory, not before', async () => {
+test('closes a connection that reads no responses only when others need the memory', async () => {
   const { memory, clock, asked, connect } = await withAnswerMemory(4 * mib)
   const stuck = await connect()
   stuck.stream.pause()
@@ -173,7 +172,7 @@ test('who takes no answers is closed when others need the memory, not before', a
   expect(memory.takenBytes).toBe(0)
 })
 
-test('while answers fill the memory, who leaves his own is answered nothing more', async () => {
+test('while response memory is full, a connection with unread responses is paused', async () => {
   const { clock, asked, connect } = await withAnswerMemory(4 * mib)
   const [stuck, reads] = [await connect(), await connect()]
   stuck.stream.pause()
@@ -190,7 +189,7 @@ test('while answers fill the memory, who leaves his own is answered nothing more
   expect(ids(asked)).toEqual([1, 3, 2])
 })
 
-test('who has not logged in sends nothing large', async () => {
+test('closes a connection that sends a large request before authenticating', async () => {
   const clock = new TestClock()
   const identify = () =>
     new SaslSession({
@@ -205,14 +204,14 @@ test('who has not logged in sends nothing large', async () => {
   const { asked, connect } = await listening({ identify }, clock)
   const [small, large] = [await connect(), await connect()]
   small.send(request(1, 1_000))
-  // Its length is enough.
+  // The length prefix alone is enough to close the connection.
   large.send(request(2, 1_001).subarray(0, 8))
   await turns(clock)
   expect(ids(asked)).toEqual([1])
   expect([small.isClosed, large.isClosed]).toEqual([false, true])
 })
 
-test('who never asks for anything is closed, also when it sends a byte now and then', async () => {
+test('closes a connection that never sends a request, even if it trickles bytes', async () => {
   const { clock, connect } = await withLimits()
   const [silent, drips, asks] = [await connect(), await connect(), await connect()]
   asks.send(request(1))
@@ -224,7 +223,7 @@ test('who never asks for anything is closed, also when it sends a byte now and t
   expect([silent.isClosed, drips.isClosed, asks.isClosed]).toEqual([true, true, false])
 })
 
-test('a connection is idle when nothing was asked and nothing answered for long', async () => {
+test('closes a connection that has had no request or response for the idle timeout', async () => {
   const { clock, asked, connect } = await withLimits()
   const [idle, used, waits] = [await connect(), await connect(), await connect()]
   for (const client of [idle, used, waits]) client.send(request(1))
@@ -239,11 +238,11 @@ test('a connection is idle when nothing was asked and nothing answered for long'
     await turns(clock)
     asked.at(-1)?.answer([request(2)])
   }
-  // A long poll is waited for by the client: it is in use.
+  // A connection with a pending long poll is not idle.
   expect([idle.isClosed, used.isClosed, waits.isClosed]).toEqual([true, false, false])
 })
 
-test('a large request on a slow line is no idleness', async () => {
+test('a connection that is slowly sending a large request is not idle', async () => {
   const { clock, asked, connect } = await withLimits()
   const client = await connect()
   client.send(request(1))
@@ -261,7 +260,7 @@ test('a large request on a slow line is no idleness', async () => {
   expect(ids(asked)).toEqual([1, 2])
 })
 
-test('connections beyond the number are refused, and are not when others have gone', async () => {
+test('rejects connections beyond the limit, and accepts them again after others close', async () => {
   const { clock, listener, connect } = await withLimits({ maxConnectionsPerIp: 2 })
   const [one, two, three] = [await connect(), await connect(), await connect()]
   await turns(clock)
@@ -273,7 +272,7 @@ test('connections beyond the number are refused, and are not when others have go
   expect([four.isClosed, listener.connectionCount]).toEqual([false, 2])
 })
 
-test('when no connection is left, no timer is', async () => {
+test('no timer remains after the last connection closes', async () => {
   const { clock, connect } = await withLimits()
   const client = await connect()
   client.stream.destroy()
@@ -282,7 +281,7 @@ test('when no connection is left, no timer is', async () => {
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('who connects too often is kept waiting before it is refused', async () => {
+test('a connection that exceeds the creation rate is closed after a delay', async () => {
   const admits = vi.fn(() => false).mockReturnValueOnce(true)
   const { clock, listener, connect } = await listening({
     limits: () => ({ ...limits, maxConnections: 20, maxCreationRate: 7 }),
@@ -297,7 +296,7 @@ test('who connects too often is kept waiting before it is refused', async () => 
   expect([first.isClosed, second.isClosed, third.isClosed]).toEqual([false, true, true])
 })
 
-test('who connects too often takes the room of nobody else', async () => {
+test('connections that exceed the creation rate do not use up the connection limit', async () => {
   const admits = vi.fn(() => false)
   const { listener, connect } = await listening({
     limits: () => ({ ...limits, maxConnections: 20 }),

@@ -1,4 +1,4 @@
-// Kafka's configs of connections, and addresses as they are counted.
+// Tests Kafka's connection configs, and how addresses are normalized for per-IP limits.
 
 import { present } from '@klamm/base'
 import { expect, test } from 'vitest'
@@ -17,7 +17,7 @@ function limitsOf(configs: Readonly<Record<string, string>>) {
   })
 }
 
-test('the defaults are those of Kafka, below what a broker can bear', () => {
+test('the defaults are Kafka’s, capped at the broker’s own connection limit', () => {
   const limits = limitsOf({})
   expect(limits.idle.maxIdleMs).toBe(600_000)
   expect(limits.maxConnections).toBe(maxConnections)
@@ -25,7 +25,7 @@ test('the defaults are those of Kafka, below what a broker can bear', () => {
   expect(limitsOf({ 'connections.max.idle.ms': '-1' }).idle.maxIdleMs).toBe(Infinity)
 })
 
-test('nobody can shut the door that is needed to open it again', () => {
+test('rejects a connection limit or creation rate of 0, which would lock everyone out', () => {
   for (const name of ['max.connections', 'max.connection.creation.rate']) {
     const definition = present(brokerDefinitions.get(name), name)
     expect([name, problemWith(definition, '0') !== undefined]).toEqual([name, true])
@@ -33,14 +33,14 @@ test('nobody can shut the door that is needed to open it again', () => {
   }
 })
 
-test('a connection too many is refused, over all or from one address', () => {
+test('rejects a connection beyond the total limit or the per-IP limit', () => {
   const limits = limitsOf({ 'max.connections': '5', 'max.connections.per.ip': '2' })
   expect(rejectionReason(limits, 4, 1, '10.0.0.1')).toBeUndefined()
   expect(rejectionReason(limits, 5, 0, '10.0.0.1')).toBe('too many connections')
   expect(rejectionReason(limits, 4, 2, '10.0.0.1')).toBe('too many connections from 10.0.0.1')
 })
 
-test('an address may have a number of its own, greater or smaller', () => {
+test('an override can raise or lower the limit for one address', () => {
   const limits = limitsOf({
     'max.connections.per.ip': '2',
     'max.connections.per.ip.overrides': '10.0.0.1:3, 0:0:0:0:0:0:0:1:0, nonsense, x:y',
@@ -51,7 +51,7 @@ test('an address may have a number of its own, greater or smaller', () => {
   expect(rejectionReason(limits, 0, 1, 'nonsense')).toBeUndefined()
 })
 
-test('who may connect at all is said by block and port; nonsense lets nobody in', () => {
+test('allowed.connections matches CIDR block and port; malformed entries match nothing', () => {
   const sources = '10.0.0.0/8:9092, ::1:*, 10.1.2.3:9094, x, localhost:9092, 10.0.0.0/99:*'
   const limits = limitsOf({ 'allowed.connections': sources })
   const outcomes = (
@@ -78,7 +78,7 @@ test.each([
   ['10.0.0.0/8:0', false],
   ['10.0.0.0/8:65536', false],
   ['10.0.0.0/8:9092, ::1', false],
-])('who may connect can be said as %o: %s', (value, isValid) => {
+])('allowed.connections=%o is valid: %s', (value, isValid) => {
   const definition = present(brokerDefinitions.get('allowed.connections'), 'the config')
   expect(problemWith(definition, value) === undefined).toBe(isValid)
 })

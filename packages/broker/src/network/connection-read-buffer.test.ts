@@ -1,4 +1,4 @@
-// Large requests are read to where they stay, as far as there is memory to give in advance.
+// Large requests are read into a preallocated buffer, while the preallocation budget lasts.
 
 import { present } from '@klamm/base'
 import type { ByteStream, Network, StreamHandlers } from '@klamm/base/env'
@@ -12,7 +12,7 @@ import { ids, listening, request } from './testing/listening.ts'
 const { each, all } = preallocatedRequestBytes
 const mib = 1024 * 1024
 
-/** A socket that asks for room after every read, as real ones do. */
+/** A socket that requests a read buffer after every read, as real sockets do. */
 class Socket implements ByteStream {
   readonly remoteAddress = '10.0.0.1:1'
   readonly queuedBytes = 0
@@ -58,7 +58,7 @@ async function broker(limitBytes = 256 * mib) {
     connect: () => Promise.reject(new Error('it only listens')),
   }
   const { asked } = await listening({ network, requestMemory: memory }, clock)
-  /** Has sent the first 100 bytes of such a request. */
+  /** Connects a socket that has sent the first 100 bytes of a request of size `bytes`. */
   const begins = (bytes: number, id = 0): Socket => {
     const socket = new Socket()
     accept(socket)
@@ -67,7 +67,7 @@ async function broker(limitBytes = 256 * mib) {
   return { memory, asked, begins }
 }
 
-test('the rest of a large request has its place, and only what has come counts', async () => {
+test('preallocates a buffer for a large request, but counts only the received bytes', async () => {
   const { memory, asked, begins } = await broker()
   const socket = begins(mib, 1)
   expect(socket.room?.length).toBe(4 + mib - 100)
@@ -77,13 +77,13 @@ test('the rest of a large request has its place, and only what has come counts',
   expect(socket.room).toBeUndefined()
 })
 
-test('small requests and huge ones get nothing in advance', async () => {
+test('preallocates no buffer for small or very large requests', async () => {
   const { begins } = await broker()
   expect(begins(freeRequestBytesPerConnection).room).toBeUndefined()
   expect(begins(each + 1).room).toBeUndefined()
 })
 
-test('who announces and does not send uses up the advance, and others are served', async () => {
+test('requests are still served when stalled clients use up the preallocation budget', async () => {
   const { asked, begins } = await broker()
   const silent = Array.from({ length: 100 }, () => begins(each))
   expect(silent.filter(({ room }) => room !== undefined)).toHaveLength(all / each)
@@ -96,7 +96,7 @@ test('who announces and does not send uses up the advance, and others are served
 test.each([
   ['its request is whole', (socket: Socket) => socket.receives(request(0, each).subarray(100))],
   ['it closes', (socket: Socket) => socket.destroy()],
-])('the advance of a connection is there for another when %s', async (_, end) => {
+])('a connection returns its preallocation budget when %s', async (_, end) => {
   const { begins } = await broker()
   const [first] = Array.from({ length: all / each }, () => begins(each))
   end(present(first, 'there are some'))
@@ -104,7 +104,7 @@ test.each([
   expect(begins(each).room).toBeUndefined()
 })
 
-test('but not while a request of the closed one is at work, which keeps its socket', async () => {
+test('a closed connection keeps its preallocation budget while a request is in flight', async () => {
   const { asked, begins } = await broker()
   begins(96, 1).receives(request(2, each).subarray(0, 100)).destroy()
   for (let others = 1; others < all / each; others++) begins(each)
@@ -114,13 +114,13 @@ test('but not while a request of the closed one is at work, which keeps its sock
   expect(begins(each).room).toBeDefined()
 })
 
-test('nothing is given in advance while the memory for requests is used up', async () => {
+test('preallocates no buffer while request memory is exhausted', async () => {
   const { begins } = await broker(mib)
   begins(mib).receives(request(0, mib).subarray(100))
   expect(begins(mib).room).toBeUndefined()
 })
 
-test('the signal of a closed connection keeps nothing that is its own', async () => {
+test('closed connections share one abort reason, so their signals retain no state', async () => {
   const { asked, begins } = await broker()
   for (const id of [1, 2]) begins(96, id).destroy()
   const [one, other] = asked.map(({ connection }) => connection.signal.reason)

@@ -1,4 +1,4 @@
-// Connections of a listener: order, bounds in both directions, and who loses what by garbage.
+// Tests a listener's connections: ordering, backpressure in both directions, and malformed input.
 
 import {
   type ByteStream,
@@ -21,7 +21,7 @@ import { frameOf } from './testing/raw-client.ts'
 
 const address = { kind: 'tcp', host: 'here', port: 1 } as const
 
-test('requests are worked on at once, and answered to clients in their order', async () => {
+test('a client’s requests are handled concurrently, and responses are sent in order', async () => {
   const { clock, asked, connect } = await listening()
   const client = await connect()
   client.send(request(1), request(2), request(3))
@@ -36,7 +36,7 @@ test('requests are worked on at once, and answered to clients in their order', a
   expect(client.correlationIds).toEqual([1, 3])
 })
 
-test('between brokers a slow answer holds up no other', async () => {
+test('on an inter-broker connection, a slow response does not delay the others', async () => {
   const { clock, asked, connect } = await listening({ kind: 'peer' })
   const peer = await connect()
   peer.send(request(1), request(2))
@@ -46,7 +46,7 @@ test('between brokers a slow answer holds up no other', async () => {
   expect(peer.correlationIds).toEqual([2])
 })
 
-test('one chunk begins no more requests than may be in progress', async () => {
+test('the in-flight limit also applies to requests that arrive in one chunk', async () => {
   const { clock, asked, connect } = await listening()
   const client = await connect()
   const limit = maxRequestsInFlightPerConnection
@@ -62,7 +62,7 @@ test('one chunk begins no more requests than may be in progress', async () => {
   expect(ids(asked).slice(-4)).toEqual([limit, limit + 1, limit + 2, 9_999])
 })
 
-test('a request of another broker is never held up by those before it', async () => {
+test('the in-flight limit does not apply to inter-broker connections', async () => {
   const { clock, asked, connect } = await listening({ kind: 'peer' })
   const peer = await connect()
   const count = 3 * maxRequestsInFlightPerConnection
@@ -71,7 +71,7 @@ test('a request of another broker is never held up by those before it', async ()
   expect(asked).toHaveLength(count)
 })
 
-test('who does not read its answers is not read from', async () => {
+test('stops reading from a client that does not read its responses', async () => {
   const { clock, asked, connect } = await listening()
   const client = await connect()
   client.stream.pause()
@@ -87,7 +87,7 @@ test('who does not read its answers is not read from', async () => {
   expect(ids(asked)).toEqual([1, 2])
 })
 
-test('answers that wait for an earlier one count as answers that are not read', async () => {
+test('responses queued behind an earlier one count as unread responses', async () => {
   const { clock, asked, connect } = await listening()
   const client = await connect()
   client.send(request(1), request(2))
@@ -102,12 +102,12 @@ test('answers that wait for an earlier one count as answers that are not read', 
   expect(ids(asked)).toEqual([1, 2, 3])
 })
 
-test('what a closed connection has received is let go of, though somebody keeps its signal', async () => {
+test('a closed connection frees its received bytes, even if its signal is retained', async () => {
   const { clock, asked, connect } = await listening()
   const client = await connect()
   client.send(request(1))
   await turns(clock)
-  // As fetch sessions do, which a client may go on with on another connection.
+  // Fetch sessions retain the signal like this, because a session can outlive its connection.
   const signal = asked.pop()?.connection.signal
   const bytesBefore = heldBytes()
   const frameBytes = 50_000_000
@@ -119,7 +119,7 @@ test('what a closed connection has received is let go of, though somebody keeps 
   expect(heldBytes() - bytesBefore).toBeLessThan(frameBytes / 2)
 })
 
-test('what is no frame closes that connection, and no other', async () => {
+test('a malformed frame closes only its own connection', async () => {
   const { clock, listener, asked, connect } = await listening()
   const [good, bad] = [await connect(), await connect()]
   bad.send(request(1), Uint8Array.of(0x47, 0x45, 0x54, 0x20), request(2))
@@ -136,7 +136,7 @@ test('what is no frame closes that connection, and no other', async () => {
   expect(good.correlationIds).toEqual([3])
 })
 
-test('a request that fails closes its connection, and later answers go nowhere', async () => {
+test('a request that fails closes its connection, and later responses are discarded', async () => {
   const { clock, asked, connect } = await listening()
   const client = await connect()
   client.send(request(1), request(2))
@@ -159,7 +159,7 @@ test('a listener that stops closes its connections', async () => {
   expect(listener.connectionCount).toBe(0)
 })
 
-test('a connection that comes when the listener has stopped is not kept', async () => {
+test('a connection that arrives after the listener has stopped is closed', async () => {
   const network = new LocalNetwork(new TestClock())
   let accept: ((stream: ByteStream) => void) | undefined
   const listen: Network['listen'] = (where, onStream) => {
@@ -199,7 +199,7 @@ test('a connection that comes when the listener has stopped is not kept', async 
   expect(listener.connectionCount).toBe(0)
 })
 
-test('who is muted gets its answers, and what it asks meanwhile waits', async () => {
+test('a muted connection receives its responses, but its new requests wait', async () => {
   const options = { log: silentLogger, slowRequestMs: Number.POSITIVE_INFINITY }
   const meter = new RequestMeter({ ...options, clock: new TestClock() })
   const { clock, asked, connect } = await listening({ meter })
@@ -207,7 +207,7 @@ test('who is muted gets its answers, and what it asks meanwhile waits', async ()
   client.send(request(1), request(2))
   await turns(clock)
   asked[0]?.connection.mute(1_000)
-  // Another answer with less to wait for does not set it free.
+  // A later, shorter throttle time does not unmute the connection early.
   asked[0]?.connection.mute(10)
   client.send(request(3))
   asked[0]?.answer([request(1)])
@@ -223,7 +223,7 @@ test('who is muted gets its answers, and what it asks meanwhile waits', async ()
   expect(meter.throttledMs).toBe(1_000)
 })
 
-test('who is muted and goes leaves no timer', async () => {
+test('a muted connection that closes leaves no timer behind', async () => {
   const { clock, asked, connect, listener } = await listening()
   const client = await connect()
   client.send(request(1))
@@ -235,7 +235,7 @@ test('who is muted and goes leaves no timer', async () => {
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('who speaks TLS where there is none is told so, in TLS', async () => {
+test('a TLS handshake on a plaintext listener gets a TLS alert', async () => {
   const { clock, connect } = await listening()
   const client = await connect()
   const received: Uint8Array[] = []

@@ -1,4 +1,4 @@
-// Finding the controller, following it, and giving up.
+// Tests controller discovery, retries after a controller change, and timeouts.
 
 import { seededRandom } from '@klamm/base'
 import { NetworkError } from '@klamm/base/env'
@@ -15,7 +15,7 @@ type Answer = ResponseOf<typeof Heartbeat>
 
 const body = { groupId: 'g', generationId: 1, memberId: 'm', groupInstanceId: null }
 const fine: Answer = { throttleTimeMs: 0, errorCode: 0 }
-/** As CreateTopics: who asks again may be told of its own topic. */
+/** Not idempotent, like CreateTopics, whose retry could fail because the topic now exists. */
 const once = { isIdempotent: false }
 const notController: Answer = { throttleTimeMs: 0, errorCode: errorCodes.NOT_CONTROLLER }
 
@@ -23,7 +23,7 @@ function from(signal: AbortSignal) {
   return { principal: anonymous, remoteAddress: '10.0.0.1:1', signal }
 }
 
-/** Broker 1 asks; `remote` and `local` answer for the others and for itself. */
+/** The channel of broker 1. `remote` responds for the other brokers, `local` for broker 1. */
 function channelOf(remote: (brokerId: number) => Promise<unknown>, local = remote) {
   const clock = new TestClock()
   const abort = new AbortController()
@@ -57,7 +57,7 @@ function channelOf(remote: (brokerId: number) => Promise<unknown>, local = remot
   return { clock, abort, state, channel, ask, wait }
 }
 
-test('a controller that is not known yet is waited for, and followed when it moves', async () => {
+test('waits until a controller is known, and follows a controller change', async () => {
   const asked: number[] = []
   const { state, ask, wait, clock } = channelOf(id => {
     asked.push(id)
@@ -75,13 +75,13 @@ test('a controller that is not known yet is waited for, and followed when it mov
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('a controller that is found is asked at once', async () => {
+test('a waiting request is sent as soon as a controller is known', async () => {
   const { state, ask, wait, channel, clock } = channelOf(() => Promise.resolve(fine))
   const answer = ask()
   await wait(500)
   state.controllerId = 2
   channel.controllerChanged()
-  // No time passes.
+  // The clock is not advanced.
   expect(await answer).toEqual(fine)
   expect(clock.pendingTimers).toBe(0)
 })
@@ -89,7 +89,7 @@ test('a controller that is found is asked at once', async () => {
 test.each([
   ['a lost connection', () => Promise.reject(new NetworkError('closed', 'lost'))],
   ['a resignation', () => Promise.reject(new KafkaError('NOT_CONTROLLER'))],
-])('after %s it tries again', async (_what, fail) => {
+])('retries after %s', async (_what, fail) => {
   let tries = 0
   const { state, ask, wait } = channelOf(() => {
     tries += 1
@@ -102,7 +102,7 @@ test.each([
   expect(tries).toBe(3)
 })
 
-test('a question to a controller that stands still goes to its successor, if it may be repeated', async () => {
+test('an idempotent request to a stalled controller is resent to the new controller', async () => {
   const asked: number[] = []
   const { promise: late, resolve: wakeUp } = Promise.withResolvers<Answer>()
   const { state, ask, wait, channel, clock } = channelOf(id => {
@@ -124,14 +124,14 @@ test('a question to a controller that stands still goes to its successor, if it 
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('any other failure is for whoever asked', async () => {
+test('any other error is passed to the caller', async () => {
   const bug = new TypeError('of undefined')
   const { state, ask } = channelOf(() => Promise.reject(bug))
   state.controllerId = 2
   expect(await ask()).toBe(bug)
 })
 
-test('a controller here that never answers costs the time asked for', async () => {
+test('a request to a local controller that never responds times out', async () => {
   const { clock, state, ask, wait } = channelOf(() => new Promise<never>(() => {}))
   state.controllerId = 1
   const answer = ask()
@@ -140,7 +140,7 @@ test('a controller here that never answers costs the time asked for', async () =
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('it ends with the signal, also while it waits for its own controller', async () => {
+test('the signal aborts a request, even while it waits for the local controller', async () => {
   const { abort, state, ask, clock } = channelOf(() => new Promise<never>(() => {}))
   state.controllerId = 1
   const answer = ask()
@@ -150,7 +150,7 @@ test('it ends with the signal, also while it waits for its own controller', asyn
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('a request of a client is forwarded in an envelope', async () => {
+test('a client’s request is forwarded in an envelope', async () => {
   const frame = Uint8Array.of(1, 2, 3)
   const responseData = Uint8Array.of(4, 5)
   const remote = vi.fn(() => Promise.resolve({ responseData, errorCode: 0 }))
@@ -159,7 +159,7 @@ test('a request of a client is forwarded in an envelope', async () => {
   expect(await channel.forward(frame, from(abort.signal), once)).toBe(responseData)
 })
 
-test('what the controller refuses is refused with its own error', async () => {
+test('a forwarded request that the controller rejects fails with the controller’s error', async () => {
   const refusal = { responseData: null, errorCode: errorCodes.INVALID_REQUEST }
   const { abort, state, channel } = channelOf(() => Promise.resolve(refusal))
   state.controllerId = 2
@@ -171,13 +171,13 @@ test('what the controller refuses is refused with its own error', async () => {
 const lost = new NetworkError('closed', 'lost')
 const refused = new NetworkError('refused', 'nobody listens')
 
-test('a request whose outcome nobody knows is sent again only when that is harmless', async () => {
+test('a request with an unknown result is retried only if it is idempotent', async () => {
   const responseData = Uint8Array.of(4, 5)
   const answer = { responseData, errorCode: 0 }
   for (const [isIdempotent, first, outcome, tries] of [
     [true, lost, responseData, 2],
     [false, lost, { errorName: 'REQUEST_TIMED_OUT' }, 1],
-    // It never left this broker, or was refused before anything was decided.
+    // Safe to retry: the request was never sent, or was rejected before it had any effect.
     [false, refused, responseData, 2],
     [false, new KafkaError('NOT_CONTROLLER'), responseData, 2],
   ] as const) {
@@ -195,7 +195,7 @@ test('a request whose outcome nobody knows is sent again only when that is harml
   }
 })
 
-test('without a controller a forwarded request times out as the client knows it', async () => {
+test('without a controller a forwarded request fails with REQUEST_TIMED_OUT', async () => {
   const { abort, channel, wait } = channelOf(() => Promise.resolve(fine))
   const failed = channel
     .forward(new Uint8Array(1), from(abort.signal), once)
@@ -204,7 +204,7 @@ test('without a controller a forwarded request times out as the client knows it'
   expect(await failed).toMatchObject({ errorName: 'REQUEST_TIMED_OUT' })
 })
 
-test('clients have no more bytes under way to the controller than the bound', async () => {
+test('the bytes of forwarded requests in flight are limited to maxForwardedBytes', async () => {
   const answers: (() => void)[] = []
   const { state, channel, abort, clock } = channelOf(() => {
     const { promise, resolve } = Promise.withResolvers<unknown>()
@@ -236,7 +236,7 @@ test('clients have no more bytes under way to the controller than the bound', as
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('a request that waited too long for its turn is timed out as any other', async () => {
+test('a request that is queued for too long also fails with REQUEST_TIMED_OUT', async () => {
   const { channel, wait } = channelOf(() => Promise.resolve(fine))
   const frame = new Uint8Array(maxForwardedBytes)
   const errors = [1, 2].map(() =>

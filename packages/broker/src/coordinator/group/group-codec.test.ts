@@ -13,7 +13,7 @@ function batchOf(records: readonly Partial<ShardLogRecord>[], options: BatchOpti
   return builder.build(options)
 }
 
-/** The records as they come back from a stored batch. */
+/** Encodes the records into a batch and decodes them again. */
 function stored(records: readonly GroupRecord[]): readonly GroupRecord[] {
   return [...groupCodec.decodeBatch(batchOf(records.map(record => groupCodec.encode(record))))]
 }
@@ -59,7 +59,7 @@ const group: GroupRecord = {
   members: [member, { ...member, memberId: 'b', groupInstanceId: undefined }],
 }
 
-test('every record comes back from the log as it was', () => {
+test('every record is read back from the log unchanged', () => {
   const records: readonly GroupRecord[] = [
     commit,
     { ...commit, value: { ...commit.value, topicId, leaderEpoch: -1 } },
@@ -76,7 +76,7 @@ test('every record comes back from the log as it was', () => {
   expect(stored(records)).toEqual(records)
 })
 
-test('what a group logs while it is served is what is loaded', () => {
+test('the records that an active group appends are read back unchanged', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a', 'b'])
   shard.join({ groupInstanceId: 'i' }, 'c')
@@ -87,7 +87,7 @@ test('what a group logs while it is served is what is loaded', () => {
   expect(stored(records)).toEqual(records)
 })
 
-test('an offset has the bytes that Kafka gives it', () => {
+test('an offset record is encoded exactly as in Kafka', () => {
   const { key, value } = groupCodec.encode(commit)
   // Version 1; "g"; "t"; partition 3.
   expect(toHex(key)).toBe('0001' + '000167' + '000174' + '00000003')
@@ -96,9 +96,9 @@ test('an offset has the bytes that Kafka gives it', () => {
   expect(toHex(value ?? new Uint8Array(0))).toBe(bytes)
 })
 
-test('an offset that says which topic it is of, or how long it is kept, says so in the log', () => {
+test('an offset record stores the topic id or the expiry time if the offset has one', () => {
   const withTopic = groupCodec.encode({ ...commit, value: { ...commit.value, topicId } })
-  // Version 4, flexible: compact string; one tag, 0, of 16 bytes.
+  // Version 4 is flexible: a compact string, and one tagged field (tag 0, 16 bytes).
   expect(toHex(withTopic.value ?? new Uint8Array(0))).toBe(
     '0004' +
       '000000000000002a' +
@@ -111,17 +111,17 @@ test('an offset that says which topic it is of, or how long it is kept, says so 
       '000102030405060708090a0b0c0d0e0f',
   )
   const kept = groupCodec.encode({ ...commit, value: { ...commit.value, expireWallMs: 2_000 } })
-  // Version 1: no leader epoch, but when it expires.
+  // Version 1 has an expiry time but no leader epoch.
   expect(toHex(kept.value ?? new Uint8Array(0))).toBe(
     '0001' + '000000000000002a' + '00016d' + '00000000000003e8' + '00000000000007d0',
   )
 })
 
-test('a group has the bytes that Kafka gives it', () => {
+test('a group metadata record is encoded exactly as in Kafka', () => {
   const { key, value } = groupCodec.encode({ ...group, members: [member] } as GroupRecord)
   expect(toHex(key)).toBe('0002' + '000167')
   expect(toHex(value ?? new Uint8Array(0))).toBe(
-    // Version 3; "consumer"; generation 7; "range"; leader "a"; since 1000; one member.
+    // Version 3; "consumer"; generation 7; "range"; leader "a"; timestamp 1000; one member.
     '0003' +
       '0008636f6e73756d6572' +
       '00000007' +
@@ -129,7 +129,8 @@ test('a group has the bytes that Kafka gives it', () => {
       '000161' +
       '00000000000003e8' +
       '00000001' +
-      // "a"; instance "i"; client "c"; host "/h"; rebalance 3 ms; session 2 ms; what it wants, has.
+      // Member "a"; instance "i"; client "c"; host "/h"; rebalance timeout 3 ms; session timeout 2
+      // ms; subscription; assignment.
       '000161' +
       '000169' +
       '000163' +
@@ -141,12 +142,12 @@ test('a group has the bytes that Kafka gives it', () => {
   )
 })
 
-test('forgetting is a key without a value', () => {
+test('a tombstone has a key and a null value', () => {
   const { key, value } = groupCodec.encode({ kind: 'groupTombstone', groupId: 'g' })
   expect([toHex(key), value]).toEqual(['0002000167', null])
 })
 
-test('a member whose rebalance time-out an old broker did not log has its session time-out', () => {
+test('the rebalance timeout defaults to the session timeout in a version 0 record', () => {
   const value = encodeGroupMetadataValue(
     {
       protocolType: 'consumer',
@@ -188,7 +189,7 @@ test('unknown record types and markers are skipped, but offsets of transactions 
   expect([...groupCodec.decodeBatch(control)]).toEqual([])
 })
 
-test('what is kept of a group does not keep its batch in memory', () => {
+test('a decoded group record does not retain the buffer of its batch', () => {
   const [record] = stored([group])
   const bytes = record?.kind === 'groupMetadata' ? record.members[0]?.assignment : undefined
   expect(bytes?.buffer.byteLength).toBe(2)

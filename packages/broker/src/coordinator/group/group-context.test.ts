@@ -46,7 +46,7 @@ test('an expensive pattern is resolved over several event loop iterations', asyn
   expect(turns).toBeGreaterThan(5)
 })
 
-test('the broker configs of consumer groups are read as Kafka spells them', () => {
+test('the broker configs of consumer groups are read in Kafka’s format', () => {
   const read = (config: Record<string, string>) => {
     return groupConfig(staticLayers(new Map(Object.entries(config)))).consumer
   }

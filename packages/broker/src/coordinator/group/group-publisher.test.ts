@@ -1,4 +1,4 @@
-// What the metadata tell the group coordinator.
+// Tests which metadata changes are passed on to the group coordinator.
 
 import { expect, test } from 'vitest'
 import type { GroupConfig } from './core/types.ts'
@@ -20,7 +20,7 @@ function publisher() {
   return { told, publisher }
 }
 
-test('only topics that are gone are told of', () => {
+test('the coordinator is notified only of deleted topics', () => {
   const { told, publisher: groups } = publisher()
   const [a, b] = [
     { name: 'a', id: 'a' },
@@ -36,7 +36,7 @@ test('only topics that are gone are told of', () => {
   expect(told).toEqual(['deleted a'])
 })
 
-test('it is configured anew when a config of brokers was changed', () => {
+test('the coordinator is reconfigured when a broker config changes', () => {
   const { told, publisher: groups } = publisher()
   const after = 'as it is now'
   groups.publish({ topics: [], configs: [{ type: 'topic', name: 't' }], after } as never)

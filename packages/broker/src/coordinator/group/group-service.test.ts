@@ -24,7 +24,7 @@ function service(count = partitionCount, topicIds = new Map([['t', 'AAECAwQFBgcI
   return { clock, groups }
 }
 
-/** A service that leads all partitions; what is appended is committed at once unless `holds`. */
+/** A service that leads all partitions. By default, appended records commit immediately. */
 async function leading(logs: readonly MemoryShardLog[] = newLogs()) {
   const { clock, groups } = service()
   for (const [partition, log] of logs.entries()) groups.runtime.elected(partition, log)
@@ -68,7 +68,7 @@ function joining(request: Partial<JoinRequest> = {}): JoinRequest {
   }
 }
 
-/** Joins with an id of its own and brings its own assignment. */
+/** Obtains a member id, joins as the only member, and sends its own assignment. */
 async function joinAlone(
   groups: GroupService,
   clock: ManualClock,
@@ -122,7 +122,7 @@ test('a member joins, gets its assignment, commits and is described', async () =
   expect(described).toMatchObject({ state: 'Stable', members: [{ memberId: who.memberId }] })
 })
 
-test('a member id tells its client or instance, and is unique', async () => {
+test('a member id starts with the client id and is unique', async () => {
   const { groups } = await leading()
   const uuid = '[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}'
   const [a, b] = await Promise.all([
@@ -133,7 +133,7 @@ test('a member id tells its client or instance, and is unique', async () => {
   expect(a.memberId).not.toBe(b.memberId)
 })
 
-test('each group lives in the partition that its id says', async () => {
+test('each group is stored in the partition that its id maps to', async () => {
   const { groups, logs } = await leading()
   const groupIds = ['a', 'b', 'c', 'd', 'e', 'f', 'g']
   const homes = new Set(groupIds.map(groupId => shardPartition(groupId, partitionCount)))
@@ -147,7 +147,7 @@ test('each group lives in the partition that its id says', async () => {
   expect(listed.map(({ groupId }) => groupId).toSorted()).toEqual(groupIds)
 })
 
-test('a group whose partition is led elsewhere is refused', async () => {
+test('rejects requests for a group whose partition is led by another broker', async () => {
   const { groups } = service()
   expect(await errorOf(offsetOf(groups))).toBe('NOT_COORDINATOR')
   const [described] = await groups.describeGroups(['g'], never)
@@ -158,7 +158,7 @@ test('a group whose partition is led elsewhere is refused', async () => {
   expect(await groups.listGroups({ states: [], types: [] }, never)).toEqual([])
 })
 
-test('while the topic of the groups does not exist nobody is their coordinator', async () => {
+test('groups have no coordinator while the offsets topic does not exist', async () => {
   const { groups } = service(0)
   expect(await errorOf(offsetOf(groups))).toBe('NOT_COORDINATOR')
   expect(() => groups.partitionFor('g')).toThrow(KafkaError)
@@ -178,7 +178,7 @@ test('a loading shard rejects requests, but accepts heartbeats', async () => {
   expect(await groups.heartbeat(beat, never)).toBe('UNKNOWN_MEMBER_ID')
 })
 
-test('of many shards that load, one goes on in each turn', async () => {
+test('when many shards are loading, only one reads its log per event loop iteration', async () => {
   const { groups, logs } = await leading()
   for (const groupId of ['a', 'b', 'c', 'd', 'e', 'f', 'g']) {
     for (let i = 0; i < 4; i++) await groups.commitOffsets(committing(i, groupId), never)
@@ -198,13 +198,13 @@ test('of many shards that load, one goes on in each turn', async () => {
     reads = 0
     clock.advance(0)
     await settled()
-    // One piece, or the last one and that there is no more.
+    // One read, or two if the shard reads its last batch and then finds the end of the log.
     expect(reads).toBeLessThanOrEqual(2)
   }
   expect(await offsetOf(others)).toBe(3)
 })
 
-test('after a fail-over another broker serves what was committed, and the member stays', async () => {
+test('after a failover, the new coordinator has the committed offsets and the member', async () => {
   const { clock, groups, logs } = await leading()
   const { who } = await joinAlone(groups, clock)
   await groups.commitOffsets({ ...committing(5), ...who }, never)
@@ -214,7 +214,7 @@ test('after a fail-over another broker serves what was committed, and the member
   expect(await others.heartbeat(who, never)).toBe('NONE')
 })
 
-test('an unacknowledged commit that was lost with its broker was never there', async () => {
+test('an unacknowledged commit that is lost in a failover is never visible', async () => {
   const { groups, logs } = await leading()
   await groups.commitOffsets(committing(5), never)
   for (const log of logs) log.commitsAtOnce = false
@@ -227,7 +227,7 @@ test('an unacknowledged commit that was lost with its broker was never there', a
   expect(await offsetOf(others)).toBe(5)
 })
 
-test('resigning answers whoever waits; being elected again loads again', async () => {
+test('resigning fails pending requests, and re-election reloads the shard', async () => {
   const { clock, groups, logs } = await leading()
   const { memberId } = await groups.joinGroup(joining(), never)
   const home = groups.partitionFor('g')
@@ -241,7 +241,7 @@ test('resigning answers whoever waits; being elected again loads again', async (
   clock.advance(0)
 })
 
-test('a session ends by the clock', async () => {
+test('a session expires when the clock passes its timeout', async () => {
   const { clock, groups } = await leading()
   const { who } = await joinAlone(groups, clock)
   clock.advance(9_999)
@@ -250,7 +250,7 @@ test('a session ends by the clock', async () => {
   expect(await groups.heartbeat(who, never)).toBe('UNKNOWN_MEMBER_ID')
 })
 
-test('the empty group id is refused where it makes no sense', async () => {
+test('the empty group id can commit and fetch offsets, but is invalid for membership', async () => {
   const { groups } = await leading()
   const who = { groupId: '', memberId: 'a', generationId: 1, groupInstanceId: undefined }
   const noProtocol = { protocolType: undefined, protocolName: undefined, assignments: [] }
@@ -266,7 +266,7 @@ test('the empty group id is refused where it makes no sense', async () => {
   expect(await offsetOf(groups, '')).toBe(3)
 })
 
-test('groups are deleted one by one, and topics for all of them', async () => {
+test('DeleteGroups returns a result per group; deleting a topic affects all groups', async () => {
   const { clock, groups } = await leading()
   for (const groupId of ['a', 'b', 'g']) await groups.commitOffsets(committing(1, groupId), never)
   expect(await groups.deleteGroups(['a', 'x'], never)).toEqual([
@@ -279,7 +279,7 @@ test('groups are deleted one by one, and topics for all of them', async () => {
   expect([await offsetOf(groups, 'b'), await offsetOf(groups)]).toEqual([-1, -1])
 })
 
-test('disposing answers whoever waits', async () => {
+test('disposing fails pending requests with NOT_COORDINATOR', async () => {
   const { groups } = await leading()
   const { memberId } = await groups.joinGroup(joining(), never)
   const waiting = errorOf(groups.joinGroup(joining({ memberId }), never))
@@ -287,7 +287,7 @@ test('disposing answers whoever waits', async () => {
   expect(await waiting).toBe('NOT_COORDINATOR')
 })
 
-test('offsets expire by the retention that holds now, also those committed under another', async () => {
+test('a changed retention time also applies to offsets that were committed earlier', async () => {
   const { clock, groups } = await leading()
   await groups.commitOffsets(committing(5), never)
   const hour = 3_600_000
@@ -300,7 +300,7 @@ test('offsets expire by the retention that holds now, also those committed under
   expect(await offsetOf(groups)).toBe(-1)
 })
 
-test('groups of all partitions share what clients may have kept in memory', async () => {
+test('groups of all partitions share one memory limit', async () => {
   const { groups } = await leading()
   const metadata = new Uint8Array(maxBytesPerGroup - 4_096)
   const errors = new Set<string>()
@@ -318,7 +318,7 @@ test.each([
   { what: 'deleted', topicIds: new Map<string, string>(), offsets: [] },
   { what: 're-created', topicIds: new Map([['t', 'AQECAwQFBgcICQoLDA0ODw']]), offsets: [] },
   { what: 'unchanged', topicIds: new Map([['t', 'AAECAwQFBgcICQoLDA0ODw']]), offsets: [7] },
-])('a topic was $what while the group had no coordinator', async ({ topicIds, offsets }) => {
+])('handles a topic that was $what while the group had no coordinator', async ({ topicIds, offsets }) => {
   const { groups: before, logs } = await leading()
   const commit = committing(7)
   const topics = commit.topics.map(topic => ({ ...topic, topicId: 'AAECAwQFBgcICQoLDA0ODw' }))

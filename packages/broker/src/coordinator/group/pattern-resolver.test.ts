@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { metadataOf } from '../../apis/testing/metadata.ts'
 import { PatternResolver } from './pattern-resolver.ts'
 
-test('a pattern is not matched if it was dropped or requested again while it waited', async () => {
+test('a pattern is not matched if it was dropped or requested again while queued', async () => {
   const { image } = metadataOf([{ name: 't', id: 'AAAAAAAAAAAAAAAAAAAABQ', leaders: [1] }])
   const resolver = new PatternResolver({
     image: () => image,

@@ -9,7 +9,7 @@ import { ManualClock } from './testing/manual-clock.ts'
 import { MemoryShardLog } from './testing/memory-shard-log.ts'
 import { testContext } from './testing/test-context.ts'
 
-/** An operation is its own outcome. */
+/** Each test operation specifies the `Outcome` that the state machine returns for it. */
 interface Operation extends Partial<Outcome<Operation, number, never, string>> {
   readonly replyTo?: ReplyTo<void>
 }
@@ -109,7 +109,7 @@ test('a shard runs while this broker leads a partition of its topic', async () =
   expect(runtime.stateOf('key')).toBeUndefined()
 })
 
-test('transactional records and markers replay the same live and at load', async () => {
+test('transactional records and markers are replayed the same way live and during loading', async () => {
   const { runtime, log, run, calls } = await active()
   log.commitsAtOnce = true
   await run({ records: [1], producer })
@@ -129,7 +129,7 @@ test('transactional records and markers replay the same live and at load', async
   expect(calls()).toEqual(expected)
 })
 
-test('a marker is acknowledged only after the machine has seen it committed', async () => {
+test('a marker is acknowledged only after the state machine has seen it committed', async () => {
   const { runtime, log, calls } = await active()
   let seen: string[] | undefined
   void runtime.appendMarker(0, marker, never).then(() => {
@@ -156,7 +156,7 @@ test('a marker fails with errors that the marker sender understands', async () =
   expect(await late).toBe('REQUEST_TIMED_OUT')
 })
 
-test('a request is sent once its records commit, even after the response timed out', async () => {
+test('an outgoing request is sent once its records commit, even if the response timed out', async () => {
   const { clock, log, sent, run, calls } = await active()
   const response = run({ records: [1], requests: ['a'] }).catch(() => 'timed out')
   clock.advance(5_000)
@@ -168,7 +168,7 @@ test('a request is sent once its records commit, even after the response timed o
   expect(calls()).toContain('replay 50 of undefined')
 })
 
-test('the result of a request is retried until its records are appended', async () => {
+test('handling the result of an outgoing request is retried until the append succeeds', async () => {
   const { clock, log, run, calls } = await active()
   log.refusal = new KafkaError('NOT_ENOUGH_REPLICAS', 'too few')
   await run({ requests: ['a'] })
@@ -179,7 +179,7 @@ test('the result of a request is retried until its records are appended', async 
   expect(calls()).toEqual(['replay 50 of undefined'])
 })
 
-test('loading does not send the requests of old records again', async () => {
+test('loading does not resend the outgoing requests of old records', async () => {
   const { runtime, log, sent, run } = await active()
   log.commitsAtOnce = true
   await run({ records: [99] })
@@ -188,7 +188,7 @@ test('loading does not send the requests of old records again', async () => {
   expect(sent).toEqual(['from committed'])
 })
 
-test('follow-ups run before the records that caused them commit', async () => {
+test('follow-up operations run before the records that caused them commit', async () => {
   const { log, run, calls } = await active()
   const response = run({ records: [1], followUps: [{ records: [2] }] })
   expect(calls()).toEqual(['replay 1 of undefined', 'replay 2 of undefined'])
@@ -196,7 +196,7 @@ test('follow-ups run before the records that caused them commit', async () => {
   await response
 })
 
-test('only loaded machines see metadata changes', async () => {
+test('only loaded state machines see metadata changes', async () => {
   const { runtime, calls } = setUp()
   runtime.elected(0, new MemoryShardLog(writeBatch))
   runtime.metadataChanged({} as never)

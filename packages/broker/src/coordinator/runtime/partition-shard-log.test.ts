@@ -1,4 +1,4 @@
-// The log of a coordinator shard on a partition: for one leadership, and no longer.
+// Tests the log of a coordinator shard on a partition. It is valid for one leader epoch only.
 
 import { seededRandom } from '@klamm/base'
 import { compressionOf, readBatchHeader, readRecords } from '@klamm/protocol'
@@ -23,7 +23,7 @@ async function opened() {
 
 const record = { key: Uint8Array.of(1), value: Uint8Array.of(2) }
 
-test('records of a coordinator are one batch, and are read as they were appended', async () => {
+test('a coordinator’s records are appended as one batch and read back unchanged', async () => {
   const { log } = await opened()
   expect(log.append([record, { key: Uint8Array.of(3), value: null }])).toBe(2)
   const { batches, nextOffset } = await log.read(0, 1_000)
@@ -31,7 +31,7 @@ test('records of a coordinator are one batch, and are read as they were appended
   expect((await log.read(2, 1_000)).batches).toEqual([])
 })
 
-test('what is larger than clients may send is stored all the same, compressed', async () => {
+test('a batch larger than max.message.bytes is accepted and stored compressed', async () => {
   const { partition, log } = await opened()
   partition.configChanged({ ...partition.config, maxMessageBytes: 10_000 })
   const alike = new TextEncoder().encode('orders,payments,invoices;'.repeat(1_000))
@@ -47,7 +47,7 @@ test('what is larger than clients may send is stored all the same, compressed', 
   expect(values.slice(0, 2)).toEqual([alike, noise])
 })
 
-test('what the next coordinator could not read is refused', async () => {
+test('rejects a batch that would be too large for the next coordinator to read', async () => {
   const { log } = await opened()
   const half = { key: Uint8Array.of(1), value: new Uint8Array(32 * 1024 * 1024) }
   expect(() => log.append([half, half])).toThrow(
@@ -56,7 +56,7 @@ test('what the next coordinator could not read is refused', async () => {
   expect(log.logEndOffset).toBe(0)
 })
 
-test('an append is committed when the followers have it, not before', async () => {
+test('an append is committed only after the followers have replicated it', async () => {
   const { replica, log } = await opened()
   const endOffset = log.append([record])
   let isCommitted = false
@@ -69,7 +69,7 @@ test('an append is committed when the followers have it, not before', async () =
   expect([isCommitted, log.highWatermark]).toEqual([true, 1])
 })
 
-test('when the leadership ends, whoever waits is told, and nothing is appended any more', async () => {
+test('when the leader epoch ends, pending commits and further appends fail', async () => {
   const { partition, log } = await opened()
   const committed = log.whenCommitted(log.append([record]))
   partition.lead(partitionImage({ leaderEpoch: 2, partitionEpoch: 2 }), brokers)
@@ -81,7 +81,7 @@ test('when the leadership ends, whoever waits is told, and nothing is appended a
   expect(log.logEndOffset).toBe(1)
 })
 
-test('while its disk is full a coordinator is not available, and goes on afterwards', async () => {
+test('a coordinator is unavailable while its disk is full, and recovers afterwards', async () => {
   const { replica, log } = await opened()
   replica.disk.refusal = 'the disk is full'
   const error = { errorName: 'COORDINATOR_NOT_AVAILABLE', message: 'the disk is full' }
@@ -90,7 +90,7 @@ test('while its disk is full a coordinator is not available, and goes on afterwa
   expect(log.append([record])).toBe(1)
 })
 
-test('what the partition refuses is thrown, and nothing was appended', async () => {
+test('an append that the partition rejects throws and leaves the log unchanged', async () => {
   const { partition, log } = await opened()
   partition.lead(partitionImage({ isr: [1], partitionEpoch: 2 }), brokers)
   partition.configChanged({ ...partition.config, minInsyncReplicas: 2 })

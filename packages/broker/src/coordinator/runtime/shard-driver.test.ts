@@ -48,7 +48,7 @@ function start(log = logOfThree()) {
 
 const never = new AbortController().signal
 
-/** Everything that needs no time to pass has happened. */
+/** Lets pending microtasks run, without advancing the clock. */
 async function settled(): Promise<void> {
   for (let i = 0; i < 50; i++) await Promise.resolve()
 }
@@ -67,7 +67,7 @@ function errorOf(promise: Promise<unknown>): Promise<string> {
   )
 }
 
-test('a shard serves when the whole log has been read, and says so before', async () => {
+test('a shard returns COORDINATOR_LOAD_IN_PROGRESS until it has read the whole log', async () => {
   const log = logOfThree()
   for (let i = 0; i < 20; i++) log.append([codec.encode(1)])
   log.commit()
@@ -78,7 +78,7 @@ test('a shard serves when the whole log has been read, and says so before', asyn
   expect(await run('read')).toBe(26)
 })
 
-test('while a long log is loaded everybody else has turns in between', async () => {
+test('loading a long log yields to the event loop between reads', async () => {
   const log = logOfThree()
   for (let i = 0; i < 17; i++) log.append([codec.encode(1)])
   log.commit()
@@ -93,13 +93,13 @@ test('while a long log is loaded everybody else has turns in between', async () 
   expect(await run('read')).toBe(23)
 })
 
-test('an empty log is loaded at once', async () => {
+test('an empty log is loaded immediately', async () => {
   const { run } = await active(emptyLog())
   expect(await run('read')).toBe(0)
 })
 
-test('a new leader does not serve before it knows that all it holds is committed', async () => {
-  // The last leader had acknowledged all three; this one has not heard of it yet.
+test('a new leader serves no requests until it knows that its whole log is committed', async () => {
+  // The previous leader committed all three records, but the new leader's high watermark lags.
   const { driver, log, run } = start(logOfThree().successor(3, 1))
   await settled()
   expect(driver.state).toBe('loading')
@@ -111,7 +111,7 @@ test('a new leader does not serve before it knows that all it holds is committed
   expect(await run('read')).toBe(6)
 })
 
-test('what is appended while it waits for that is loaded too', async () => {
+test('records appended while the shard waits for the high watermark are also loaded', async () => {
   const { driver, log, run } = start(logOfThree().successor(3, 1))
   await settled()
   log.append([codec.encode(10)])
@@ -123,7 +123,7 @@ test('what is appended while it waits for that is loaded too', async () => {
   expect(await run('read')).toBe(16)
 })
 
-test('an answer comes when its records are committed', async () => {
+test('a request completes when its records are committed', async () => {
   const { log, run } = await active()
   let answer: number | undefined
   const answered = run('add', 4).then(sum => {
@@ -138,7 +138,7 @@ test('an answer comes when its records are committed', async () => {
   expect(await run('read')).toBe(10)
 })
 
-test('answers come in order, several at once when the high watermark jumps', async () => {
+test('responses are released in order, several together when the high watermark jumps', async () => {
   const { log, run } = await active()
   const order: number[] = []
   const answers = [1, 2, 3].map(amount => run('add', amount).then(sum => order.push(sum)))
@@ -150,7 +150,7 @@ test('answers come in order, several at once when the high watermark jumps', asy
   expect(order).toEqual([7, 9, 12])
 })
 
-test('whoever waits when the leadership is lost is told, and nothing is written any more', async () => {
+test('losing leadership fails pending requests and stops further writes', async () => {
   const { driver, log, run } = await active()
   const waiting = errorOf(run('add', 4))
   log.lose()
@@ -162,7 +162,7 @@ test('whoever waits when the leadership is lost is told, and nothing is written 
   expect(log.logEndOffset).toBe(endOffset)
 })
 
-test('a shard that is told to resign answers whoever waits, and its timers rest', async () => {
+test('resigning fails pending requests and cancels the shard’s timers', async () => {
   const { clock, driver, log, run } = await active()
   run('arm', 50)
   const waiting = errorOf(run('add', 4))
@@ -176,7 +176,7 @@ test('a shard that is told to resign answers whoever waits, and its timers rest'
   expect(clock.timerCount).toBe(0)
 })
 
-test('a shard that resigns while it loads never serves', async () => {
+test('a shard that resigns while it loads never becomes active', async () => {
   const { driver, log, run } = start(logOfThree().successor(3, 1))
   await settled()
   driver.resign()
@@ -186,7 +186,7 @@ test('a shard that resigns while it loads never serves', async () => {
   expect(await errorOf(run('read'))).toBe('NOT_COORDINATOR')
 })
 
-test('losing the leadership while loading is no bug', async () => {
+test('losing leadership while loading is not reported as a bug', async () => {
   const { bugs, driver, log } = start(logOfThree().successor(3, 1))
   await settled()
   log.lose()
@@ -195,7 +195,7 @@ test('losing the leadership while loading is no bug', async () => {
   expect(bugs).toEqual([])
 })
 
-test('a log that does not take records is told in the words of coordinators', async () => {
+test('append errors are translated into coordinator error codes', async () => {
   const { driver, log, run } = await active()
   const words = {
     NOT_ENOUGH_REPLICAS: 'COORDINATOR_NOT_AVAILABLE',
@@ -210,14 +210,14 @@ test('a log that does not take records is told in the words of coordinators', as
   expect(await run('readAppended')).toBe(6)
 })
 
-test('an append refused because another leads ends the shard', async () => {
+test('the shard resigns if an append fails because another broker is the leader', async () => {
   const { driver, log, run } = await active()
   log.lose()
   expect(await errorOf(run('add', 4))).toBe('NOT_COORDINATOR')
   expect(driver.state).toBe('resigned')
 })
 
-test('timers run by the clock, again and again until the log takes what they decide', async () => {
+test('a timer fires at its deadline and is retried until its records are appended', async () => {
   const { clock, log, run } = await active()
   await run('arm', 50)
   log.refusal = new KafkaError('NOT_ENOUGH_REPLICAS', 'no')
@@ -231,14 +231,14 @@ test('timers run by the clock, again and again until the log takes what they dec
   expect(await run('read')).toBe(106)
 })
 
-test('an answer that waits too long is an error', async () => {
+test('a request fails if its records are not committed in time', async () => {
   const { clock, run } = await active()
   const waiting = errorOf(run('add', 4))
   clock.advance(5_000)
   expect(await waiting).toBe('COORDINATOR_NOT_AVAILABLE')
 })
 
-test('what is scheduled while loading runs afterwards', async () => {
+test('an operation scheduled during loading runs after loading', async () => {
   const { clock, driver, log } = start()
   driver.schedule('x', { kind: 'add', amount: 7 })
   await settled()
@@ -246,7 +246,7 @@ test('what is scheduled while loading runs afterwards', async () => {
   expect(log.logEndOffset).toBe(4)
 })
 
-test('who goes away is let go, and what was decided stays decided', async () => {
+test('an aborted request rejects immediately, but its appended records still commit', async () => {
   const { log, run } = await active()
   const abort = new AbortController()
   const waiting = errorOf(run('add', 4, abort.signal))
@@ -259,11 +259,11 @@ test('who goes away is let go, and what was decided stays decided', async () => 
   expect(log.logEndOffset).toBe(4)
 })
 
-test('a bug in the machine or its log reaches the owner', async () => {
+test('a bug in the state machine is thrown to the caller; a failed log read is reported', async () => {
   const { bugs, driver, run } = await active()
   const abort = new AbortController()
   expect(() => run('bug', 0, abort.signal)).toThrow('a bug in the machine')
-  // Nobody waits for it any more: this would be a rejection that nobody takes.
+  // The caller has no promise to await, so a rejection on abort would be unhandled.
   abort.abort(new Error('gone'))
   const broken = logOfThree()
   broken.read = () => Promise.reject(new Error('the disk is gone'))
@@ -273,7 +273,7 @@ test('a bug in the machine or its log reaches the owner', async () => {
   expect([other.state, driver.state, bugs.length]).toEqual(['resigned', 'active', 0])
 })
 
-test('a bug in a timer reaches the owner', async () => {
+test('a bug in a timer is reported, and the shard resigns', async () => {
   const { bugs, clock, driver } = await active()
   driver.schedule('x', { kind: 'bug', amount: 0 })
   clock.advance(0)
@@ -281,7 +281,7 @@ test('a bug in a timer reaches the owner', async () => {
   expect(driver.state).toBe('resigned')
 })
 
-test('disposing waits for nobody, however long the log takes', async () => {
+test('disposing does not wait for pending commits or for loading', async () => {
   const { driver, run } = await active()
   const waiting = errorOf(run('add', 4))
   await driver[Symbol.asyncDispose]()

@@ -6,7 +6,7 @@ import type { SendToBroker } from '../../network/peer-channels.ts'
 import { settled } from '../../testing/turns.ts'
 import { LogOffsets, latest } from './log-offsets.ts'
 
-test('a leader that still has a deleted topic of the same name is asked again', async () => {
+test('retries if the leader still has a deleted topic with the same name', async () => {
   const clock = new TestClock()
   const topic = { name: 't', partitions: [{ leader: 1 }] }
   const image = { topics: { byId: () => topic } } as unknown as MetadataImage

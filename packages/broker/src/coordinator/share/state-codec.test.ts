@@ -33,12 +33,12 @@ test('ranges have a fixed encoding of three bytes or more', () => {
   expect(decodeRanges(10, encodeRanges({ startOffset: 10, ranges: [] }))).toEqual([])
 })
 
-test('distances beyond 32 bits and high delivery counts are kept', () => {
+test('offset deltas beyond 32 bits and high delivery counts survive a round trip', () => {
   const ranges = [range(2 ** 32 - 1, 2 ** 40, { state: 'archived', deliveryCount: 1001 })]
   expect(decodeRanges(0, encodeRanges({ startOffset: 0, ranges }))).toEqual(ranges)
 })
 
-test('error texts beyond 64 KiB are dropped, but not their ranges', () => {
+test('error messages beyond 64 KiB in total are dropped, but their ranges are kept', () => {
   const ranges = Array.from({ length: 20 }, (_, i) => range(i, i, { error: 'x'.repeat(4096) }))
   const decoded = decodeRanges(0, encodeRanges({ startOffset: 0, ranges }))
   expect(decoded.map(({ error }) => error !== undefined)).toEqual(ranges.map((_, i) => i < 16))

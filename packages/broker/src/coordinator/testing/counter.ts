@@ -1,10 +1,10 @@
-// The smallest machine a shard can have: it adds numbers up. For tests of what is around machines.
+// A minimal state machine that adds up numbers. Used to test the coordinator runtime.
 
 import { answer, type Instant, type Outcome, type ReplyTo } from '../runtime/core/outcome.ts'
 import type { Machine } from '../runtime/core/shard.ts'
 
 export interface CounterOperation {
-  /** `arm` sets a timer that adds 100 after `amount` ms; `bug` cannot be decided. */
+  /** `arm` sets a timer that adds 100 after `amount` ms; `bug` makes `decide` throw. */
   readonly kind: 'add' | 'read' | 'readAppended' | 'arm' | 'bug'
   readonly amount: number
   readonly replyTo?: ReplyTo<number> | undefined

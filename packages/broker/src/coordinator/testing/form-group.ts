@@ -1,15 +1,15 @@
-// Brings a group to where a test begins.
+// Helpers that bring a group into the initial state that a test needs.
 
 import { assert } from '@klamm/base'
 import type { JoinReply, JoinRequest } from '../group/core/types.ts'
 import type { Asked, TestShard } from './test-shard.ts'
 
-/** One byte that tells whose assignment it is. */
+/** A one-byte assignment that identifies the member. */
 export function assignmentOf(memberId: string): Uint8Array {
   return new Uint8Array([memberId.charCodeAt(0)])
 }
 
-/** A consumer's subscription to the topics, version 0, ended by `suffix` bytes of user data. */
+/** A consumer's subscription to the topics, version 0, followed by `suffix` as user data. */
 export function subscription(
   topics: readonly string[],
   suffix: readonly number[] = [],
@@ -22,7 +22,7 @@ export function subscription(
   return new Uint8Array([...bytes, ...suffix])
 }
 
-/** Joins an empty group, members with the ids given, and lets the first wait pass. */
+/** Joins the given members to an empty group and waits out the initial rebalance delay. */
 export function joinAll(
   shard: TestShard,
   memberIds: readonly string[],
@@ -33,7 +33,7 @@ export function joinAll(
   return joins
 }
 
-/** Each member asks for its assignment; the leader brings `assignmentOf` for everybody. */
+/** Sends SyncGroup for each member. The leader assigns `assignmentOf(memberId)` to each. */
 export function syncAll(shard: TestShard, groupId = 'g'): void {
   const group = shard.groups.groups.get(groupId)
   assert(group !== undefined, 'there is a group to sync')
@@ -46,7 +46,7 @@ export function syncAll(shard: TestShard, groupId = 'g'): void {
   }
 }
 
-/** A stable group of dynamic members with the ids given, in its first generation. */
+/** Forms a stable group of dynamic members with the given ids, in its first generation. */
 export function stableGroup(
   shard: TestShard,
   memberIds: readonly string[],
@@ -56,7 +56,7 @@ export function stableGroup(
   syncAll(shard, request.groupId)
 }
 
-/** Every member joins again, the leader last, and the next generation is stable. */
+/** Rejoins every member, the leader last, and brings the next generation to the stable state. */
 export function rejoinAll(shard: TestShard, groupId = 'g'): void {
   const group = shard.groups.groups.get(groupId)
   assert(group !== undefined, 'there is a group to rejoin')

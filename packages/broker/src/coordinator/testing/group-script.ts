@@ -1,16 +1,16 @@
-// Plays commands of a script test against a group shard and says what came of each: what was
-// logged, answered, and the state of the group when it changed.
+// Runs the commands of a script test against a group shard. For each command it prints the appended
+// records, the responses, and the state of the group if it changed.
 //
 //   join member=a [as=id] [instance=i] [topics=(t,u)] [owned=(0,1)] [protocols=(range)]
 //        [session=ms] [rebalance=ms] [v4] [old]
-//     joins with the id the member has; with `as`, without one, to be given that
-//   sync member=a          below it, from the leader, a line per assignment: `b: 0,1`
+//     joins with the current member id; with `as`, joins without an id and is assigned that one
+//   sync member=a          for the leader, followed by one line per assignment: `b: 0,1`
 //   heartbeat member=a     leave members=(a,b)     leave instance=i
 //   commit [member=a] partition=0 offset=5     fetch [stable]     describe     list [states=(…)]
 //   advance ms=1000     hold     release     refuse     accept     fail-over
 //   config [delay=ms] [max-size=n] [retention=ms]
 //
-// A member's generation is the one it was told last; `generation=n` says another.
+// A member sends the last generation that it received, unless `generation=n` overrides it.
 
 import { groupStateNames } from '../group/core/classic/state.ts'
 import { subscribedTopics } from '../group/core/subscription.ts'
@@ -27,7 +27,7 @@ import {
 import { subscription } from './form-group.ts'
 import { type Asked, TestShard } from './test-shard.ts'
 
-/** What is needed of a script's command: of ScriptCommand in the test tools, which are not pure. */
+/** The members of `ScriptCommand` used here. Pure code cannot import it from the test tools. */
 interface Command {
   readonly name: string
   readonly input: readonly string[]
@@ -46,11 +46,11 @@ export class GroupScript {
   #output: string[] = []
   #state = ''
   #appendedBatches = 0
-  /** Member → the generation it was told last. */
+  /** Member → the last generation that it received. */
   readonly #generations = new Map<string, number>()
   readonly #ids = new Set<string>()
   readonly #instances = new Map<string, string>()
-  /** What is asked and not answered yet, with what to say when it is. */
+  /** The pending requests, each with a function that formats its response. */
   readonly #waiting = new Map<Asked<unknown>, () => string>()
 
   run(command: Command): string {
@@ -262,7 +262,7 @@ export class GroupScript {
     })
   }
 
-  /** Says what was answered, now or when it is. */
+  /** Prints the response, either now or when it arrives. */
   #tell<Reply>(asked: Asked<Reply>, say: (reply: Reply) => string): void {
     const text = () => (asked.error === undefined ? say(asked.reply) : `refused: ${asked.error}`)
     if (asked.isAnswered) this.#say(text())

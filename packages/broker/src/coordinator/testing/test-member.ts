@@ -16,14 +16,14 @@ export class TestMember {
   assignment: ConsumerHeartbeatReply['assignment'] = []
   readonly #fields: Fields
 
-  /** `fields` are sent when joining; the group and instance id with every heartbeat. */
+  /** `fields` are sent when joining. The group id and instance id are sent in every heartbeat. */
   constructor(shard: TestShard, memberId: string, fields: Fields = {}) {
     this.shard = shard
     this.memberId = memberId
     this.#fields = fields
   }
 
-  /** Its partitions, as `t-0 t-1`. */
+  /** The member's partitions, formatted as `t-0 t-1`. */
   get partitions(): string {
     return (this.assignment ?? [])
       .flatMap(({ topicId, partitions }) => partitions.map(index => `${topicId}-${index}`))
@@ -50,7 +50,7 @@ export class TestMember {
     return reply
   }
 
-  /** Reports that it owns exactly its assignment. */
+  /** Reports that the member owns exactly its assignment. */
   confirm(): ConsumerHeartbeatReply {
     return this.send({ owned: this.assignment })
   }

@@ -1,5 +1,5 @@
-// A group shard with the least possible driver around it: a log in memory, a clock that is moved by
-// hand, commits that can be held back and appends that can be refused.
+// A group shard with a minimal driver: an in-memory log and a manual clock. A test can delay
+// commits and make appends fail.
 
 import { assert } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -33,7 +33,7 @@ import type { DueTimer } from '../runtime/core/timers.ts'
 import { TestContext } from './test-context.ts'
 import { compacted, type TestLog } from './test-log.ts'
 
-/** Something asked of the shard, and what has become of it. */
+/** A request to the shard, and its response once there is one. */
 export class Asked<Reply> implements ReplyTo<Reply> {
   readonly id: number
   #reply: Reply | undefined
@@ -44,7 +44,7 @@ export class Asked<Reply> implements ReplyTo<Reply> {
     this.id = id
   }
 
-  /** The request as a whole was refused with it. */
+  /** The error code, if the whole request was rejected. */
   get error(): ErrorName | undefined {
     return this.#error
   }
@@ -71,9 +71,9 @@ interface TestShardOptions {
   readonly runId?: string
   readonly context?: TestContext
   readonly nowMs?: number
-  /** Puts a mistake around the groups, to see whether somebody notices. */
+  /** Wraps the groups to inject a bug, to test that a checker detects it. */
   readonly wrap?: (groups: Groups) => GroupMachine
-  /** Told of everything that is answered, in order. */
+  /** Called for every response, in order. */
   readonly onAnswer?: (asked: Asked<unknown>) => void
 }
 
@@ -82,12 +82,12 @@ export class TestShard {
   readonly log: TestLog
   readonly config: GroupConfig
   readonly context: TestContext
-  /** False: what is appended is committed when `commit` says so. */
+  /** If false, appended records are committed only when the test calls `commit`. */
   commitsAtOnce = true
-  /** What all groups may have kept in memory because clients have said so. */
+  /** The limit on `Groups.heldBytes`: the memory for client-supplied data in all groups. */
   maxHeldBytes = Number.POSITIVE_INFINITY
   maxRetainedBytes = Number.POSITIVE_INFINITY
-  /** Set: the log takes nothing. */
+  /** If set, every append fails with this error. */
   refusal: ErrorName | undefined
   readonly #shard: Shard<GroupOperation, GroupRecord, GroupChange, PatternRequest>
   readonly #onAnswer: (asked: Asked<unknown>) => void
@@ -142,7 +142,7 @@ export class TestShard {
     return this.#shard.nextDeadlineMs()
   }
 
-  /** Runs what is due now. */
+  /** Runs the timers that are due now. */
   runDue(): void {
     for (;;) {
       const due = this.#shard.takeDue(this.#nowMs)
@@ -152,7 +152,7 @@ export class TestShard {
     this.#deliver()
   }
 
-  /** Everything appended, or up to `offset`, is committed. */
+  /** Commits the log up to `offset`, by default up to its end. */
   commit(offset = this.log.endOffset): void {
     this.#shard.committed(offset, this.at)
     this.#deliver()
@@ -162,7 +162,7 @@ export class TestShard {
     this.#shard.schedule(key, operation, this.#nowMs)
   }
 
-  /** Another shard that has the same log, as after a fail-over. */
+  /** Another shard that has the same log, as after a failover. */
   failOver(options: Omit<TestShardOptions, 'log'> & { compacts?: true } = {}): TestShard {
     const { batches, endOffset } = this.log
     const log = { batches: options.compacts ? compacted(batches) : [...batches], endOffset }
@@ -304,7 +304,7 @@ export class TestShard {
   }
 }
 
-/** The wall clock runs along with the other one, from some day on. */
+/** The wall clock is the monotonic clock plus a fixed offset. */
 function wallOf(nowMs: number): number {
   return 1_700_000_000_000 + nowMs
 }

@@ -57,7 +57,7 @@ function responseTo({ markers }: WriteTxnMarkersRequest, stalledIndex: number) {
   }
 }
 
-test('a request is split by its number of partitions, but not within a transaction', async () => {
+test('markers are split into requests by partition count, but never within a transaction', async () => {
   const { sent, commit } = senderTo(1_200)
   expect(await Promise.all([1, 2, 3].map(commit))).toEqual([true, true, true])
   expect(sent.map(({ length }) => length)).toEqual([1_200, 1_200, 1_200])

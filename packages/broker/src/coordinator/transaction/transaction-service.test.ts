@@ -149,7 +149,7 @@ function errorOf(response: Promise<{ readonly error: ErrorName }>): Promise<Erro
   )
 }
 
-test('markers go to each leader, and only after the outcome is committed', async () => {
+test('markers are sent to each leader only after the decision is committed', async () => {
   const world = await World.start()
   const producer = await world.begin([0, 1, 2])
   world.log.commitsAtOnce = false
@@ -190,7 +190,7 @@ test.each([
   expect(world.sent.at(-1)).toBe('broker 3: commit 7:0 v1 c1 t-0')
 })
 
-test('a partition without a leader is waited for, but a deleted one is skipped', async () => {
+test('markers wait for a partition without a leader, but skip a deleted one', async () => {
   const world = await World.start()
   const producer = await world.begin([0, 1])
   world.leaders.set('t', [1, -1])
@@ -215,7 +215,7 @@ test('the next transaction waits for the markers instead of failing', async () =
   expect((await world.verify(next, 1)).partitions).toEqual(new Map([['t', new Set([1])]]))
 })
 
-test('held requests are bounded in number and in time', async () => {
+test('requests that wait for markers are limited in number and in waiting time', async () => {
   const world = await World.start()
   world.markerResult = 'REQUEST_TIMED_OUT'
   const next = await world.commit(await world.begin(), 2)
@@ -242,7 +242,7 @@ test('a new producer aborts the open transaction and fences the old producer', a
   }
 })
 
-test('a transaction times out at its stored deadline, also after a fail-over', async () => {
+test('a transaction times out at its stored deadline, even after a failover', async () => {
   const world = await World.start()
   const producer = await world.begin()
   await world.advance(6_000)
@@ -283,7 +283,7 @@ test('a new coordinator finishes a commit that exhausted the epochs, and answers
   expect(await errorOf(world.add(next))).toBe('NONE')
 })
 
-test('a coordinator that cannot commit reports neither success nor fencing', async () => {
+test('a coordinator that cannot replicate its log reports neither success nor fencing', async () => {
   const world = await World.start()
   const producer = await world.begin()
   await world.commit(producer, 1)
@@ -341,7 +341,7 @@ test('idle ids expire and free their memory, but an id with pending markers stay
   expect([...world.service.runtime.machines()].map(({ usedBytes }) => usedBytes)).toEqual([0])
 })
 
-test('the empty id, and all ids before the feature is enabled, are rejected without a record', async () => {
+test('rejects the empty id, and any id before the feature is enabled, without appending', async () => {
   const world = await World.start()
   expect(await errorOf(world.init(''))).toBe('INVALID_REQUEST')
   world.isEnabled = false

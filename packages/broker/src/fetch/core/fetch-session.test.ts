@@ -69,7 +69,7 @@ const quiet: PartitionResponseSummary = {
   preferredReadReplica: -1,
 }
 
-/** Opens a session with these topics, all told as `quiet`. */
+/** Opens a session for these topics, and responds with `quiet` for each of them. */
 function opened(machine: FetchSessionCache, topics: readonly string[], owner = 'alice'): number {
   const context = machine.begin(ask({ partitions: topics.map(id => partition(id)), owner }), 0)
   return context.respond(
@@ -83,7 +83,7 @@ function topicsOf(partitions: readonly FetchPartition[]): string[] {
   return partitions.map(({ topicId }) => topicId ?? '')
 }
 
-test('a full request opens a session and is told of everything', () => {
+test('a full fetch opens a session, and its response includes every partition', () => {
   const machine = cache()
   const context = machine.begin(ask({ partitions: [partition('a'), partition('b')] }), 0)
   const answer = context.respond([quiet, quiet], 0, neverIdle)
@@ -92,7 +92,7 @@ test('a full request opens a session and is told of everything', () => {
   expect(machine.size).toBe(1)
 })
 
-test('a request with epoch -1 opens none and ends the one it names', () => {
+test('a request with epoch -1 closes the named session and opens no new one', () => {
   const machine = cache()
   const sessionId = opened(machine, ['a'])
   const last = ask({ sessionId, sessionEpoch: -1, partitions: [partition('a')] })
@@ -105,7 +105,7 @@ test('a request with epoch -1 opens none and ends the one it names', () => {
   })
 })
 
-test('the next request names what has changed and is told of what has changed', () => {
+test('an incremental fetch and its response contain only the changed partitions', () => {
   const machine = cache()
   const sessionId = opened(machine, ['a', 'b', 'c'])
   const context = machine.begin(
@@ -130,14 +130,14 @@ test.each([
   ['an error', { error: 'NOT_LEADER_OR_FOLLOWER' }],
   ['a diverging epoch', { hasDivergingEpoch: true }],
   ['a preferred replica', { preferredReadReplica: 2 }],
-] as const)('%s is news', (_what, change) => {
+] as const)('an incremental response includes a partition that has %s to report', (_what, change) => {
   const machine = cache()
   const sessionId = opened(machine, ['a', 'b'])
   const context = machine.begin(ask({ sessionId, sessionEpoch: 1 }), 1)
   expect(context.respond([quiet, { ...quiet, ...change }], 1, neverIdle).included).toEqual([1])
 })
 
-test('after an error a partition is told again when it is well', () => {
+test('a partition is included in the response again once its error has cleared', () => {
   const machine = cache()
   const sessionId = opened(machine, ['a'])
   const failing = machine.begin(ask({ sessionId, sessionEpoch: 1 }), 1)
@@ -146,7 +146,7 @@ test('after an error a partition is told again when it is well', () => {
   expect(well.respond([quiet], 2, neverIdle).included).toEqual([0])
 })
 
-test('who has just had data is read last next time', () => {
+test('a partition that just returned data is read last in the next fetch', () => {
   const machine = cache()
   const sessionId = opened(machine, ['a', 'b', 'c'])
   const first = machine.begin(ask({ sessionId, sessionEpoch: 1 }), 1)
@@ -160,24 +160,24 @@ test.each([
   ['another owner', { owner: 'mallory' }, 'FETCH_SESSION_ID_NOT_FOUND'],
   ['another epoch', { sessionEpoch: 2 }, 'INVALID_FETCH_SESSION_EPOCH'],
   ['names instead of ids', { usesTopicIds: false }, 'FETCH_SESSION_TOPIC_ID_ERROR'],
-] as const)('a session is not used with %s', (_what, change, error) => {
+] as const)('rejects an incremental fetch with %s', (_what, change, error) => {
   const machine = cache()
   const sessionId = opened(machine, ['a'])
   const context = machine.begin(ask({ sessionId, sessionEpoch: 1, ...change }), 1)
   expect(context.error).toBe(error)
   expect(context.respond([], 1, neverIdle)).toEqual({ error, sessionId: 0, included: [] })
-  // Nor is it lost by that.
+  // The rejected request does not invalidate the session.
   expect(machine.begin(ask({ sessionId, sessionEpoch: 1 }), 1).error).toBe('NONE')
 })
 
-test('nobody ends the session of another one', () => {
+test('a client cannot close a session that has another owner', () => {
   const machine = cache()
   const sessionId = opened(machine, ['a'])
   machine.begin(ask({ sessionId, sessionEpoch: -1, owner: 'mallory' }), 1)
   expect(machine.size).toBe(1)
 })
 
-test('of a request that was sent twice only the later one is answered', () => {
+test('when two fetches overlap in a session, the earlier one fails with an epoch error', () => {
   const machine = cache()
   const sessionId = opened(machine, ['a'])
   const first = machine.begin(ask({ sessionId, sessionEpoch: 1 }), 1)
@@ -186,7 +186,7 @@ test('of a request that was sent twice only the later one is answered', () => {
   expect(second.respond([quiet], 2, neverIdle).error).toBe('NONE')
 })
 
-test('a session without partitions is over', () => {
+test('a session without partitions is closed', () => {
   const machine = cache()
   const sessionId = opened(machine, ['a'])
   const context = machine.begin(ask({ sessionId, sessionEpoch: 1, forgotten: [partition('a')] }), 1)
@@ -195,20 +195,20 @@ test('a session without partitions is over', () => {
   expect(machine.size).toBe(0)
 })
 
-test('epochs go round without the two that mean something else', () => {
+test('session epochs wrap around and skip the reserved values 0 and -1', () => {
   expect(nextSessionEpoch(0)).toBe(1)
   expect(nextSessionEpoch(0x7fffffff)).toBe(1)
   expect(nextSessionEpoch(-1)).toBe(-1)
 })
 
-test('a session that is young is not pushed out by another consumer, whatever its size', () => {
+test('a recently created session is not evicted for another consumer, even a larger one', () => {
   const machine = cache(1)
   opened(machine, ['a'])
   const context = machine.begin(ask({ partitions: [partition('b'), partition('c')] }), 50)
   expect(context.respond([quiet, quiet], 50, neverIdle).sessionId).toBe(0)
 })
 
-test('a session whose client has gone makes room for anybody at once', () => {
+test('a session whose connection has closed can be evicted immediately by any client', () => {
   const machine = cache(1)
   const closed = new AbortController()
   const left = ask({ partitions: [partition('a'), partition('b')], connection: closed.signal })
@@ -219,11 +219,11 @@ test('a session whose client has gone makes room for anybody at once', () => {
   expect(machine.begin(small, 1).respond([quiet], 1, neverIdle).sessionId).toBeGreaterThan(0)
 })
 
-test('a session that is not used makes room, one that is used is worth its partitions', () => {
+test('any client evicts an idle session; only one at least as large evicts an active one', () => {
   const machine = cache(1)
   const sessionId = opened(machine, ['a', 'b'])
   machine.begin(ask({ sessionId, sessionEpoch: 1 }), 150)
-  // Old enough to be compared: a smaller one stays outside, one as large gets in.
+  // The session is now old enough to be evicted by one of equal size, but not by a smaller one.
   const small = machine.begin(ask({ partitions: [partition('c')] }), 200)
   expect(small.respond([quiet], 200, neverIdle).sessionId).toBe(0)
   const large = machine.begin(ask({ partitions: [partition('c'), partition('d')] }), 200)
@@ -234,7 +234,7 @@ test('a session that is not used makes room, one that is used is worth its parti
   expect(machine.evictions).toBe(2)
 })
 
-test('a follower pushes out a consumer at once, never the other way round', () => {
+test('a follower evicts a consumer’s session immediately, but not the reverse', () => {
   const machine = cache(1)
   opened(machine, ['a', 'b'])
   const follower = ask({ partitions: [partition('c')], isFollower: true })
@@ -244,13 +244,13 @@ test('a follower pushes out a consumer at once, never the other way round', () =
   expect(machine.begin(consumer, 2).respond([quiet, quiet], 2, neverIdle).sessionId).toBe(0)
 })
 
-test('with no slots there are no sessions', () => {
+test('a cache with zero slots opens no sessions', () => {
   const machine = cache(0)
   expect(opened(machine, ['a'])).toBe(0)
   expect(machine.size).toBe(0)
 })
 
-seededTest('asking and answering sides agree, whatever is lost', 30, random => {
+seededTest('client and broker agree despite lost responses and sessions', 30, random => {
   const machine = cache(2, random.fork('ids'))
   const client = new FetchSessionClient(10)
   const offsets = new Map(['a', 'b', 'c', 'd', 'e'].map(id => [id, 0]))
@@ -283,7 +283,7 @@ seededTest('asking and answering sides agree, whatever is lost', 30, random => {
     }
     const answers = context.partitions.map(() => ({ ...quiet, sizeInBytes: random.below(2) }))
     const answer = context.respond(answers, round, neverIdle)
-    // The broker forgets sessions now and then, and answers are lost.
+    // Occasionally the broker evicts a session, or a response is lost.
     if (random.chance(0.1)) opened(machine, ['x'], 'bob')
     if (random.chance(0.1)) client.failed()
     else client.responseReceived(answer.error, answer.sessionId)
@@ -304,7 +304,7 @@ function fetchOf(topicId: string, fetchOffset: number): PlannedFetch {
   }
 }
 
-test('what has not changed is not sent again', () => {
+test('the client omits unchanged partitions from an incremental fetch', () => {
   const client = new FetchSessionClient(10)
   const [a, b, c] = [fetchOf('a', 1), fetchOf('b', 1), fetchOf('c', 1)]
   expect(requestOf(client, [a, b])).toMatchObject({ sessionId: 0, sessionEpoch: 0 })
@@ -325,7 +325,7 @@ test('what has not changed is not sent again', () => {
   })
 })
 
-test('a client without a session sends everything each time', () => {
+test('a client without a session sends all partitions in every fetch', () => {
   const client = new FetchSessionClient(10)
   const a = fetchOf('a', 1)
   requestOf(client, [a])
@@ -344,7 +344,7 @@ test('after an error the session is closed by the request that opens the next on
   expect(requestOf(client, [fetchOf('a', 2)])).toMatchObject({ sessionId: 0, sessionEpoch: 0 })
 })
 
-test('clients that name ever more partitions go on without a session', () => {
+test('a client that would exceed the limit on cached partitions gets no session', () => {
   const machine = cache()
   const many = Array.from({ length: 6 }, (_, i) => `t${i}`)
   const sessionId = opened(machine, many)

@@ -32,11 +32,11 @@ test.each([
   [latestTimestamp, 'replica', 40],
   [latestTieredTimestamp, 'readUncommitted', -1],
   [earliestPendingUploadTimestamp, 'readUncommitted', -1],
-] as const)('timestamp %i at %s is offset %i', (timestamp, isolation, offset) => {
+] as const)('timestamp %i with isolation %s returns offset %i', (timestamp, isolation, offset) => {
   expect(ask(timestamp, isolation, 30)).toEqual({ kind: 'offset', offset })
 })
 
-test('other timestamps are looked up in what the asker may read', () => {
+test('other timestamps are looked up in the range that the client may read', () => {
   expect(ask(1234, 'readCommitted', 30)).toEqual({
     kind: 'lookup',
     timestamp: 1234,
@@ -46,7 +46,7 @@ test('other timestamps are looked up in what the asker may read', () => {
   expect(ask(maxTimestamp, 'readUncommitted', 30)).toEqual({ kind: 'lookupMax', endOffset: 30 })
 })
 
-test('a new leader does not tell an end that may be before the one its predecessor told', () => {
+test('a new leader returns no end offset that may be lower than the previous leader’s', () => {
   const error = { kind: 'error', error: 'OFFSET_NOT_AVAILABLE' }
   expect(ask(latestTimestamp)).toEqual(error)
   expect(ask(maxTimestamp)).toEqual(error)
@@ -60,7 +60,7 @@ test.each([
   [{ currentLeaderEpoch: 5 }, {}, 'UNKNOWN_LEADER_EPOCH'],
   [{}, { isLeader: false }, 'NOT_LEADER_OR_FOLLOWER'],
   [{ timestamp: -7 }, {}, 'UNSUPPORTED_VERSION'],
-] as const)('the question %j to %j is refused', (change, logChange, error) => {
+] as const)('rejects a request with %j for a log with %j', (change, logChange, error) => {
   const question = { timestamp: 0, currentLeaderEpoch: -1, isolation: 'readUncommitted' as const }
   expect(listOffset({ ...question, ...change }, { ...log, ...logChange }, 30)).toEqual({
     kind: 'error',

@@ -28,12 +28,12 @@ test.each([
   expect(plan(isolation).next(atEnd, log)).toEqual({ kind: 'nothing' })
 })
 
-test('the first batch that is found comes whatever its size, the others within the limits', () => {
+test('the first batch is returned regardless of size, later ones only within the limits', () => {
   const machine = plan()
   const step = { kind: 'read', fromOffset: 10, endOffset: 30, maxBytes: 100, atLeastOne: true }
   expect(machine.next(request, log)).toEqual(step)
   machine.read(0)
-  // That partition had nothing after all.
+  // The previous partition returned no bytes, so `atLeastOne` still applies.
   expect(machine.next(request, log)).toEqual(step)
   machine.read(200)
   expect(machine.next(request, log)).toEqual({ ...step, maxBytes: 50, atLeastOne: false })
@@ -41,7 +41,7 @@ test('the first batch that is found comes whatever its size, the others within t
   expect(machine.next(request, log)).toEqual({ kind: 'nothing' })
 })
 
-test('a consumer that asks for no bytes at all still gets ahead', () => {
+test('a consumer that requests zero bytes still makes progress', () => {
   const step = plan('readUncommitted', 1, 0).next({ ...request, partitionMaxBytes: 0 }, log)
   expect(step).toMatchObject({ maxBytes: 0, atLeastOne: true })
 })
@@ -67,21 +67,21 @@ test.each([
   ['after the log', { fetchOffset: 41 }, 'OFFSET_OUT_OF_RANGE'],
   ['with an old epoch', { currentLeaderEpoch: 3 }, 'FENCED_LEADER_EPOCH'],
   ['with an epoch that is not known yet', { currentLeaderEpoch: 5 }, 'UNKNOWN_LEADER_EPOCH'],
-] as const)('a read %s is refused', (_what, change, error) => {
+] as const)('a read %s is rejected', (_what, change, error) => {
   expect(plan().next({ ...request, ...change }, log)).toEqual({ kind: 'error', error })
 })
 
-test('an offset that is not committed yet exists: there is nothing to read, but no error', () => {
+test('fetching an uncommitted offset returns no records and no error', () => {
   expect(plan().next({ ...request, fetchOffset: 35 }, log)).toEqual({ kind: 'nothing' })
 })
 
-test.each([9, 41])('only the leader knows that nobody has offset %i', fetchOffset => {
+test.each([9, 41])('a follower refers a fetch of out-of-range offset %i to the leader', fetchOffset => {
   expect(plan().next({ ...request, fetchOffset }, { ...log, isLeader: false })).toEqual({
     kind: 'askLeader',
   })
 })
 
-test('consumers read from followers, followers only from the leader', () => {
+test('consumers can read from a follower, but followers can read only from the leader', () => {
   const follower = { ...log, isLeader: false }
   expect(plan().next(request, follower).kind).toBe('read')
   expect(plan('replica').next(request, follower)).toEqual({
@@ -98,7 +98,7 @@ seededTest('a response is within its limits, or is one batch', 20, random => {
     const partitionMaxBytes = random.below(150)
     const step = machine.next({ ...request, partitionMaxBytes }, log)
     if (step.kind !== 'read') continue
-    // Batches of one size; the reader takes what it may.
+    // All batches have the same size. The reader takes as many as the step allows.
     const batch = 1 + random.below(80)
     const whole = Math.floor(step.maxBytes / batch) * batch
     const size = whole === 0 && step.atLeastOne ? batch : whole

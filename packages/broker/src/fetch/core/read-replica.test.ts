@@ -10,7 +10,7 @@ const zones = new Map([
   [4, 'c'],
 ])
 
-/** Replicas 1 (leader) to 4; `ends` says how far each follower has come. */
+/** Replicas 1 (the leader) to 4. `ends` has the log end offset of each follower. */
 function leader(ends: Readonly<Record<number, number>>, isr = [1, 2, 3, 4]): PartitionLeader {
   const machine = new PartitionLeader({
     brokerId: 1,
@@ -37,20 +37,20 @@ function leader(ends: Readonly<Record<number, number>>, isr = [1, 2, 3, 4]): Par
   return machine
 }
 
-test('a consumer reads from the replica of its zone that has come farthest', () => {
+test('a consumer reads from the most caught-up replica in its zone', () => {
   expect(preferredReadReplica(leader({ 2: 10, 3: 15 }), 'b', 8, zones)).toBe(3)
   expect(preferredReadReplica(leader({ 2: 15, 3: 10 }), 'b', 8, zones)).toBe(2)
 })
 
-test('a consumer in the zone of the leader stays with it', () => {
+test('a consumer in the leader’s zone reads from the leader', () => {
   expect(preferredReadReplica(leader({ 2: 10 }), 'a', 8, zones)).toBeUndefined()
 })
 
-test('a consumer in a zone without a replica stays with the leader', () => {
+test('a consumer in a zone without a replica reads from the leader', () => {
   expect(preferredReadReplica(leader({ 2: 10 }), 'z', 8, zones)).toBeUndefined()
 })
 
-test('a replica that does not have the offset, has not fetched or is out of sync is no choice', () => {
+test('a replica that lacks the offset, has not fetched or is out of sync is not chosen', () => {
   expect(preferredReadReplica(leader({ 2: 10 }), 'b', 11, zones)).toBeUndefined()
   expect(preferredReadReplica(leader({ 2: 10 }), 'b', 4, zones)).toBeUndefined()
   expect(preferredReadReplica(leader({}), 'b', 8, zones)).toBeUndefined()

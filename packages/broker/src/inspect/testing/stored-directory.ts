@@ -1,5 +1,4 @@
-// The data directory of a broker that has stopped, on a real disk, with two topics that the
-// metadata know.
+// The data directory of a stopped broker on a real disk, with two topics in its metadata.
 
 import { mkdtemp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -18,7 +17,9 @@ const clusterId = 'MkU3OEVBNTcwNTJENDM2Qg'
 const directoryId = 'AAAAAAAAAAAAAAAAAAAABQ'
 const voters = [1, 2].map(nodeId => ({ nodeId, directoryId }))
 
-/** So many records in each partition, ten in a batch, in segments of some batches each. */
+/**
+ * The number of records per partition. A batch has ten records, and a segment has several batches.
+ */
 export const recordCount = 500
 
 export async function storedDirectory(): Promise<string> {
@@ -68,7 +69,7 @@ function withTopics(names: readonly string[]): TestCluster {
   return cluster
 }
 
-/** The value of a record says where it is. */
+/** Appends records whose values contain the topic name and the offset. */
 async function append(log: PartitionLog, name: string): Promise<void> {
   const builder = new BatchBuilder()
   const baseOffset = log.logEndOffset

@@ -3,7 +3,7 @@ import { type Choices, exhaustive } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { EpochCache, epochCacheOf } from './epoch-cache.ts'
 
-/** Epochs of the records of a log, one record per batch: never falling, from 0 to 3. */
+/** The leader epochs of a log with one record per batch: non-decreasing, from 0 to 3. */
 function someLog(choices: Choices, maxLength: number): number[] {
   const length = choices.choose(maxLength + 1)
   const log: number[] = []
@@ -22,7 +22,7 @@ function cacheOf(log: readonly number[], logStartOffset = 0): EpochCache {
   return epochCacheOf(batches.slice(logStartOffset), logStartOffset)
 }
 
-test('a cache that was cut at either end is the one of the log that is left', () => {
+test('a cache truncated at either end equals one rebuilt from the remaining log', () => {
   const cases = exhaustive(choices => {
     const log = someLog(choices, 5)
     const cache = new EpochCache()
@@ -40,7 +40,7 @@ test('a cache that was cut at either end is the one of the log that is left', ()
   expect(cases).toBeGreaterThan(1000)
 })
 
-test('an epoch ends where the first record of a greater one is', () => {
+test('an epoch ends at the first record of a higher epoch', () => {
   exhaustive(choices => {
     const log = someLog(choices, 5)
     const cache = cacheOf(log)
@@ -67,7 +67,7 @@ test('the epoch of a record is that of the last entry at or before it', () => {
   })
 })
 
-test('a batch that begins before the log tells the epoch before the start', () => {
+test('a batch that spans the log start offset determines epochBeforeStart', () => {
   const batches = [
     { baseOffset: 3, partitionLeaderEpoch: 1 },
     { baseOffset: 7, partitionLeaderEpoch: 2 },
@@ -80,13 +80,13 @@ test('a batch that begins before the log tells the epoch before the start', () =
   expect(cache.epochBeforeStart).toBe(1)
 })
 
-test('deleting records that are gone already changes nothing', () => {
+test('truncating to the current log start offset changes nothing', () => {
   const cache = cacheOf([0, 1, 1], 1)
   cache.truncateFromStart(1, 3)
   expect(cache.entries).toEqual([{ epoch: 1, startOffset: 1 }])
 })
 
-test('a log that starts anew remembers nothing', () => {
+test('clear() removes all entries and resets epochBeforeStart', () => {
   const cache = cacheOf([0, 1, 1])
   cache.truncateFromStart(2, 3)
   expect(cache.epochBeforeStart).toBe(1)
@@ -95,7 +95,7 @@ test('a log that starts anew remembers nothing', () => {
   expect(cache.epochBeforeStart).toBeUndefined()
 })
 
-test('a falling epoch is a bug, not something to store', () => {
+test('assigning a lower epoch or start offset throws InvariantError', () => {
   const cache = cacheOf([0, 2])
   expect(() => cache.assign(1, 2)).toThrow(InvariantError)
   expect(() => cache.assign(3, 1)).toThrow(InvariantError)

@@ -37,11 +37,11 @@ const batch: LoggedBatch = {
   isTransactional: false,
 }
 
-seededTest('every batch of a log is in sequence when it comes', 30, random => {
+seededTest('every batch of a log is in sequence when it arrives', 30, random => {
   const producers = states()
   const known = new Set<number>()
   for (const entry of seededLog(random, 200)) {
-    // The first sequence of a producer is not 0 in these logs.
+    // In these logs, a producer's first sequence number is not 0, so its first batch is skipped.
     if (entry.kind === 'batch' && known.has(entry.batch.producerId)) {
       expect(verdictOn(producers, entry.batch)).toEqual({ kind: 'accept' })
     }
@@ -91,7 +91,7 @@ seededTest('the state of a log differs from that of every shorter one', 10, rand
   }
 })
 
-test('what is not flushed yet counts: the second batch in flight follows the first', () => {
+test('a second in-flight batch is validated against the first, unflushed one', () => {
   const producers = states()
   producers.applied(batch, 0)
   const next = { ...batch, baseSequence: 2, baseOffset: 2, lastOffset: 2 }
@@ -99,14 +99,14 @@ test('what is not flushed yet counts: the second batch in flight follows the fir
   expect(verdictOn(producers, { ...next, baseSequence: 3 }).kind).toBe('error')
 })
 
-test('checking changes nothing', () => {
+test('checking a batch does not change the producer state', () => {
   const producers = states()
   verdictOn(producers, batch)
   expect(producers.size).toBe(0)
   expect(producers.endOffset).toBe(0)
 })
 
-test('a producer that is not idempotent is not remembered', () => {
+test('no state is stored for a non-idempotent producer', () => {
   const producers = states()
   const plain = { ...batch, producerId: -1, producerEpoch: -1, baseSequence: -1 }
   expect(verdictOn(producers, plain).kind).toBe('accept')
@@ -115,7 +115,7 @@ test('a producer that is not idempotent is not remembered', () => {
   expect(producers.endOffset).toBe(2)
 })
 
-test('a producer lives by when it was seen, not by what its records say', () => {
+test('a producer expires based on when it was last seen, not on its record timestamps', () => {
   const producers = states()
   producers.applied({ ...batch, maxTimestamp: 5 }, 10_000)
   expect(producers.expire(10_999, 1000)).toBe(0)
@@ -140,13 +140,13 @@ test('a producer with an open transaction does not expire', () => {
   expect(producers.expire(5000, 1000)).toBe(1)
 })
 
-test('records without sequences belong to the transaction and take no part in the sequence', () => {
+test('a batch without a sequence number joins the transaction but is not deduplicated', () => {
   const producers = states()
   producers.applied({ ...batch, baseSequence: -1, isTransactional: true }, 0)
   expect(producers.producer(7)).toMatchObject({ batches: [], currentTxnFirstOffset: 0 })
 })
 
-test('a batch is applied once', () => {
+test('applying a batch twice throws InvariantError', () => {
   const producers = states()
   producers.applied(batch, 0)
   expect(() => producers.applied(batch, 0)).toThrow(InvariantError)

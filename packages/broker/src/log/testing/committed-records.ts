@@ -1,5 +1,5 @@
-// Reads a log as a read_committed consumer does, for tests: response by response, with nothing but
-// the batches and the list of aborted transactions.
+// A test helper that reads a log as a read_committed consumer does: one response at a time, using
+// only the batches and the list of aborted transactions.
 
 import {
   isControlBatch,

@@ -44,7 +44,7 @@ function remove(cluster: TestCluster, filters: readonly Partial<AclFilter>[]) {
     .map(({ acls }) => acls.map(acl => acl.resourceName))
 }
 
-test('what holds already is not written again', () => {
+test('an existing ACL is not written again', () => {
   const c = upgraded()
   expect(create(c, [{}, {}, { host: '10.0.0.0/8' }])).toEqual(['NONE', 'NONE', 'NONE'])
   expect(c.log.at(-1)?.records).toHaveLength(2)
@@ -54,7 +54,7 @@ test('what holds already is not written again', () => {
   expect(c.replayed.acls.size).toBe(2)
 })
 
-test('there are as many ACLs as brokers can hold, and no more', () => {
+test('rejects ACLs beyond the maximum count with POLICY_VIOLATION', () => {
   const asked = Array.from({ length: maxAcls + 1 }, (_, i) => ({
     ...reading,
     resourceName: `${i}`,
@@ -64,7 +64,7 @@ test('there are as many ACLs as brokers can hold, and no more', () => {
   expect(reply.slice(-2).map(({ error }) => error)).toEqual(['NONE', 'POLICY_VIOLATION'])
 })
 
-test('what is refused does not keep the others from being there', () => {
+test('an invalid ACL does not prevent the others in the request from being created', () => {
   const c = upgraded()
   expect(create(c, [{ host: 'localhost' }, {}])).toEqual([
     expect.stringContaining('must be an IP address'),
@@ -77,11 +77,11 @@ test.each<[Partial<Acl>, string]>([
   [{ resourceName: '' }, 'should not be empty'],
   [{ resourceType: 'cluster' }, 'The only valid name'],
   [{ principal: 'alice' }, 'Could not parse principal'],
-])('%j is refused', (acl, message) => {
+])('rejects an ACL with %j', (acl, message) => {
   expect(create(upgraded(), [acl])).toEqual([expect.stringContaining(message)])
 })
 
-test('a cluster with brokers that know no ACLs gets none', () => {
+test('rejects ACL changes until the cluster is upgraded to support ACLs', () => {
   const c = new TestCluster()
   expect(create(c, [{}])).toEqual([expect.stringContaining('klamm cluster upgrade')])
   expect(c.commit(c.controller.deleteAcls([anything]))).toMatchObject([
@@ -100,7 +100,7 @@ test.each<[Partial<AclFilter>, readonly string[]]>([
   [{ host: '10.0.0.1' }, ['*']],
   [{ operation: 'write' }, ['ord']],
   [{ permission: 'deny' }, ['*']],
-])('the filter %j finds and deletes %j', (filter, names) => {
+])('the filter %j matches and deletes %j', (filter, names) => {
   const c = upgraded()
   create(c, [
     {},
@@ -113,7 +113,7 @@ test.each<[Partial<AclFilter>, readonly string[]]>([
   expect(remove(c, [filter])).toEqual([[]])
 })
 
-test('an ACL that two filters find is told with both and deleted once', () => {
+test('an ACL that matches two filters is returned for both and deleted once', () => {
   const c = upgraded()
   create(c, [{}])
   expect(remove(c, [{}, { resourceName: 'orders' }])).toEqual([['orders'], ['orders']])

@@ -27,7 +27,7 @@ test('the epoch of a broker is the offset of its registration', () => {
   expect(c.image.cluster.broker(1)).toMatchObject({ epoch: 0, fenced: true })
 })
 
-test('the same process may register again, with news, and keeps its epoch and its state', () => {
+test('the same process can update its registration, and keeps its epoch and state', () => {
   const c = new TestCluster()
   register(c)
   c.heartbeat(1)
@@ -38,7 +38,7 @@ test('the same process may register again, with news, and keeps its epoch and it
   expect(c.partition('t')).toBe(before)
 })
 
-test('another process with the id of one that is alive is refused', () => {
+test('rejects a registration by another process with the id of a live broker', () => {
   const c = new TestCluster()
   register(c)
   c.heartbeat(1)
@@ -51,7 +51,7 @@ test('another process with the id of one that is alive is refused', () => {
   expect(register(c, other).error).toBe('NONE')
 })
 
-test('a process of another cluster or with the disk of another broker is refused', () => {
+test('rejects a registration with the wrong cluster id or another broker’s log directory', () => {
   const c = new TestCluster()
   expect(register(c, { clusterId: 'other' }).error).toBe('INCONSISTENT_CLUSTER_ID')
   expect(register(c, { brokerId: -1 }).error).toBe('INVALID_REQUEST')
@@ -60,7 +60,7 @@ test('a process of another cluster or with the disk of another broker is refused
   expect(register(c, { brokerId: 2 }).error).toBe('INVALID_REGISTRATION')
 })
 
-test('a broker that cannot work with a finalized feature is refused', () => {
+test('rejects a broker that does not support a finalized feature level', () => {
   const c = new TestCluster()
   const level = { kind: 'featureLevel', name: 'group.version', level: 1 } as const
   c.commit({ records: [level], reply: undefined })
@@ -73,20 +73,20 @@ test('a broker that cannot work with a finalized feature is refused', () => {
   expect(register(c, knows(0, 2)).error).toBe('NONE')
 })
 
-test('a broker that is unregistered is forgotten, and its partitions go on without it', () => {
+test('an unregistered broker is removed from the cluster, and from every ISR and ELR', () => {
   const c = new TestCluster()
   c.start([1, 2])
   c.createPartition('t', [1, 2], [['min.insync.replicas', '2']])
   c.createPartition('u', [1, 2])
   c.proposeIsr('u', [1])
-  // Nobody else has all of `u`.
+  // Broker 1 is the only in-sync replica of `u`.
   expect(c.commit(c.controller.unregisterBroker(1)).error).toBe('INVALID_REQUEST')
   expect(c.partition('u')).toMatchObject({ leader: 1, isr: [1] })
   c.kill([1])
   expect(c.commit(c.controller.unregisterBroker(1)).error).toBe('NONE')
   expect(c.image.cluster.broker(1)).toBe(undefined)
   expect(c.partition('t')).toMatchObject({ leader: 2, isr: [2], elr: [] })
-  // What comes back under its id may have nothing: it is no heir by name.
+  // A broker that returns with the same id may have no data, so it must not be eligible.
   expect(c.partition('u')).toMatchObject({ leader: -1, isr: [], elr: [], lastKnownElr: [] })
   expect(c.commit(c.controller.unregisterBroker(1)).error).toBe('BROKER_ID_NOT_REGISTERED')
 })
@@ -108,7 +108,7 @@ test('a heartbeat of a former incarnation changes nothing', () => {
   }
 })
 
-test('brokers that fall silent are fenced when their session has run out, not before', () => {
+test('a broker that stops sending heartbeats is fenced only when its session expires', () => {
   const c = new TestCluster()
   c.start([1, 2])
   expect(c.wait(c.options.sessionTimeoutMs - 1, [2])).toEqual([])
@@ -117,7 +117,7 @@ test('brokers that fall silent are fenced when their session has run out, not be
   expect(c.image.cluster.isUnfenced(2)).toBe(true)
 })
 
-test('the controller asks to be called in time, and not at all without brokers', () => {
+test('nextDeadlineMs() schedules session checks only while there are live brokers', () => {
   const c = new TestCluster({ sessionTimeoutMs: 8_000 })
   expect(c.controller.nextDeadlineMs()).toBe(undefined)
   c.start([1])
@@ -129,16 +129,16 @@ test('the controller asks to be called in time, and not at all without brokers',
   expect(c.controller.nextDeadlineMs()).toBe(undefined)
 })
 
-test('time in which the controller itself stood still counts for nobody', () => {
+test('time during which the controller was paused does not count against sessions', () => {
   const c = new TestCluster()
   c.start([1, 2])
-  // Heartbeats wait in the socket, and the timer runs first.
+  // After a pause, the timer fires before the heartbeats queued in the socket are read.
   c.nowMs += 60_000
   expect(c.commit(c.controller.expireSessions(c.nowMs))).toEqual([])
   expect(c.wait(c.options.sessionTimeoutMs + 1, [2])).toEqual([1])
 })
 
-test('another controller gives everybody a whole session, from its beginning on', () => {
+test('a new controller gives every broker a full session timeout, starting at failover', () => {
   const c = new TestCluster()
   c.start([1, 2])
   c.wait(c.options.sessionTimeoutMs - 10, [2])
@@ -147,7 +147,7 @@ test('another controller gives everybody a whole session, from its beginning on'
   expect(c.wait(20, [2])).toEqual([1])
 })
 
-test('blocks of producer ids never overlap, whoever asks, and across controllers', () => {
+test('producer id blocks never overlap, across brokers and controller failovers', () => {
   const c = new TestCluster()
   c.start([1, 2])
   const ask = (id: number) =>
@@ -159,7 +159,7 @@ test('blocks of producer ids never overlap, whoever asks, and across controllers
   expect(stale.error).toBe('STALE_BROKER_EPOCH')
 })
 
-test('leadership goes back only to preferred leaders that are in the ISR, so many at a time', () => {
+test('leader balancing elects only in-sync preferred leaders, up to a limit per call', () => {
   const c = new TestCluster()
   c.start([1, 2])
   for (const name of ['a', 'b', 'c', 'd']) c.createPartition(name, [1, 2])
@@ -173,7 +173,7 @@ test('leadership goes back only to preferred leaders that are in the ISR, so man
   expect(c.partition('d').leader).toBe(2)
 })
 
-test('elections of all partitions leave out those that need none', () => {
+test('an election for all partitions omits those that need no election', () => {
   const c = new TestCluster()
   c.start([1, 2])
   for (const name of ['a', 'b', 'c']) c.createPartition(name, [1, 2])
@@ -190,7 +190,7 @@ test('elections of all partitions leave out those that need none', () => {
   ])
 })
 
-test('a proposal names each partition once, and partitions that exist', () => {
+test('AlterPartition rejects stale broker epochs, and unknown or duplicate partitions', () => {
   const c = new TestCluster()
   c.start([1, 2])
   const { topicId } = c.createPartition('t', [1, 2])
@@ -220,7 +220,7 @@ test.each([
   ['was heard of 2 s ago', 98_000, 7_000],
   ['was heard of just now', 100_000, 9_000],
 ])(
-  'a new controller whose predecessor %s fences it after what is left',
+  'a previous controller that %s is fenced when its remaining session ends',
   (_how, lastContactMs, leftMs) => {
     const c = new TestCluster({ sessionTimeoutMs: 9_000 })
     for (const id of [1, 2, 3]) c.register(id)
@@ -231,7 +231,7 @@ test.each([
     for (let ms = 0; ms <= 9_000; ms += 1_000) {
       for (const id of c.commit(c.controller.expireSessions(100_000 + ms))) fencedAt.set(id, ms)
     }
-    // Of the others nothing is known: each has a whole session.
+    // The last contact with the other brokers is unknown, so each gets a full session timeout.
     expect([...fencedAt]).toEqual(
       leftMs === 9_000
         ? [1, 2, 3].map(id => [id, 9_000])
@@ -244,7 +244,7 @@ test.each([
   },
 )
 
-test('a predecessor that is heard of again has a whole session', () => {
+test('a previous controller that sends a heartbeat gets a full session timeout again', () => {
   const c = new TestCluster({ sessionTimeoutMs: 9_000 })
   c.register(1)
   c.heartbeat(1)
@@ -259,7 +259,7 @@ test('a predecessor that is heard of again has a whole session', () => {
   expect(fencedAt).toEqual([11_000])
 })
 
-test('a broker whose process has ended is fenced at once, its next process is not', () => {
+test('a broker whose process has exited is fenced immediately, but its next process is not', () => {
   const c = new TestCluster()
   c.start([1, 2])
   c.createPartition('t', [1, 2])
@@ -275,7 +275,7 @@ test('a broker whose process has ended is fenced at once, its next process is no
   expect(c.image.cluster.isUnfenced(1)).toBe(true)
 })
 
-test('a broker may stop under a new controller although the metadata go on changing', () => {
+test('a controlled shutdown completes under a new controller while the metadata changes', () => {
   const c = new TestCluster()
   c.start([1, 2])
   c.createPartition('t', [1, 2])
@@ -291,7 +291,7 @@ test.each([
   { minIsr: 2, leader: 2 },
   { minIsr: 1, leader: -1 },
 ])(
-  'a partition created on one broker that then loses its disk: min ISR $minIsr, leader $leader',
+  'a new partition’s only ISR member loses its disk: min ISR $minIsr, leader $leader',
   ({ minIsr, leader }) => {
     const c = new TestCluster()
     c.start([1, 2, 3])

@@ -28,7 +28,7 @@ function alter(c: TestCluster, alterations: readonly QuotaAlteration[], validate
 const quotasOf = (c: TestCluster) =>
   c.image.quotas.all().map(({ entity, limits }) => [entity, Object.fromEntries(limits)])
 
-test('limits are set, changed and taken away, and only differences are written', () => {
+test('quotas are set, changed and removed, and only differences are written', () => {
   const c = upgraded()
   const both = { producer_byte_rate: 1000, request_percentage: 0.5 }
   expect(alter(c, [alteration([client('c'), user('u')], both)])).toEqual(['NONE'])
@@ -42,7 +42,7 @@ test('limits are set, changed and taken away, and only differences are written',
   expect(c.image.quotas.isEmpty).toBe(true)
 })
 
-test('the default and a name are two entities', () => {
+test('the default entity and a named entity have separate quotas', () => {
   const c = upgraded()
   alter(c, [
     alteration([ip()], { connection_creation_rate: 5 }),
@@ -54,7 +54,7 @@ test('the default and a name are two entities', () => {
   ])
 })
 
-test('an address has one quota, however it is written', () => {
+test('different spellings of an IP address refer to the same quota', () => {
   const c = upgraded()
   alter(c, [alteration([ip('0:0:0:0:0:0:0:1')], { connection_creation_rate: 5 })])
   alter(c, [alteration([ip('::1')], { connection_creation_rate: 6 })])
@@ -65,7 +65,7 @@ test('an address has one quota, however it is written', () => {
   ])
 })
 
-test('what is only to be checked changes nothing', () => {
+test('a validate-only request changes nothing', () => {
   const c = upgraded()
   const limits = { producer_byte_rate: 5 }
   expect(alter(c, [alteration([user('u')], limits)], true)).toEqual(['NONE'])
@@ -91,7 +91,7 @@ const refusals: readonly (readonly [Entity, Limits, string])[] = [
   [[ip('10.0.0.1'), user('u')], { connection_creation_rate: 5 }, 'cannot be combined'],
 ]
 
-test('what makes no sense is refused, and nothing else with it', () => {
+test('invalid entries are rejected without affecting the valid ones in the request', () => {
   const c = upgraded()
   const good = alteration([user('u')], { consumer_byte_rate: 7 })
   const bad = refusals.map(([entity, limits]) => alteration(entity, limits))

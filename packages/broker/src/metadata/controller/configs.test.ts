@@ -43,7 +43,7 @@ test('values are set and deleted, and only differences are written', () => {
   expect(valuesOf(c, topic)).toEqual({ 'segment.ms': '6' })
 })
 
-test('lists grow and shrink by elements, from the default on', () => {
+test('append and subtract change a list by elements, starting from its default', () => {
   const c = cluster()
   expect(alter(c, topic, [change('cleanup.policy', 'append', 'compact')])).toBe('NONE')
   expect(valuesOf(c, topic)).toEqual({ 'cleanup.policy': 'delete,compact' })
@@ -55,21 +55,21 @@ test('lists grow and shrink by elements, from the default on', () => {
   expect(alter(c, topic, [change('retention.ms', 'append', '5')])).toBe('INVALID_CONFIG')
 })
 
-test('a resource is changed as a whole or not at all', () => {
+test('the changes to one resource are applied atomically', () => {
   const c = cluster()
   const half = [change('retention.ms', 'set', '5'), change('segment.ms', 'set', 'never')]
   expect(alter(c, topic, half)).toBe('INVALID_CONFIG')
   expect(valuesOf(c, topic)).toEqual({})
 })
 
-test('validating changes nothing', () => {
+test('a validate-only request changes nothing', () => {
   const c = cluster()
   expect(alter(c, topic, [change('retention.ms', 'set', '5')], true)).toBe('NONE')
   expect(alter(c, topic, [change('retention.ms', 'set', 'x')], true)).toBe('INVALID_CONFIG')
   expect(valuesOf(c, topic)).toEqual({})
 })
 
-test('what is unknown is refused: names, values, resources', () => {
+test('rejects unknown config names, invalid values and unknown resources', () => {
   const c = cluster()
   const set = change('retention.ms', 'set', '5')
   expect(alter(c, topic, [change('no.such.config', 'set', '5')])).toBe('INVALID_CONFIG')
@@ -85,14 +85,14 @@ test('what is unknown is refused: names, values, resources', () => {
   expect(alter(c, { type: 'broker', name: '9' }, [number])).toBe('BROKER_ID_NOT_REGISTERED')
 })
 
-test('configs that contradict each other are refused', () => {
+test('configs that contradict each other are rejected', () => {
   const c = cluster()
   expect(alter(c, topic, [change('min.compaction.lag.ms', 'set', '10')])).toBe('NONE')
   expect(alter(c, topic, [change('max.compaction.lag.ms', 'set', '5')])).toBe('INVALID_CONFIG')
   expect(alter(c, topic, [change('max.compaction.lag.ms', 'set', '10')])).toBe('NONE')
 })
 
-test('a broker takes at run time what can be changed at run time, for one or for all', () => {
+test('only dynamic broker configs can be altered, per broker or cluster-wide', () => {
   const c = cluster()
   const number = change('message.max.bytes', 'set', '5')
   expect(alter(c, one, [number])).toBe('NONE')
@@ -103,7 +103,7 @@ test('a broker takes at run time what can be changed at run time, for one or for
   expect(alter(c, one, [listeners])).toBe('INVALID_CONFIG')
 })
 
-test('what the controller goes by is a matter of the whole cluster', () => {
+test('configs that the controller uses can be set only cluster-wide', () => {
   const c = cluster()
   for (const name of ['min.insync.replicas', 'num.partitions', 'default.replication.factor']) {
     expect(alter(c, one, [change(name, 'set', '2')])).toBe('INVALID_CONFIG')
@@ -111,7 +111,7 @@ test('what the controller goes by is a matter of the whole cluster', () => {
   }
 })
 
-test('a lower default of min.insync.replicas ends the eligibility of others by the same entry', () => {
+test('lowering the default min.insync.replicas clears the ELR in the same log entry', () => {
   const c = cluster()
   expect(alter(c, all, [change('min.insync.replicas', 'set', '2')])).toBe('NONE')
   c.createPartition('u', [1, 2])
@@ -124,7 +124,7 @@ test('a lower default of min.insync.replicas ends the eligibility of others by t
   expect(c.partition('v')).toMatchObject({ isr: [1], elr: [2] })
 })
 
-test('a leaderless partition keeps its eligible replicas when min.insync.replicas falls', () => {
+test('a leaderless partition keeps its eligible replicas when min.insync.replicas is lowered', () => {
   const c = cluster()
   c.createPartition('u', [1, 2], [['min.insync.replicas', '2']])
   c.kill([1, 2])
@@ -133,7 +133,7 @@ test('a leaderless partition keeps its eligible replicas when min.insync.replica
   expect(c.partition('u')).toMatchObject({ leader: -1, elr: [1, 2] })
 })
 
-test('a request of very many resources does not keep the controller busy', () => {
+test('a request with many resources is not processed in quadratic time', () => {
   let looks = 0
   const resources = Array.from({ length: 1_000 }, (_, i) => ({
     type: 'topic' as const,
@@ -147,7 +147,7 @@ test('a request of very many resources does not keep the controller busy', () =>
   expect(looks).toBeLessThan(20_000)
 })
 
-test('a resource named twice is refused', () => {
+test('a resource named twice is rejected', () => {
   const c = cluster()
   const changes = [change('retention.ms', 'set', '5')]
   const twice = [
@@ -158,7 +158,7 @@ test('a resource named twice is refused', () => {
   expect(reply.map(({ error }) => error)).toEqual(['INVALID_REQUEST', 'INVALID_REQUEST'])
 })
 
-test('the older AlterConfigs replaces everything that was set', () => {
+test('the legacy AlterConfigs replaces all configs that were set', () => {
   const c = cluster()
   alter(c, topic, [change('retention.ms', 'set', '5'), change('segment.ms', 'set', '6')])
   const replace = (...configs: { name: string; value: string | undefined }[]) => {
@@ -175,7 +175,7 @@ test('the older AlterConfigs replaces everything that was set', () => {
   expect(valuesOf(c, topic)).toEqual({ 'segment.ms': '7' })
 })
 
-test('groups take group configs', () => {
+test('group resources accept group configs', () => {
   const c = cluster()
   const group = { type: 'group', name: 'g' } as const
   const timeout = change('consumer.session.timeout.ms', 'set', '50000')
@@ -187,7 +187,7 @@ test('groups take group configs', () => {
   }
 })
 
-test('nobody is locked out: no connections at all only with addresses that may have some', () => {
+test('max.connections.per.ip can be 0 only if an override allows some connections', () => {
   const c = cluster()
   const none = change('max.connections.per.ip', 'set', '0')
   const some = change('max.connections.per.ip.overrides', 'set', '10.0.0.1:5')

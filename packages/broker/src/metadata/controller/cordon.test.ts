@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { TestCluster } from '../testing/test-cluster.ts'
 
-/** Three brokers; of each topic the first replica leads. */
+/** Three brokers. The first replica of each topic is its leader. */
 function started(): TestCluster {
   const c = new TestCluster()
   c.start([1, 2, 3])
@@ -11,7 +11,7 @@ function started(): TestCluster {
   return c
 }
 
-/** Brokers say for so long that they have no room, one of them after the other. */
+/** Sends heartbeats from all brokers for `forMs`, in which `brokerIds` report a full disk. */
 function full(c: TestCluster, brokerIds: readonly number[], forMs: number): void {
   for (let ms = 0; ms <= forMs; ms += 2_000) {
     for (const id of [1, 2, 3]) c.heartbeat(id, { isFull: brokerIds.includes(id) })
@@ -21,7 +21,7 @@ function full(c: TestCluster, brokerIds: readonly number[], forMs: number): void
 
 const leaders = (c: TestCluster) => ['a', 'b', 'alone'].map(name => c.partition(name).leader)
 
-test('what a broker without room leads is led by others in the ISR after a while', () => {
+test('leadership moves from a broker with a full disk to other ISR members after a delay', () => {
   const c = started()
   full(c, [1], 4_000)
   expect(leaders(c)).toEqual([1, 1, 1])
@@ -30,7 +30,7 @@ test('what a broker without room leads is led by others in the ISR after a while
   expect(c.partition('a')).toMatchObject({ isr: [2, 3], leaderEpoch: 1 })
 })
 
-test('no ISR waits for a broker without room, unless it would be too small', () => {
+test('a full broker is removed from the ISR unless the ISR would fall below its minimum', () => {
   const c = started()
   c.createPartition('needy', [1, 2, 3], [['min.insync.replicas', '3']])
   full(c, [2], 10_000)
@@ -38,7 +38,7 @@ test('no ISR waits for a broker without room, unless it would be too small', () 
   expect(c.partition('needy').isr).toEqual([1, 2, 3])
 })
 
-test('a replica that comes back without room is not sent away again, until it had room', () => {
+test('a full broker that rejoins the ISR is removed again only after it has had free space', () => {
   const c = started()
   full(c, [2], 10_000)
   c.proposeIsr('a', [1, 2, 3])
@@ -49,7 +49,7 @@ test('a replica that comes back without room is not sent away again, until it ha
   expect(c.partition('a').isr).toEqual([1, 3])
 })
 
-test('nobody gets more who has no room either', () => {
+test('leadership does not move to another broker with a full disk', () => {
   const c = started()
   full(c, [1, 2], 20_000)
   expect(leaders(c)).toEqual([3, 3, 1])
@@ -58,7 +58,7 @@ test('nobody gets more who has no room either', () => {
   expect(leaders(all)).toEqual([1, 1, 1])
 })
 
-test('leadership comes back when there is room again, and not before', () => {
+test('leadership moves back only once the broker has free disk space again', () => {
   const c = started()
   full(c, [1], 12_000)
   expect(c.commit(c.controller.balanceLeaders(10))).toBe(0)
@@ -68,7 +68,7 @@ test('leadership comes back when there is room again, and not before', () => {
   expect(leaders(c)).toEqual([1, 1, 1])
 })
 
-test('new partitions go elsewhere, unless there is nowhere else', () => {
+test('new partitions avoid full brokers, unless there are too few other brokers', () => {
   const placed = (brokerIds: readonly number[], replicationFactor: number) => {
     const c = started()
     full(c, brokerIds, 0)

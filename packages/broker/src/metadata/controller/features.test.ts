@@ -29,7 +29,7 @@ interface Options extends FeatureUpdate {
   readonly validateOnly: boolean
 }
 
-test('a level is raised once all brokers know it, and there is no way back', () => {
+test('a feature level can be raised once all brokers support it, but cannot be lowered', () => {
   const c = new TestCluster()
   c.register(1, knowing(1))
   c.register(2, { incarnation: 7 })
@@ -45,7 +45,7 @@ test('a level is raised once all brokers know it, and there is no way back', () 
   expect(c.register(3).error).toBe('UNSUPPORTED_VERSION')
 })
 
-test('what this release does not know cannot be used, nor anything with it', () => {
+test('an unsupported feature or level fails the whole request', () => {
   const c = new TestCluster()
   expect(update(c, 99)).toContain(
     `The controller supports levels 0 to ${supportedFeatures[0]?.maxLevel}`,
@@ -57,7 +57,7 @@ test('what this release does not know cannot be used, nor anything with it', () 
   expect(c.controller.updateFeatures([known, known], false).reply.message).toContain('once')
 })
 
-test('before a level is reached, what it brings is refused', () => {
+test('operations that need a feature level are rejected until it is finalized', () => {
   const c = new TestCluster()
   const quota = {
     entity: [{ type: 'user', name: 'u' }],

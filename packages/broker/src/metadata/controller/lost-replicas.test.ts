@@ -7,7 +7,7 @@ function cluster(brokerIds: readonly number[] = [1, 2, 3]): TestCluster {
   return c
 }
 
-test('a leader that has lost its log is followed by another of the ISR', () => {
+test('a leader that has lost its log is replaced by another ISR member', () => {
   const c = cluster()
   c.createPartition('t', [1, 2, 3])
   expect(c.loseReplica(1, 't')).toBe('NONE')
@@ -20,20 +20,20 @@ test('a leader that has lost its log is followed by another of the ISR', () => {
   })
 })
 
-test('a follower that has lost its log leaves the ISR, and a new epoch begins', () => {
+test('a follower that has lost its log leaves the ISR, and the leader epoch is bumped', () => {
   const c = cluster()
   c.createPartition('t', [1, 2, 3], [['min.insync.replicas', '3']])
   const { leaderEpoch, partitionEpoch } = c.partition('t')
   expect(c.loseReplica(2, 't')).toBe('NONE')
-  // It is not eligible either, as one would be that left for another reason.
+  // Unlike a replica that leaves the ISR for another reason, it is not added to the ELR.
   expect(c.partition('t')).toMatchObject({ leader: 1, isr: [1, 3], elr: [], leaderEpoch: 1 })
-  // What the leader knew of it before it was lost lets nobody in.
+  // An ISR proposal based on the follower's progress before the loss is fenced.
   const epochs = new Map([[2, c.brokerEpoch(2)]])
   const stale = { leaderEpoch, partitionEpoch, epochs }
   expect(c.proposeIsr('t', [1, 2, 3], stale).error).toBe('FENCED_LEADER_EPOCH')
 })
 
-test('one that is outside the ISR may be about to join: a new epoch begins all the same', () => {
+test('a lost replica outside the ISR also bumps the epoch, as it may be about to join', () => {
   const c = cluster()
   c.createPartition('t', [1, 2, 3])
   c.proposeIsr('t', [1, 3])
@@ -43,7 +43,7 @@ test('one that is outside the ISR may be about to join: a new epoch begins all t
   expect(c.partition('t').leaderEpoch).toBe(before.leaderEpoch + 1)
 })
 
-test('without anybody who has everything, nobody leads, not even the last who led', () => {
+test('without a complete replica no leader is elected, not even the last leader', () => {
   const c = cluster()
   c.createPartition('t', [1, 2])
   c.proposeIsr('t', [1])
@@ -56,7 +56,7 @@ test('without anybody who has everything, nobody leads, not even the last who le
   expect(c.partition('t')).toMatchObject(offline)
 })
 
-test('the only replica leads no more once it is lost', () => {
+test('a sole replica stops being the leader once its log is lost', () => {
   const c = cluster([1])
   c.createPartition('t', [1])
   expect(c.loseReplica(1, 't')).toBe('NONE')
@@ -65,13 +65,13 @@ test('the only replica leads no more once it is lost', () => {
   c.register(1, { previousBrokerEpoch: c.brokerEpoch(1) })
   c.heartbeat(1)
   expect(c.partition('t').leader).toBe(-1)
-  // An operator may say that less is better than nothing.
+  // An operator can accept the data loss by requesting an unclean election.
   const request = { electionType: 'unclean', partitions: undefined } as const
   c.commit(c.controller.electLeaders(request))
   expect(c.partition('t')).toMatchObject({ leader: 1, leaderRecoveryState: 'recovering' })
 })
 
-test('a broker that is still fenced after its start is not elected once it is unfenced', () => {
+test('a broker that reports a lost log while fenced is not elected once it is unfenced', () => {
   const c = cluster([1, 2])
   c.createPartition('t', [1, 2])
   c.proposeIsr('t', [1])
@@ -83,7 +83,7 @@ test('a broker that is still fenced after its start is not elected once it is un
   expect(c.partition('t')).toMatchObject({ leader: -1, elr: [] })
 })
 
-test('where loss is accepted, whoever is there leads instead', () => {
+test('with unclean leader election enabled, an out-of-sync replica takes over', () => {
   const c = cluster([1, 2])
   c.createPartition('t', [1, 2], [['unclean.leader.election.enable', 'true']])
   c.proposeIsr('t', [1])
@@ -91,7 +91,7 @@ test('where loss is accepted, whoever is there leads instead', () => {
   expect(c.partition('t')).toMatchObject({ leader: 2, leaderRecoveryState: 'recovering' })
 })
 
-test('another incarnation of the broker is not asked, nor is one without a replica', () => {
+test('rejects a loss report with a stale broker epoch or from a broker without the replica', () => {
   const c = cluster()
   const { topicId } = c.createPartition('t', [1, 2])
   const topics = [{ topicId, partitionIndexes: [0, 0] }]

@@ -1,5 +1,5 @@
-// Every state of a partition with three replicas, against every change there is: what an election
-// may and may not do, whatever led up to it.
+// Applies every possible change to every state of a partition with three replicas, and checks what
+// an election may and may not do, regardless of how that state was reached.
 
 import { expect, test } from 'vitest'
 import { type PartitionImage, partitionAfter } from '../image/partition.ts'
@@ -66,7 +66,7 @@ function* cases(): Generator<Case> {
   }
 }
 
-/** Runs `check` on every case; it returns what is wrong. */
+/** Runs `check` on every case and returns the case count. `check` returns a problem, if any. */
 function checkAll(check: (checked: Case) => string | undefined): number {
   let count = 0
   for (const checked of cases()) {
@@ -82,7 +82,7 @@ function checkAll(check: (checked: Case) => string | undefined): number {
 
 const hadAll = ({ before, lost }: Case) => [...before.isr, ...before.elr].filter(id => id !== lost)
 
-test('a leader is active and in the ISR, and without one the ISR is empty', () => {
+test('a leader is active and in the ISR, and a leaderless partition has an empty ISR', () => {
   const count = checkAll(({ after, active }) => {
     if (after.leader === noLeader) return after.isr.length === 0 ? undefined : 'ISR, no leader'
     if (!active.includes(after.leader)) return 'an absent leader'
@@ -91,7 +91,7 @@ test('a leader is active and in the ISR, and without one the ISR is empty', () =
   expect(count).toBeGreaterThan(9_000)
 })
 
-test('only an unclean election picks a leader that may lack records, and says so', () => {
+test('only an unclean election picks a leader that may lack records, marked as recovering', () => {
   checkAll(checked => {
     const { after, election, before } = checked
     if (after.leader === noLeader) return undefined
@@ -102,18 +102,18 @@ test('only an unclean election picks a leader that may lack records, and says so
   })
 })
 
-test('a partition has no leader only if nobody who has everything is there', () => {
+test('a partition is leaderless only if no replica with all committed records is active', () => {
   checkAll(checked => {
     const { after, active, isr, before, election } = checked
     if (after.leader !== noLeader) return undefined
     if (election === 'unclean' && active.length > 0) return 'nobody was elected'
-    // While the ISR has members, only they are asked.
+    // While the ISR is not empty, only its members are candidates.
     const asked = isr.length > 0 ? isr : hadAll(checked).filter(id => !before.isr.includes(id))
     return asked.some(id => active.includes(id)) ? 'somebody could lead' : undefined
   })
 })
 
-test('ISR and ELR are made of those who had everything, and a lost replica is in neither', () => {
+test('the ISR and ELR contain only replicas that were complete, and never a lost one', () => {
   checkAll(checked => {
     const { after, lost } = checked
     const isClean = after.leaderRecoveryState === 'recovered'
@@ -123,7 +123,7 @@ test('ISR and ELR are made of those who had everything, and a lost replica is in
   })
 })
 
-test('beside an ISR that may commit there is no ELR, and below that nobody eligible is dropped', () => {
+test('the ELR is empty at or above min ISR; below it, no eligible replica is dropped', () => {
   checkAll(checked => {
     const { after, minInsyncReplicas } = checked
     if (after.isr.length >= minInsyncReplicas) return after.elr.length === 0 ? undefined : 'an ELR'
@@ -133,7 +133,7 @@ test('beside an ISR that may commit there is no ELR, and below that nobody eligi
   })
 })
 
-test('who had everything is remembered without a proof, until something may be committed', () => {
+test('the last known ELR keeps formerly complete replicas until commits can resume', () => {
   checkAll(({ before, after, minInsyncReplicas }) => {
     const had = [...before.isr, ...before.elr, ...before.lastKnownElr]
     const isOver = after.leader !== noLeader && !had.includes(after.leader)
@@ -147,7 +147,7 @@ test('who had everything is remembered without a proof, until something may be c
   })
 })
 
-test('a leader that can stay stays, unless the preferred one is asked for', () => {
+test('an eligible leader is kept, except in a preferred leader election', () => {
   checkAll(({ before, isr, lost, election, after }) => {
     const canStay = isr.includes(before.leader) && before.leader !== lost
     if (!canStay || election === 'preferred') return undefined

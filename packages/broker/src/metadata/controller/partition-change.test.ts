@@ -26,25 +26,25 @@ function context(active: readonly number[], election: Election = 'online', min =
 
 const leaderless = { isr: [], leader: noLeader }
 
-test('a last known leader that is a replica no more is forgotten', () => {
+test('a last known leader is dropped once it is no longer a replica', () => {
   const before = partition({ ...leaderless, replicas: [1, 2], lastKnownElr: [1] })
   const moved = partitionAfterChange(before, { replicas: [2, 3] }, context([]))
   expect(moved.lastKnownElr).toEqual([])
 })
 
-test('an unclean election asks the replicas that were there first, then those being added', () => {
+test('an unclean election prefers existing replicas to those being added', () => {
   const before = partition({ ...leaderless, replicas: [3, 2, 1], addingReplicas: [3] })
   expect(partitionAfterChange(before, {}, context([1, 3], 'unclean')).leader).toBe(1)
   expect(partitionAfterChange(before, {}, context([3], 'unclean')).leader).toBe(3)
 })
 
-test('min.insync.replicas counts no more replicas than there are', () => {
+test('min.insync.replicas is capped at the number of replicas', () => {
   const before = partition({ replicas: [1, 2], isr: [1, 2] })
   const after = partitionAfterChange(before, {}, context([1, 2], 'online', 3))
   expect(after).toMatchObject({ isr: [1, 2], elr: [], leader: 1 })
 })
 
-test('an emptied replica is the last known leader only of what it alone holds', () => {
+test('an emptied replica remains the last known leader only if it is the sole replica', () => {
   const target = { isr: [], lost: 1, emptied: 1 }
   const shared = partition({ isr: [1] })
   expect(partitionAfterChange(shared, target, context([])).lastKnownElr).toEqual([])
@@ -74,7 +74,7 @@ test('old replicas stay until every new one is in the ISR', () => {
   })
 })
 
-test('all lose power and the leader its disk: who left the ISR last leads', () => {
+test('if all lose power and the leader loses its disk, the last to leave the ISR is elected', () => {
   const present = (...active: number[]) => context(active, 'online', 2)
   const secondBack = partitionAfterChange(partition(), { isr: [1, 3], lost: 2 }, present(1, 3))
   const thirdBack = partitionAfterChange(secondBack, { isr: [1], lost: 3 }, present(1, 2))
@@ -84,7 +84,7 @@ test('all lose power and the leader its disk: who left the ISR last leads', () =
   expect(replaced).toMatchObject({ leader: 3, isr: [3], lastKnownElr: [] })
 })
 
-test('an unclean election prefers who had everything to who may have nothing', () => {
+test('an unclean election prefers a formerly complete replica to one that may be empty', () => {
   const before = partition({ ...leaderless, elr: [2], lastKnownElr: [2, 3], addingReplicas: [3] })
   expect(partitionAfterChange(before, {}, context([1, 3], 'unclean')).leader).toBe(3)
 })

@@ -1,10 +1,10 @@
-// Random sequences of operations by seed; after each one, everything that must hold is checked. The
-// checks are proved by bugs put in on purpose.
+// Runs seeded random sequences of operations and checks all invariants after each operation. The
+// checks are themselves tested with deliberately injected bugs.
 
 import { expect, test } from 'vitest'
 import { type Mutant, RandomCluster } from '../testing/random-cluster.ts'
 
-/** The first violation within so many operations. */
+/** The first violation within `steps` operations, if any. */
 function violationIn(seed: string, steps: number, mutant?: Mutant): string | undefined {
   const cluster = new RandomCluster(seed, mutant)
   for (let i = 0; i < steps; i++) {
@@ -15,7 +15,7 @@ function violationIn(seed: string, steps: number, mutant?: Mutant): string | und
   return undefined
 }
 
-test('whatever happens in whatever order, no replica is elected that lacks what was committed', () => {
+test('no sequence of operations elects a replica that lacks committed records', () => {
   for (let seed = 0; seed < 60; seed++) {
     expect(violationIn(`random ${seed}`, 120)).toBe(undefined)
   }
@@ -42,7 +42,7 @@ const mutants: readonly Mutant[] = [
 ]
 
 for (const mutant of mutants) {
-  test(`it is noticed when ${mutant}`, () => {
+  test(`the checks detect the injected bug: ${mutant}`, () => {
     let caught: string | undefined
     for (let seed = 0; seed < 40 && caught === undefined; seed++) {
       caught = violationIn(`mutant ${seed}`, 120, mutant)

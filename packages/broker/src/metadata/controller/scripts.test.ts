@@ -1,4 +1,4 @@
-// Runs scripts/*.txt against a controller. REWRITE=1 writes what was printed into the scripts.
+// Runs scripts/*.txt against a controller. REWRITE=1 writes the actual output into the scripts.
 
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
@@ -21,7 +21,7 @@ import { TestCluster } from '../testing/test-cluster.ts'
 const folder = new URL('./scripts/', import.meta.url)
 
 for (const file of readdirSync(folder).sort()) {
-  test(`the controller does what ${file} says`, () => {
+  test(`the script ${file} produces its expected output`, () => {
     const url = new URL(file, folder)
     const text = readFileSync(url, 'utf8')
     const steps = parseScript(text)
@@ -55,7 +55,7 @@ class ScriptEnv {
     ['fail-over', () => this.#failOver()],
   ])
 
-  /** What the command printed, then the partitions and brokers it changed. */
+  /** Returns the command's output, followed by the partitions and brokers that it changed. */
   run(command: Command): string {
     const run = this.#commands.get(command.name)
     if (run === undefined) throw new Error(`no such command: ${command.name}`)
@@ -64,7 +64,7 @@ class ScriptEnv {
     const after = this.#cluster.image
     expect(violationOf(after, topic => minIsrOf(after, topic))).toBe(undefined)
     expect(violationOfCopies(after, this.#cluster.replayed)).toBe(undefined)
-    // A kill is several decisions.
+    // `kill` makes several controller decisions, but this check applies to a single one.
     if (command.name !== 'kill') expect(violationBetween(before, after)).toBe(undefined)
     for (const name of after.topics.sortedNames()) {
       after.topics.byName(name)?.partitions.forEach((partition, index) => {
@@ -81,7 +81,10 @@ class ScriptEnv {
     return 'ok'
   }
 
-  /** Another process of the broker: clean if it was let go before, on another disk with `empty`. */
+  /**
+   * Registers a new process of the broker. With `clean` it reports the epoch of its earlier
+   * controlled shutdown; with `empty` it has a new disk.
+   */
   #restart({ words }: Command): string {
     const id = Number(words[0])
     const clean = words.includes('clean') ? this.#cleanEpochs.get(id) : undefined

@@ -44,7 +44,7 @@ test.each([
   ['listener.name.client.ssl.keystore.location', '/keys/broker.pem'],
   ['listener.name.other.ssl.keystore.location', '/keys/other.pem'],
   ['listener.name.client.sasl.enabled.mechanisms', 'PLAIN'],
-])('%s=%s is stored and described as without effect', (name, value) => {
+])('%s=%s is stored and described as having no effect', (name, value) => {
   for (const broker of ['1', '']) {
     const c = cluster()
     expect(set(c, broker, name, value)?.error).toBe('NONE')
@@ -65,7 +65,7 @@ test('unclean leader election set for one broker is stored, and topics do not in
   })
 })
 
-test('a config that is in effect, or that Klamm fills in, is not marked', () => {
+test('a config that Klamm applies or fills in is not described as having no effect', () => {
   const c = cluster()
   set(c, '1', 'listener.name.client.max.connections', '5')
   for (const name of [

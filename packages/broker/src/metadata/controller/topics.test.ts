@@ -34,7 +34,7 @@ test('a created topic has an id, its partitions, and leaders among its replicas'
   }
 })
 
-test('counts of -1 are the defaults of the cluster', () => {
+test('a partition count or replication factor of -1 selects the cluster default', () => {
   const c = cluster(
     [1, 2, 3],
     [
@@ -46,7 +46,7 @@ test('counts of -1 are the defaults of the cluster', () => {
   expect(c.createTopic('t', defaults)).toMatchObject({ partitionCount: 4, replicationFactor: 3 })
 })
 
-test('wrong counts are refused', () => {
+test('rejects invalid partition counts and replication factors', () => {
   const c = cluster()
   const wrong = [
     [{ partitionCount: 0 }, 'INVALID_PARTITIONS'],
@@ -66,13 +66,13 @@ test('wrong counts are refused', () => {
   expect(c.image.topics.size).toBe(0)
 })
 
-test('without a broker that is there no topic is created', () => {
+test('topic creation fails if no broker is active', () => {
   const c = cluster([1])
   c.kill([1])
   expect(c.createTopic('t').error).toBe('INVALID_REPLICATION_FACTOR')
 })
 
-test('names are checked', () => {
+test('topic names are validated', () => {
   const c = cluster()
   for (const name of ['', '.', '..', 'a b', 'a/b', 'ä', 'x'.repeat(250), '__cluster_metadata']) {
     expect(c.createTopic(name).error).toBe('INVALID_TOPIC_EXCEPTION')
@@ -82,7 +82,7 @@ test('names are checked', () => {
   }
 })
 
-test('names that differ only in dots and underscores collide, also within one request', () => {
+test('names that differ only in dots and underscores collide, even within one request', () => {
   const c = cluster()
   c.createTopic('a.b')
   expect(c.createTopic('a.b').error).toBe('TOPIC_ALREADY_EXISTS')
@@ -91,7 +91,7 @@ test('names that differ only in dots and underscores collide, also within one re
   expect(reply.map(({ error }) => error)).toEqual(['NONE', 'INVALID_TOPIC_EXCEPTION', 'NONE'])
 })
 
-test('a name given twice is refused, once', () => {
+test('a topic name given twice is rejected with a single error', () => {
   const c = cluster()
   const reply = create(c, [newTopic('a'), newTopic('b'), newTopic('a')])
   expect(reply.map(({ name, error }) => [name, error])).toEqual([
@@ -100,21 +100,21 @@ test('a name given twice is refused, once', () => {
   ])
 })
 
-test('one topic of a request is refused, the others are created', () => {
+test('an invalid topic does not prevent the others in the request from being created', () => {
   const c = cluster()
   const reply = create(c, [newTopic('a'), newTopic('b', { partitionCount: 0 }), newTopic('c')])
   expect(reply.map(({ error }) => error)).toEqual(['NONE', 'INVALID_PARTITIONS', 'NONE'])
   expect(c.image.topics.sortedNames()).toEqual(['a', 'c'])
 })
 
-test('validating creates nothing and answers the same', () => {
+test('a validate-only request returns the same response but creates nothing', () => {
   const c = cluster()
   const [valid] = create(c, [newTopic('t', { partitionCount: 3 })], true)
   expect(valid).toMatchObject({ error: 'NONE', partitionCount: 3 })
   expect(c.image.topics.size).toBe(0)
 })
 
-test('replicas may be placed by hand, within reason', () => {
+test('accepts valid manual replica assignments and rejects invalid ones', () => {
   const c = cluster()
   const assign = (...brokerIds: number[][]) => ({
     assignments: brokerIds.map((ids, partitionIndex) => ({ partitionIndex, brokerIds: ids })),
@@ -134,7 +134,7 @@ test('replicas may be placed by hand, within reason', () => {
   expect(c.createTopic('u', both).error).toBe('INVALID_REQUEST')
 })
 
-test('a replica on a broker that is away is no member of the ISR', () => {
+test('a replica on an offline broker is not in the initial ISR', () => {
   const c = cluster()
   c.kill([1])
   const assignments = [{ partitionIndex: 0, brokerIds: [1, 2, 3] }]
@@ -144,7 +144,7 @@ test('a replica on a broker that is away is no member of the ISR', () => {
   expect(c.createTopic('u', { assignments: alone }).error).toBe('INVALID_REPLICA_ASSIGNMENT')
 })
 
-test('configs come with the topic, and wrong ones keep it from being created', () => {
+test('a topic is created with its configs, and is not created if they are invalid', () => {
   const c = cluster()
   const withConfig = (name: string, value: string | undefined) => ({ configs: [{ name, value }] })
   const created = c.createTopic('t', withConfig('retention.ms', '5'))
@@ -162,7 +162,7 @@ test('configs come with the topic, and wrong ones keep it from being created', (
   }
 })
 
-test('a request that is too large for one entry of the log is refused', () => {
+test('rejects a request that is too large for one metadata log entry', () => {
   const c = new TestCluster({ maxRecordsPerOperation: 10 })
   c.start([1])
   const reply = create(c, [
@@ -172,7 +172,7 @@ test('a request that is too large for one entry of the log is refused', () => {
   expect(reply.map(({ error }) => error)).toEqual(['NONE', 'POLICY_VIOLATION'])
 })
 
-test('topics are deleted by name or id, and are named in full', () => {
+test('topics are deleted by name or id, and the response contains both', () => {
   const c = cluster()
   const a = c.createTopic('a').topicId
   const b = c.createTopic('b').topicId
@@ -197,7 +197,7 @@ test('topics are deleted by name or id, and are named in full', () => {
   expect(c.image.topics.size).toBe(0)
 })
 
-test('a topic named twice, be it by name and by id, is not deleted', () => {
+test('a topic listed twice, even once by name and once by id, is not deleted', () => {
   const c = cluster()
   const topicId = c.createTopic('a').topicId
   const twice = [
@@ -209,7 +209,7 @@ test('a topic named twice, be it by name and by id, is not deleted', () => {
   expect(c.image.topics.size).toBe(1)
 })
 
-test('topics cannot be deleted where that is switched off', () => {
+test('topics cannot be deleted when topic deletion is disabled', () => {
   const c = cluster([1], [['delete.topic.enable', 'false']])
   c.createTopic('a')
   const [reply] = c.commit(c.controller.deleteTopics([{ name: 'a', topicId: undefined }]))
@@ -228,7 +228,7 @@ function addPartitions(
   return reply?.error
 }
 
-test('partitions are added to those that are there', () => {
+test('CreatePartitions adds partitions to the existing ones', () => {
   const c = cluster()
   c.createTopic('t', { partitionCount: 2, replicationFactor: 2 })
   const before = c.image.topics.byName('t')?.partitions
@@ -241,7 +241,7 @@ test('partitions are added to those that are there', () => {
   expect(c.partition('t', 6).replicas).toEqual([3, 1])
 })
 
-test('partitions are never taken away, and added ones must fit', () => {
+test('CreatePartitions rejects invalid partition counts and replica assignments', () => {
   const c = cluster()
   c.createTopic('t', { partitionCount: 2, replicationFactor: 2 })
   expect(addPartitions(c, 'nowhere', 3)).toBe('UNKNOWN_TOPIC_OR_PARTITION')
@@ -262,7 +262,7 @@ test('partitions are never taken away, and added ones must fit', () => {
   expect(reply.map(({ error }) => error)).toEqual(['INVALID_REQUEST', 'INVALID_REQUEST'])
 })
 
-test('the topic that groups live in gets no more partitions: they would lose their offsets', () => {
+test('__consumer_offsets cannot get more partitions: groups would lose their offsets', () => {
   const c = cluster()
   c.createTopic('__consumer_offsets', { partitionCount: 2, replicationFactor: 2 })
   expect(addPartitions(c, '__consumer_offsets', 3)).toBe('INVALID_PARTITIONS')
@@ -270,7 +270,7 @@ test('the topic that groups live in gets no more partitions: they would lose the
   expect(c.image.topics.byName('__consumer_offsets')?.partitions.length).toBe(2)
 })
 
-test('a request for partitions of very many topics does not keep the controller busy', () => {
+test('CreatePartitions for many topics is not processed in quadratic time', () => {
   let looks = 0
   const topics = Array.from({ length: 1_000 }, (_, i) => ({
     partitionCount: 2,
@@ -286,7 +286,7 @@ test('a request for partitions of very many topics does not keep the controller 
   expect(looks).toBeLessThan(20_000)
 })
 
-test('a broker is given no more replicas than it may have, over all topics of a request', () => {
+test('a broker’s max.partitions is enforced across all topics of a request', () => {
   const c = cluster([1, 2], [['max.partitions', '3']])
   const reply = create(c, [
     newTopic('a', { partitionCount: 2, replicationFactor: 2 }),
@@ -301,7 +301,7 @@ test('a broker is given no more replicas than it may have, over all topics of a 
   expect(result?.error).toBe('POLICY_VIOLATION')
 })
 
-test('partitions move to no broker that may have no more', () => {
+test('rejects a reassignment that would exceed a broker’s max.partitions', () => {
   const c = cluster([1, 2], [['max.partitions', '1']])
   const on = (...brokerIds: number[]) => [{ partitionIndex: 0, brokerIds }]
   const manual = { partitionCount: -1, replicationFactor: -1 }

@@ -79,7 +79,7 @@ function imageOf(...records: MetadataRecord[]): MetadataImage {
 
 const next = { offset: 2, epoch: 1 }
 
-test('a change costs nothing to topics it is not about', () => {
+test('a change does not copy the topics that it does not affect', () => {
   const before = imageOf(topic('A', 'a'), partition('A', 0), topic('B', 'b'), partition('B', 0))
   const after = imageAfter(before, [change('A', { isr: [1] })], next)
   expect(after.topics.byName('b')).toBe(before.topics.byName('b'))
@@ -89,7 +89,7 @@ test('a change costs nothing to topics it is not about', () => {
   expect(before.topics.partition('A', 0)?.isr).toEqual([1, 2])
 })
 
-test('a change of the ISR alone raises the partition epoch, a leader given raises both', () => {
+test('an ISR change bumps the partition epoch; setting a leader also bumps its epoch', () => {
   let image = imageOf(topic('A', 'a'), partition('A', 0))
   image = imageAfter(image, [change('A', { isr: [1] })], next)
   expect(image.topics.partition('A', 0)).toMatchObject({ leaderEpoch: 0, partitionEpoch: 1 })
@@ -97,7 +97,7 @@ test('a change of the ISR alone raises the partition epoch, a leader given raise
   expect(image.topics.partition('A', 0)).toMatchObject({ leaderEpoch: 1, partitionEpoch: 2 })
 })
 
-test('a topic deleted and created again under its name has nothing of the old one', () => {
+test('a topic that is deleted and recreated inherits nothing from the old one', () => {
   const before = imageOf(
     topic('A', 'a'),
     partition('A', 0),
@@ -121,21 +121,21 @@ test('a topic deleted and created again under its name has nothing of the old on
   expect(changes.configs).toEqual([{ type: 'topic', name: 'a' }])
 })
 
-test('a topic created and deleted by one entry was never there', () => {
+test('a topic created and deleted by one entry does not appear in the image', () => {
   const image = imageOf(topic('A', 'a'), partition('A', 0), { kind: 'removeTopic', topicId: 'A' })
   expect(image.topics.size).toBe(0)
   expect(image.topics.byName('a')).toBe(undefined)
   expect(image.topics.partitionCount).toBe(0)
 })
 
-test('a config set and taken back leaves nothing behind', () => {
+test('a config that is set and then deleted leaves nothing behind', () => {
   const before = imageOf(topic('A', 'a'), config('a', 'retention.ms', '5'))
   const after = imageAfter(before, [config('a', 'retention.ms', undefined)], next)
   expect(after.configs.resources()).toEqual([])
   expect(imageHash(after)).toBe(imageHash(imageOf(topic('A', 'a'))))
 })
 
-test('records that do not fit the image are bugs', () => {
+test('replaying a record that is inconsistent with the image throws', () => {
   const image = imageOf(topic('A', 'a'), partition('A', 0), broker(1, 5))
   const unfit: readonly (readonly [MetadataRecord, string])[] = [
     [topic('A', 'b'), 'a topic id must be unique'],
@@ -166,7 +166,7 @@ test('records that do not fit the image are bugs', () => {
   }
 })
 
-test('producer ids and positions never go back', () => {
+test('the next producer id and the image offset never decrease', () => {
   const ids = { kind: 'producerIds', brokerId: 1, brokerEpoch: 5 } as const
   const image = imageOf({ ...ids, nextProducerId: 2000 })
   const delta = new MetadataDelta(image)
@@ -192,7 +192,7 @@ const everything: MetadataRecord[] = [
   { kind: 'producerIds', brokerId: 1, brokerEpoch: 5, nextProducerId: 1000 },
 ]
 
-test('a snapshot gives the image it was made of', () => {
+test('a snapshot restores the image that it was taken from', () => {
   const image = imageOf(...everything)
   const restored = imageFromSnapshot(image.toRecords(), image.position)
   expect(describeImage(restored)).toBe(describeImage(image))
@@ -200,7 +200,7 @@ test('a snapshot gives the image it was made of', () => {
   expect(restored.toRecords()).toEqual(image.toRecords())
 })
 
-test('the hash does not depend on the way, and differs with every record', () => {
+test('the image hash depends on the records, but not on their order', () => {
   const image = imageOf(...everything)
   const [feature, two, one, ...rest] = everything as [
     MetadataRecord,

@@ -32,7 +32,7 @@ function localTo(brokerId: number, before: MetadataImage, after: MetadataImage):
 
 const none = { deleted: [], leading: [], following: [], leaderless: [] }
 
-test('a broker that starts learns all its partitions, and no others', () => {
+test('a starting broker receives all its partitions, and no others', () => {
   const { image } = cluster()
   const { empty } = MetadataImage
   expect(names(localTo(1, empty, image))).toEqual({ ...none, leading: ['a-0'] })
@@ -41,7 +41,7 @@ test('a broker that starts learns all its partitions, and no others', () => {
   expect(names(localTo(4, empty, image))).toEqual(none)
 })
 
-test('a change of the leader tells each replica its part, and nobody else', () => {
+test('a leader change gives each replica its role, and does not affect other brokers', () => {
   const c = cluster()
   const before = c.image
   c.kill([1])
@@ -52,7 +52,7 @@ test('a change of the leader tells each replica its part, and nobody else', () =
   expect(names(localTo(3, before, c.image))).toEqual(none)
 })
 
-test('without a leader a replica does nothing', () => {
+test('a replica of a leaderless partition neither leads nor follows', () => {
   const c = cluster()
   const before = c.image
   c.kill([1, 2])
@@ -76,7 +76,7 @@ test('replicas of deleted topics and replicas that moved away are deleted', () =
   expect(names(localTo(3, before, c.image))).toEqual({ ...none, leading: ['b-0'] })
 })
 
-test('a name that is in use again is a deletion of one id and another partition', () => {
+test('a recreated topic appears as a deletion of the old id and a new partition', () => {
   const c = cluster()
   const before = c.image
   const oldId = before.topics.byName('a')?.id
@@ -90,7 +90,7 @@ test('a name that is in use again is a deletion of one id and another partition'
   expect(one.leading[0]?.topicId).not.toBe(oldId)
 })
 
-test('a snapshot that skips entries tells the same as the entries would', () => {
+test('a snapshot that skips entries yields the same changes as the entries would', () => {
   const c = cluster()
   const before = c.image
   c.kill([1])

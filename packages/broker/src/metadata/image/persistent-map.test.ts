@@ -6,7 +6,7 @@ function sorted(map: Iterable<readonly [string, number]>): [string, number][] {
   return [...map].map(([key, value]): [string, number] => [key, value]).sort()
 }
 
-test('a map holds what an ordinary map would, and maps made before stay as they were', () => {
+test('behaves like an ordinary Map, and leaves earlier versions unchanged', () => {
   const random = seededRandom('persistent map')
   const model = new Map<string, number>()
   const versions: { map: PersistentMap<number>; content: [string, number][] }[] = []
@@ -32,7 +32,7 @@ test('a map holds what an ordinary map would, and maps made before stay as they 
   for (const { map: old, content } of versions) expect(sorted(old)).toEqual(content)
 })
 
-test('differences are exactly the keys that differ, also when the map has grown in between', () => {
+test('differences() returns exactly the keys that differ, even after the map has grown', () => {
   const random = seededRandom('differences')
   let before = PersistentMap.empty<number>()
   for (let round = 0; round < 100; round++) {
@@ -52,7 +52,7 @@ test('differences are exactly the keys that differ, also when the map has grown 
   expect(before.size).toBeGreaterThan(300)
 })
 
-test('a map compared with itself, or changed by nothing, costs and says nothing', () => {
+test('an empty update returns the same map, and a map has no differences from itself', () => {
   const map = PersistentMap.empty<number>().with(new Map([['a', 1]]))
   expect(map.with(new Map())).toBe(map)
   expect(map.differences(map)).toEqual([])

@@ -17,7 +17,7 @@ function place({ brokers, partitionCount, replicationFactor, existing = [], seed
   return placement.replicas
 }
 
-/** `a: 2, b: 1` is brokers 1 and 2 in zone a, 3 in zone b. */
+/** `a: 2, b: 1` means brokers 1 and 2 in zone a, and broker 3 in zone b. */
 function zones(sizes: Readonly<Record<string, number>>, fenced: readonly number[] = []) {
   const brokers: PlacementBroker[] = []
   for (const [zone, size] of Object.entries(sizes)) {
@@ -44,7 +44,7 @@ test('no broker has two replicas of a partition, and every partition has all its
   }
 })
 
-test('the replicas of a partition are spread over as many zones as there are', () => {
+test('the replicas of a partition are spread over as many zones as possible', () => {
   const brokers = zones({ a: 3, b: 2, c: 4 })
   const zoneOf = new Map(brokers.map(({ id, zone }) => [id, zone]))
   for (let replicationFactor = 1; replicationFactor <= 6; replicationFactor++) {
@@ -56,7 +56,7 @@ test('the replicas of a partition are spread over as many zones as there are', (
   }
 })
 
-test('leaders are spread evenly over the brokers, and so are replicas in even zones', () => {
+test('leaders are spread evenly over the brokers, and so are replicas in equal-sized zones', () => {
   const brokers = zones({ a: 2, b: 2, c: 2 })
   const placed = place({ brokers, partitionCount: 60, replicationFactor: 3 })
   expect(counts(placed.map(ids => ids[0]))).toEqual([10, 10, 10, 10, 10, 10])
@@ -70,7 +70,7 @@ test('when a broker is lost, its leaderships go to several others', () => {
   expect(new Set(heirs).size).toBe(4)
 })
 
-test('topics of one partition go to different brokers', () => {
+test('single-partition topics are placed on different brokers', () => {
   const brokers = zones({ a: 3 })
   const leaders = Array.from({ length: 90 }, (_, index) => {
     const seed = `topic ${index}`
@@ -81,7 +81,7 @@ test('topics of one partition go to different brokers', () => {
   expect(least).toBeGreaterThan(15)
 })
 
-test('added partitions balance those that are there', () => {
+test('added partitions balance the existing ones', () => {
   const brokers = zones({ a: 1, b: 1, c: 1 })
   const existing = [
     [1, 2],
@@ -101,7 +101,7 @@ test('a fenced broker gets replicas only when there are not enough others, and n
   }
 })
 
-test('brokers without a zone are one zone', () => {
+test('brokers without a zone are treated as one zone', () => {
   const brokers = [1, 2].map(id => ({ id, zone: undefined, fenced: false }))
   const all = [...brokers, { id: 3, zone: 'a', fenced: false }]
   for (const ids of place({ brokers: all, partitionCount: 20, replicationFactor: 2 })) {
@@ -109,7 +109,7 @@ test('brokers without a zone are one zone', () => {
   }
 })
 
-test('what cannot be is refused in words', () => {
+test('an impossible placement is rejected with a reason', () => {
   const request = { partitionCount: 1, replicationFactor: 3, existing: [] }
   const placement = placeReplicas({ ...request, brokers: zones({ a: 2 }) }, seededRandom(1))
   expect(placement).toMatchObject({
@@ -120,7 +120,7 @@ test('what cannot be is refused in words', () => {
   expect(fenced.kind).toBe('impossible')
 })
 
-test('the same seed gives the same placement, another one another', () => {
+test('the same seed gives the same placement, and another seed a different one', () => {
   const wanted = { brokers: zones({ a: 3, b: 3 }), partitionCount: 20, replicationFactor: 2 }
   expect(place(wanted)).toEqual(place(wanted))
   expect(place({ ...wanted, seed: 'other' })).not.toEqual(place(wanted))

@@ -1,4 +1,5 @@
-// Forms written by hand, so that a field that moves is noticed: it would make logs unreadable.
+// The serialized forms are written out literally, so that a change in field order fails the test:
+// it would make existing logs unreadable.
 
 import { expect, test } from 'vitest'
 import type { MetadataRecord } from './records.ts'
@@ -135,7 +136,7 @@ const forms: readonly (readonly [MetadataRecord, Plain])[] = [
 ]
 
 for (const [record, plain] of forms) {
-  test(`a ${record.kind} record has the same plain form for ever`, () => {
+  test(`the serialized form of a ${record.kind} record does not change`, () => {
     expect(toPlain(record)).toEqual(plain)
     expect(fromPlain(plain)).toEqual(record)
     expect(fromPlain(JSON.parse(JSON.stringify(plain)))).toEqual(record)
@@ -147,7 +148,7 @@ test('the records of an entry keep their order', () => {
   expect(batchFromPlain(batchToPlain(records))).toEqual(records)
 })
 
-test('a record of an unknown type or version is refused loudly', () => {
+test('decoding a record of an unknown type or version throws', () => {
   expect(() => fromPlain([99, 0])).toThrow('unknown metadata record type: 99')
   expect(() => fromPlain(['2', 0, 'id', 't'])).toThrow('unknown metadata record type')
   expect(() => fromPlain([2, 1, 'id', 't'])).toThrow('topic version 1')
@@ -156,7 +157,7 @@ test('a record of an unknown type or version is refused loudly', () => {
   expect(() => batchFromPlain('')).toThrow('must be a list of records')
 })
 
-test('a record with a wrong field is refused loudly, whichever field it is', () => {
+test('decoding a record throws if any field is invalid', () => {
   for (const [, plain] of forms) {
     const values = plain as Plain[]
     for (let index = 0; index < values.length; index++) {
@@ -169,7 +170,7 @@ test('a record with a wrong field is refused loudly, whichever field it is', () 
   }
 })
 
-test('what no record may hold is not written either', () => {
+test('encoding a record with an invalid value throws', () => {
   expect(() => toPlain({ kind: 'topic', topicId: 'id', name: undefined as never })).toThrow(
     'topic.name',
   )

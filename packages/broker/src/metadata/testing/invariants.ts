@@ -1,5 +1,5 @@
-// What must hold after every decision, stated apart from the code that is to make it hold. Returns
-// the first violation in words.
+// The invariants that must hold after every controller decision, written independently of the code
+// under test. Each check returns a description of the first violation.
 
 import { imageFromSnapshot } from '../image/delta.ts'
 import type { MetadataImage } from '../image/image.ts'
@@ -9,12 +9,12 @@ import { noLeader } from '../records/records.ts'
 import { batchFromPlain, batchToPlain } from '../records/registry.ts'
 import { describePartition } from './describe-image.ts'
 
-/** With what was set for topics alone. */
+/** The topic's min.insync.replicas. Only the topic config is read, not the broker defaults. */
 export function minIsrOf(image: MetadataImage, topic: string): number {
   return Number(image.configs.of('topic', topic).get('min.insync.replicas') ?? 1)
 }
 
-/** Of one image by itself. */
+/** Checks the invariants of a single image. */
 export function violationOf(image: MetadataImage, minIsrOf: (topic: string) => number) {
   for (const topic of image.topics.values()) {
     if (image.topics.byName(topic.name) !== topic) return `${topic.name} is not found by name`
@@ -48,7 +48,7 @@ function violationOfPartition(image: MetadataImage, partition: PartitionImage, m
   return eligible.length > 0 ? `broker ${eligible[0]} could lead` : undefined
 }
 
-/** Of two images, one decision apart. */
+/** Checks the invariants that relate the images before and after one decision. */
 export function violationBetween(before: MetadataImage, after: MetadataImage) {
   for (const broker of after.cluster.brokers.values()) {
     const epoch = before.cluster.broker(broker.id)?.epoch ?? -1
@@ -71,7 +71,7 @@ export function violationBetween(before: MetadataImage, after: MetadataImage) {
 
 function violationOfChange(before: PartitionImage | undefined, after: PartitionImage) {
   if (before === undefined || before === after) return undefined
-  // Two images may have come about apart.
+  // An unchanged partition can be two distinct objects if the images were built separately.
   if (describePartition(before) === describePartition(after)) return undefined
   if (after.partitionEpoch !== before.partitionEpoch + 1) return 'the partition epoch is not +1'
   const raise = after.leaderEpoch - before.leaderEpoch
@@ -81,7 +81,7 @@ function violationOfChange(before: PartitionImage | undefined, after: PartitionI
     after.leaderRecoveryState === 'recovering' && before.leaderRecoveryState === 'recovered'
   const knew = [...before.isr, ...before.elr]
   if (after.leader !== noLeader && raise === 1 && !knew.includes(after.leader)) {
-    // Who completes a reassignment by joining the ISR may lead by the same change.
+    // A replica that completes a reassignment by joining the ISR may be elected in the same change.
     const completes = before.removingReplicas.length > 0 && after.removingReplicas.length === 0
     const isKnown = isUnclean || completes || before.leaderRecoveryState === 'recovering'
     if (!isKnown) return 'a leader that was neither in ISR nor ELR, and not said to recover'
@@ -89,7 +89,7 @@ function violationOfChange(before: PartitionImage | undefined, after: PartitionI
   return after.elr.every(id => knew.includes(id)) ? undefined : 'the ELR grew by an outsider'
 }
 
-/** The image, the one replayed from the log, and the one from its snapshot are the same. */
+/** Checks that replaying the log and restoring a snapshot both reproduce `image`. */
 export function violationOfCopies(image: MetadataImage, replayed: MetadataImage) {
   const hash = imageHash(image)
   if (imageHash(replayed) !== hash) return 'replaying the log gives another image'

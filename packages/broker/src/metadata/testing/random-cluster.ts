@@ -1,5 +1,6 @@
-// Random operations on a controller, and next to it a model of the logs: which replica surely holds
-// everything that was committed. The controller knows nothing of the model; the model judges it.
+// Runs random operations on a controller, alongside a model of the logs that tracks which replicas
+// certainly hold all committed records. The controller cannot see the model, which is used only to
+// check its decisions.
 
 import { present, type Random, seededRandom } from '@klamm/base'
 import type { MetadataImage } from '../image/image.ts'
@@ -8,7 +9,7 @@ import { type MetadataRecord, noLeader } from '../records/records.ts'
 import { minIsrOf, violationBetween, violationOf, violationOfCopies } from './invariants.ts'
 import { TestCluster } from './test-cluster.ts'
 
-/** A bug put in on purpose, to prove that it would be seen. */
+/** A deliberately injected bug, to prove that the checks would detect it. */
 export type Mutant =
   | 'fencing leaves the ISR alone'
   | 'unfencing elects nobody'
@@ -21,18 +22,18 @@ export type Mutant =
 
 /** One replica of one partition. */
 interface Copy {
-  /** Holds everything that was ever committed. */
+  /** Whether the replica holds every record that was ever committed. */
   isComplete: boolean
   /**
-   * The broker epoch under which the leader has seen it catch up; -1 when the leader knows that it
-   * is behind. Says nothing of what the replica has lost since.
+   * The broker epoch in which the leader saw this replica catch up, or -1 if the leader knows that
+   * it is behind. The replica may have lost records since then.
    */
   caughtUpEpoch: number
-  /** On a disk that was replaced, and nothing fetched since. */
+  /** Whether the replica's disk was replaced and it has fetched nothing since. */
   isEmpty: boolean
 }
 
-/** The leader has gone on without it, and knows. */
+/** Marks a replica as lacking committed records, and as known by the leader to be behind. */
 function leaveBehind(copy: Copy): void {
   copy.isComplete = false
   copy.caughtUpEpoch = -1
@@ -45,15 +46,15 @@ export class RandomCluster {
   readonly #random: Random
   readonly #mutant: Mutant | undefined
   readonly #cluster: TestCluster
-  /** By topic id, index and broker. */
+  /** The replicas, keyed by topic id and partition index, then by broker id. */
   readonly #copies = new Map<string, Map<number, Copy>>()
   readonly #disks = new Map<number, number>()
-  /** Stopped cleanly, under this epoch. */
+  /** Broker id → the epoch in which the broker shut down cleanly. */
   readonly #clean = new Map<number, number>()
-  /** The process is there and sends heartbeats. */
+  /** The brokers whose process is running and sending heartbeats. */
   readonly #running = new Set<number>()
   readonly trace: string[] = []
-  /** A partition that came to be led by nothing, though there were others. */
+  /** A partition that elected a replica with an empty disk although another replica had data. */
   #emptyLeader: string | undefined
 
   constructor(seed: string, mutant?: Mutant) {
@@ -69,7 +70,7 @@ export class RandomCluster {
     return this.#cluster.image
   }
 
-  /** Runs one operation; returns what it violated. */
+  /** Runs one operation and returns the violation that it caused, if any. */
   step(): string | undefined {
     const before = this.image
     const name = this.#random.pick(operationNames)
@@ -89,7 +90,7 @@ export class RandomCluster {
     if (!this.#running.has(id)) {
       this.#startBroker(id)
     } else if (this.#random.chance(0.3)) {
-      // Dies, and starts again at once or is found out by its silence.
+      // The broker crashes. It either restarts immediately or is fenced when its session expires.
       this.#running.delete(id)
       if (this.#random.chance(0.5)) this.#startBroker(id)
     }
@@ -164,7 +165,7 @@ export class RandomCluster {
     this.#cluster.commit(outcome)
   }
 
-  /** Leaders commit: whoever is outside the ISR lacks something from now on. */
+  /** Leaders commit records, so replicas outside the ISR are incomplete from now on. */
   produce(): void {
     for (const { key, name, partition } of this.#partitions()) {
       const minIsr = Math.min(minIsrOf(this.image, name), partition.replicas.length)
@@ -221,7 +222,7 @@ export class RandomCluster {
     this.#cluster.commit(this.#cluster.controller.alterPartitionReassignments([reassignment]))
   }
 
-  /** A running broker finds its log of a partition damaged. */
+  /** A running broker detects that its log of a partition is corrupt. */
   loseReplica(): void {
     const chosen = this.#anyPartition()
     if (chosen === undefined) return
@@ -235,7 +236,7 @@ export class RandomCluster {
     this.#cluster.loseReplica(id, name, index)
     const after = this.#cluster.partition(name, index)
     const isMutant = this.#mutant === 'a lost log leaves the leader what it knew of it'
-    // In a new epoch the leader knows nothing of its followers yet.
+    // In a new epoch, the leader does not yet know the progress of its followers.
     if (after.leaderEpoch > partition.leaderEpoch && !isMutant) copy.caughtUpEpoch = -1
   }
 
@@ -247,7 +248,7 @@ export class RandomCluster {
     if (!this.#random.chance(0.2)) return
     const request = { electionType: 'unclean', partitions: undefined } as const
     this.#cluster.commit(this.#cluster.controller.electLeaders(request))
-    // By an operator's word anybody may lead.
+    // An unclean election requested by an operator may elect any replica, even an empty one.
     this.#emptyLeader = undefined
   }
 
@@ -279,7 +280,7 @@ export class RandomCluster {
     if (reply.error !== 'NONE') return
     this.#running.add(id)
     this.#clean.delete(id)
-    // The tail may be gone, or all of it.
+    // An unclean shutdown may lose the tail of each log, and a replaced disk loses all of it.
     if (isReplaced || cleanEpoch === undefined) this.#loseTail(id, isReplaced)
   }
 
@@ -318,7 +319,10 @@ export class RandomCluster {
     return isBroken ? records.filter(({ kind }) => kind !== 'partitionChange') : records
   }
 
-  /** A leader that recovers was elected at the price of what it lacks: a new beginning. */
+  /**
+   * An unclean election discards the records that the new leader lacks, so the model treats that
+   * leader as the only complete replica.
+   */
   #judgeElections(records: readonly MetadataRecord[]): void {
     for (const record of records) {
       if (record.kind !== 'partitionChange' || record.leader === undefined) continue
@@ -336,13 +340,13 @@ export class RandomCluster {
     }
   }
 
-  /** REP-8: everybody who may be elected without being said to recover has everything. */
+  /** REP-8: every replica that can be elected cleanly has all committed records. */
   #violationOfModel(): string | undefined {
     if (this.#emptyLeader !== undefined) return `${this.#emptyLeader} is led by an empty disk`
     for (const { key, name, index, partition } of this.#partitions()) {
       const copies = this.#copiesOf(key, partition)
       for (const id of [...partition.isr, ...partition.elr]) {
-        // A process that is not there any more may be in the ISR until that is noticed.
+        // A crashed broker may stay in the ISR until the controller detects the crash.
         if (copies.get(id)?.isComplete !== false) continue
         return `${name}-${index}: ${id} may lead and lacks committed records`
       }

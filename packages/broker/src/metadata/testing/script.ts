@@ -1,7 +1,7 @@
-// Scripts: commands and, below `----`, what they printed. Behaviour is reviewed as their diffs.
+// Scripts list commands, each with its output below `----`. Behaviour changes show as diffs.
 
 export interface Step {
-  /** Comments and blank lines before the command, kept as they are. */
+  /** Comments and blank lines before the command, preserved verbatim. */
   readonly preamble: string
   readonly command: string
   readonly expected: string
@@ -34,7 +34,7 @@ export function parseScript(text: string): Step[] {
   return steps
 }
 
-/** The script with the outputs put in. */
+/** Formats the script with the given outputs. */
 export function formatScript(steps: readonly Step[], outputs: readonly string[]): string {
   return steps
     .map(({ preamble, command }, index) => `${preamble}${command}\n----\n${outputs[index]}\n`)
@@ -53,7 +53,7 @@ export function parseCommand(line: string): Command {
   return { name, words, options }
 }
 
-/** `1,2,3` or `(1,2,3)`; nothing for the empty text. */
+/** Parses `1,2,3` or `(1,2,3)`. An empty string gives an empty list. */
 export function parseIds(text: string): number[] {
   const inner = text.replace(/^\(|\)$/g, '')
   return inner === '' ? [] : inner.split(',').map(Number)

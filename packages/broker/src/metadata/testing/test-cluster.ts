@@ -1,5 +1,5 @@
-// A controller with brokers for tests: appends what is decided, keeps every entry of the log, and
-// has an image that is replayed from the log alone.
+// A controller with simulated brokers, for tests. It appends the controller's records, keeps every
+// log entry, and maintains a second image that is built only by replaying the log.
 
 import { assert, present, type Random, seededRandom, uuidFromBytes } from '@klamm/base'
 import { firstRecords } from '../controller/bootstrap.ts'
@@ -27,11 +27,11 @@ export class TestCluster {
   readonly log: TestEntry[] = []
   controller: Controller
   nowMs = 1_000
-  /** What a broker has that replays the log. */
+  /** The image of a broker that replays the log. */
   replayed = MetadataImage.empty
-  /** Sees every entry before it is appended, and may tamper with it. */
+  /** Called with every entry before it is appended. May alter the records. */
   onAppend: (records: readonly MetadataRecord[]) => readonly MetadataRecord[] = records => records
-  /** Sees every entry once it is committed. */
+  /** Called with every entry once it is committed. */
   onCommitted: (records: readonly MetadataRecord[]) => void = () => {}
   #term = 1
   #starts = 0
@@ -62,18 +62,18 @@ export class TestCluster {
     return reply
   }
 
-  /** Another controller takes over: it has what is in the log, and may know who led before. */
+  /** A new controller takes over from the log. `predecessor` describes the previous one. */
   failOver(predecessor?: Predecessor): void {
     this.#term += 1
     this.controller = new Controller(this.replayed, this.options, this.nowMs, predecessor)
   }
 
-  /** Uses all that this release knows, as a new cluster does. */
+  /** Enables all features that this release supports, as a new cluster does. */
   useAllFeatures(): void {
     this.commit({ records: firstRecords(), reply: undefined })
   }
 
-  /** Starts a process of the broker. Unless said otherwise without proof of a clean stop. */
+  /** Registers a new process of the broker, by default without proof of a clean shutdown. */
   register(
     brokerId: number,
     options: {
@@ -82,7 +82,7 @@ export class TestCluster {
       readonly logDirs?: readonly string[]
       readonly incarnation?: number
       readonly features?: readonly FeatureRange[]
-      /** Kafka's number of it. */
+      /** Kafka's numeric id of the security protocol. */
       readonly securityProtocol?: number
     } = {},
   ) {
@@ -106,7 +106,7 @@ export class TestCluster {
     )
   }
 
-  /** A heartbeat of the broker as it is registered, which has applied everything. */
+  /** Sends a heartbeat with the broker's registered epoch, by default fully caught up. */
   heartbeat(
     brokerId: number,
     wants: {
@@ -171,7 +171,7 @@ export class TestCluster {
     return present(topic?.partitions[index], 'the partition exists')
   }
 
-  /** The leader proposes an ISR, knowing the latest state unless told otherwise. */
+  /** The leader proposes an ISR, by default with the current epochs. */
   proposeIsr(
     topicName: string,
     isr: readonly number[],
@@ -207,7 +207,7 @@ export class TestCluster {
     return present(reply.topics[0]?.partitions[0], 'one partition, one result')
   }
 
-  /** The broker, as it is registered, has lost its log of a partition. */
+  /** Reports that the broker, in its registered epoch, has lost its log of a partition. */
   loseReplica(brokerId: number, topicName: string, index = 0) {
     const topic = present(this.image.topics.byName(topicName), 'the topic exists')
     const reply = this.commit(
@@ -220,7 +220,7 @@ export class TestCluster {
     return present(reply.topics[0]?.partitions[0], 'one partition, one result').error
   }
 
-  /** Time passes; the brokers in `alive` are heard of, sessions of others may run out. */
+  /** Advances time. The brokers in `alive` send heartbeats; other sessions may expire. */
   wait(ms: number, alive: readonly number[] = []): readonly number[] {
     const step = this.options.sessionTimeoutMs / 8
     const expired: number[] = []
@@ -232,7 +232,7 @@ export class TestCluster {
     return expired
   }
 
-  /** The brokers fall silent together until they are fenced. */
+  /** Stops the heartbeats of the brokers and advances time until they are fenced. */
   kill(brokerIds: readonly number[]): void {
     const alive = this.image.cluster
       .sortedIds()
@@ -241,7 +241,7 @@ export class TestCluster {
   }
 }
 
-/** An id that is told apart by a number. */
+/** An id derived from `number`: distinct numbers give distinct ids. */
 export function testId(number: number): string {
   const bytes = new Uint8Array(16)
   bytes[0] = 1

@@ -1,4 +1,4 @@
-// For connections whose times nobody asks for.
+// A request meter for tests that do not check request timings.
 
 import { silentLogger } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'

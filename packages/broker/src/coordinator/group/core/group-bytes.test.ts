@@ -43,7 +43,7 @@ test('a full coordinator rejects new groups and offsets, and serves the existing
   shard.groups.check()
 })
 
-test('a long group id counts for the group, for its offsets and for each member', () => {
+test('a long group id adds to the memory usage of the group, its offsets and each member', () => {
   const shard = new TestShard()
   shard.context.setTopic('t', 4)
   const groupId = 'g'.repeat(30_000)
@@ -59,7 +59,7 @@ test('a long group id counts for the group, for its offsets and for each member'
   expect([shard.groups.heldBytes, shard.groups.retainedBytes]).toEqual([0, 0])
 })
 
-test('distinct combinations of a pattern and names are limited, equal ones are not', () => {
+test('only distinct subscriptions count toward the limit on pattern matches', () => {
   const shard = new TestShard()
   const member = (memberId: string, name: string) =>
     new TestMember(shard, memberId, { topics: [name], pattern: 'p.*' })

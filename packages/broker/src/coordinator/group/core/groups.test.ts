@@ -25,7 +25,7 @@ function deleteGroup(shard: TestShard, groupId = 'g') {
   return shard.ask<DeletedGroup>(replyTo => ({ kind: 'deleteGroup', request: groupId, replyTo }))
 }
 
-test('a stable group is described with what its members subscribe to and own', () => {
+test('a stable group is described with its members’ subscriptions and assignments', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a'])
   expect(describe(shard).reply).toEqual({
@@ -47,7 +47,7 @@ test('a stable group is described with what its members subscribe to and own', (
   })
 })
 
-test('a group that rebalances is described without them', () => {
+test('a rebalancing group is described without subscriptions or assignments', () => {
   const shard = new TestShard()
   const state = () => describe(shard).reply.state
   shard.join({}, 'a')
@@ -63,14 +63,14 @@ test('a group that rebalances is described without them', () => {
   expect(describe(shard).reply).toMatchObject({ state: 'Empty', protocolType: 'consumer' })
 })
 
-test('an unknown group is dead; an id under which only offsets are stored is an empty group', () => {
+test('an unknown group is described as Dead, and one that has only offsets as Empty', () => {
   const shard = new TestShard()
   expect(describe(shard).reply).toMatchObject({ error: 'GROUP_ID_NOT_FOUND', state: 'Dead' })
   shard.commitOffset(1)
   expect(describe(shard).reply).toMatchObject({ error: 'NONE', state: 'Empty', protocolType: '' })
 })
 
-test('groups are listed by state and type, whatever the case', () => {
+test('ListGroups filters by state and type, case-insensitively', () => {
   const shard = new TestShard()
   shard.commitOffset(1, { groupId: 'store' })
   stableGroup(shard, ['a'], { groupId: 'stable' })
@@ -83,7 +83,7 @@ test('groups are listed by state and type, whatever the case', () => {
   expect(list(shard, ['nonsense'])).toEqual([])
 })
 
-test('what is told of groups is committed', () => {
+test('DescribeGroups responds only after pending records are committed', () => {
   const shard = new TestShard()
   shard.commitsAtOnce = false
   shard.commitOffset(1)
@@ -111,7 +111,7 @@ test('an empty group is deleted with its offsets', () => {
   expect(list(after)).toEqual([])
 })
 
-test('a commit that is under way is deleted with its group', () => {
+test('deleting a group also deletes an offset whose commit is in flight', () => {
   const shard = new TestShard()
   shard.commitsAtOnce = false
   shard.commitOffset(4)
@@ -121,7 +121,7 @@ test('a commit that is under way is deleted with its group', () => {
   expect([...shard.failOver().groups.offsets.groupIds()]).toEqual([])
 })
 
-test('a group that only expects members is deleted, and they must begin again', () => {
+test('a group with only pending members can be deleted, which invalidates their ids', () => {
   const shard = new TestShard()
   shard.join({ requiresKnownMemberId: true }, 'a')
   expect(deleteGroup(shard).reply.error).toBe('NONE')
@@ -129,7 +129,7 @@ test('a group that only expects members is deleted, and they must begin again', 
   expect(shard.log.batches).toEqual([])
 })
 
-test('after a fail-over members go on as if nothing had happened', () => {
+test('members continue without a rebalance after a failover', () => {
   const before = new TestShard()
   stableGroup(before, ['a', 'b'])
   before.commitOffset(7, { memberId: 'a', generationId: 1 })
@@ -141,7 +141,7 @@ test('after a fail-over members go on as if nothing had happened', () => {
   expect(describe(shard).reply).toEqual(describe(before).reply)
 })
 
-test('after a fail-over each member has its whole session time-out', () => {
+test('each member gets a full session timeout after a failover', () => {
   const before = new TestShard()
   stableGroup(before, ['a', 'b'])
   before.advance(9_000)
@@ -152,7 +152,7 @@ test('after a fail-over each member has its whole session time-out', () => {
   expect(shard.groups.groups.get('g')?.state).toBe('empty')
 })
 
-test('a rebalance under way at a fail-over begins again from the last generation', () => {
+test('a rebalance interrupted by a failover restarts from the last stored generation', () => {
   const before = new TestShard()
   stableGroup(before, ['a', 'b'])
   before.leave([{ memberId: 'b' }])
@@ -165,7 +165,7 @@ test('a rebalance under way at a fail-over begins again from the last generation
   expect(join.reply).toMatchObject({ generationId: 2, leader: 'a' })
 })
 
-test('the leader of a loaded group leads on', () => {
+test('a group keeps its leader when it is loaded by a new coordinator', () => {
   const before = new TestShard()
   joinAll(before, ['a', 'b', 'c'])
   syncAll(before)

@@ -33,7 +33,7 @@ function deleteOf(shard: TestShard, topic: string) {
   return askToDelete(shard, topic).reply
 }
 
-test('what was committed is fetched, with its leader epoch and metadata', () => {
+test('OffsetFetch returns the committed offset with its leader epoch and metadata', () => {
   const shard = new TestShard()
   const reply = shard.commitOffset(42, {}, 'note').reply
   expect(reply.topics).toEqual([{ topic: 't', partitions: [{ partition: 0, error: 'NONE' }] }])
@@ -46,13 +46,13 @@ test('what was committed is fetched, with its leader epoch and metadata', () => 
   ])
 })
 
-test('the latest commit counts, also a lower one', () => {
+test('the latest commit wins, even if its offset is lower', () => {
   const shard = new TestShard()
   for (const offset of [10, 50, 3]) shard.commitOffset(offset)
   expect(shard.committedOffsetOf()).toBe(3)
 })
 
-test('nothing committed is -1 without an error, for an unknown group too', () => {
+test('OffsetFetch returns -1 and no error for a missing offset or an unknown group', () => {
   const shard = new TestShard()
   shard.commitOffset(1)
   const none = { offset: -1, leaderEpoch: -1, metadata: '' }
@@ -61,7 +61,7 @@ test('nothing committed is -1 without an error, for an unknown group too', () =>
   expect(shard.fetch(false, 'unknown').reply.topics).toEqual([])
 })
 
-test('a commit is neither answered nor served before it is committed', () => {
+test('an offset commit is neither acknowledged nor visible until it is replicated', () => {
   const shard = new TestShard()
   shard.commitOffset(1)
   shard.commitsAtOnce = false
@@ -74,7 +74,7 @@ test('a commit is neither answered nor served before it is committed', () => {
   expect(shard.committedOffsetOf()).toBe(2)
 })
 
-test('a fetch that requires stable offsets waits for the commit that is under way', () => {
+test('a fetch that requires stable offsets waits for a commit in flight', () => {
   const shard = new TestShard()
   shard.commitOffset(1)
   expect(shard.fetch(true).reply.topics[0]?.partitions[0]?.offset).toBe(1)
@@ -87,7 +87,7 @@ test('a fetch that requires stable offsets waits for the commit that is under wa
   expect(fetch.reply.topics[0]?.partitions[0]?.offset).toBe(2)
 })
 
-test('a commit that is not committed in time is an error, and still counts when it is', () => {
+test('an offset commit that times out still takes effect if it is replicated later', () => {
   const shard = new TestShard()
   shard.commitsAtOnce = false
   const commit = shard.commitOffset(2)
@@ -97,7 +97,7 @@ test('a commit that is not committed in time is an error, and still counts when 
   expect(shard.committedOffsetOf()).toBe(2)
 })
 
-test('only members of the generation commit while a group has members', () => {
+test('a non-empty group accepts commits only from members of the current generation', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a'])
   const errorOf = (request: Parameters<TestShard['commitOffset']>[1]) => {
@@ -114,7 +114,7 @@ test('only members of the generation commit while a group has members', () => {
   expect(shard.committedOffsetOf()).toBe(9)
 })
 
-test('a member may commit before it rejoins, but not while the leader assigns', () => {
+test('a member may commit before it rejoins, but not during CompletingRebalance', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a', 'b'])
   shard.join({}, 'c')
@@ -130,7 +130,7 @@ test('a member may commit before it rejoins, but not while the leader assigns', 
   expect(shard.committedOffsetOf()).toBe(3)
 })
 
-test('an unknown group is a store for who is no member, and an error for who claims to be one', () => {
+test('an unknown group accepts a commit without a member id, and rejects one with an id', () => {
   const shard = new TestShard()
   const member = { memberId: 'a', generationId: 1 }
   expect(shard.commitOffset(1, member).error).toBe('GROUP_ID_NOT_FOUND')
@@ -140,7 +140,7 @@ test('an unknown group is a store for who is no member, and an error for who cla
   expect(shard.commitOffset(1, member).error).toBe('UNKNOWN_MEMBER_ID')
 })
 
-test('an administrator commits to a group that has become empty; its last member does not', () => {
+test('an empty group accepts commits from an admin client, but not from a former member', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a'])
   shard.leave([{ memberId: 'a' }])
@@ -148,7 +148,7 @@ test('an administrator commits to a group that has become empty; its last member
   expect(shard.commitOffset(5).error).toBeUndefined()
 })
 
-test('committing keeps a member in the group', () => {
+test('an offset commit restarts the member’s session timeout', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a'])
   for (let i = 0; i < 3; i++) {
@@ -159,7 +159,7 @@ test('committing keeps a member in the group', () => {
   expect(shard.groups.groups.get('g')?.state).toBe('empty')
 })
 
-test('metadata that is too large refuses its partition only', () => {
+test('oversized metadata fails the commit for that partition only', () => {
   const shard = new TestShard({ config: { offsetMetadataMaxLength: 4 } })
   const partitions = ['1234', '12345'].map((metadata, partition) => {
     return { partition, offset: 7, leaderEpoch: -1, metadata }
@@ -173,7 +173,7 @@ test('metadata that is too large refuses its partition only', () => {
   expect(shard.committedOffsetOf('g', 't', 1)).toBe(-1)
 })
 
-test('what was committed for an earlier topic of the same name does not count', () => {
+test('offsets committed for an earlier topic with the same name are ignored', () => {
   const shard = new TestShard()
   shard.commitOffset(0, { topics: topics(0, 8, 'old') })
   expect(fetchOf(shard, 'old', [0]).topics[0]?.partitions[0]?.offset).toBe(8)
@@ -181,7 +181,7 @@ test('what was committed for an earlier topic of the same name does not count', 
   expect(fetchOf(shard, undefined, [0]).topics[0]).toMatchObject({ topicId: 'old' })
 })
 
-test('names like those of object properties are groups and topics like any other', () => {
+test('names such as __proto__ and constructor work as group ids and topic names', () => {
   const shard = new TestShard()
   const partitions = [{ partition: 0, offset: 3, leaderEpoch: -1, metadata: '' }]
   const topic = { topic: 'constructor', topicId: undefined, partitions }
@@ -201,7 +201,7 @@ test('offsets of a group with members never expire', () => {
   expect(shard.committedOffsetOf()).toBe(5)
 })
 
-test('retention counts from when the group became empty, then offsets and group are gone', () => {
+test('offsets and their group are deleted one retention period after it became empty', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a'], { sessionTimeoutMs: 30 * minuteMs })
   shard.commitOffset(5, { memberId: 'a', generationId: 1 })
@@ -216,7 +216,7 @@ test('retention counts from when the group became empty, then offsets and group 
   expect([...shard.failOver().groups.offsets.groupIds()]).toEqual([])
 })
 
-test('an offset committed after the group became empty is kept its whole time', () => {
+test('an offset committed after the group became empty gets the full retention time', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a'])
   shard.leave([{ memberId: 'a' }])
@@ -229,7 +229,7 @@ test('an offset committed after the group became empty is kept its whole time', 
   expect(shard.groups.table.logged.has('g')).toBe(true)
 })
 
-test('offsets under an id that never had members expire by their own commits', () => {
+test('in a group that never had members, each offset expires based on its commit time', () => {
   const shard = new TestShard()
   shard.commitOffset(0, { topics: topics(0, 1) })
   shard.advance(5 * dayMs)
@@ -238,7 +238,7 @@ test('offsets under an id that never had members expire by their own commits', (
   expect([shard.committedOffsetOf(), shard.committedOffsetOf('g', 't', 1)]).toEqual([-1, 2])
 })
 
-test('a retention asked for by an old client is kept, once the group is empty', () => {
+test('a retention time requested by an old client applies once the group is empty', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a'], { sessionTimeoutMs: 30 * minuteMs })
   shard.commitOffset(5, { memberId: 'a', generationId: 1, retentionMs: 15 * minuteMs })
@@ -249,14 +249,14 @@ test('a retention asked for by an old client is kept, once the group is empty', 
   expect(shard.committedOffsetOf()).toBe(-1)
 })
 
-test('a retention without end is kept as what can be written', () => {
+test('the expiry time for an unbounded retention is capped at MAX_SAFE_INTEGER', () => {
   const shard = new TestShard({ nowMs: 1 })
   shard.commitOffset(5, { retentionMs: Number.MAX_SAFE_INTEGER })
   const [record] = shard.log.batches.at(-1)?.records ?? []
   expect(record).toMatchObject({ value: { expireWallMs: Number.MAX_SAFE_INTEGER } })
 })
 
-test('an empty group without offsets goes at the next look, one that expects members does not', () => {
+test('the expiry check deletes an empty group without offsets, unless a member is pending', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a'])
   stableGroup(shard, ['b'], { groupId: 'h' })
@@ -269,7 +269,7 @@ test('an empty group without offsets goes at the next look, one that expects mem
   expect([...shard.groups.table.logged.keys()]).toEqual(['h'])
 })
 
-test('a commit that is under way is not expired', () => {
+test('an offset does not expire while a commit for it is in flight', () => {
   const shard = new TestShard()
   shard.commitOffset(1)
   shard.advance(7 * dayMs - 1)
@@ -280,7 +280,7 @@ test('a commit that is under way is not expired', () => {
   expect(shard.committedOffsetOf()).toBe(2)
 })
 
-test('many offsets expire in several batches, none too large', () => {
+test('many offsets expire in several batches of limited size', () => {
   const shard = new TestShard()
   const count = 2 * maxTombstonesPerBatch + 10
   const partitions = Array.from({ length: count }, (_, partition) => {
@@ -294,7 +294,7 @@ test('many offsets expire in several batches, none too large', () => {
   expect([...shard.groups.offsets.groupIds()]).toEqual([])
 })
 
-test('an offset that is forgotten and committed again meanwhile is the one committed last', () => {
+test('an offset that is committed again while its deletion is in flight gets the new value', () => {
   const shard = new TestShard()
   shard.commitOffset(1)
   shard.commitsAtOnce = false
@@ -311,7 +311,7 @@ test('an offset that is forgotten and committed again meanwhile is the one commi
   expect(shard.groups.offsets.isPending('g', 't', 0)).toBe(false)
 })
 
-test('the offsets of a deleted topic are forgotten, in every group', () => {
+test('the offsets of a deleted topic are removed from every group', () => {
   const shard = new TestShard()
   for (const groupId of ['g', 'h']) {
     shard.commitOffset(0, { groupId, topics: topics(0, 4, 'old') })
@@ -326,7 +326,7 @@ test('the offsets of a deleted topic are forgotten, in every group', () => {
   }
 })
 
-test('the deletion of a topic leaves alone what was committed for its successor', () => {
+test('deleting a topic keeps the offsets committed for a new topic with the same name', () => {
   const shard = new TestShard()
   shard.commitOffset(0, { topics: topics(0, 4, 'new') })
   shard.commitOffset(0, { topics: topics(1, 5, 'old') })
@@ -336,7 +336,7 @@ test('the deletion of a topic leaves alone what was committed for its successor'
   expect(shard.committedOffsetOf('g', 't', 1)).toBe(-1)
 })
 
-test('a topic of many partitions is forgotten in several batches', () => {
+test('the offsets of a topic with many partitions are removed in several batches', () => {
   const shard = new TestShard()
   const partitions = Array.from({ length: maxTombstonesPerBatch + 1 }, (_, partition) => {
     return { partition, offset: 1, leaderEpoch: -1, metadata: '' }
@@ -350,7 +350,7 @@ test('a topic of many partitions is forgotten in several batches', () => {
   expect(sizes).toEqual([maxTombstonesPerBatch, 1])
 })
 
-test('offsets are deleted on demand, unless the group consumes the topic', () => {
+test('OffsetDelete deletes offsets unless the group is subscribed to the topic', () => {
   const shard = new TestShard()
   const protocols = [{ name: 'range', metadata: subscription(['t']) }]
   stableGroup(shard, ['a'], { protocols })
@@ -377,7 +377,7 @@ test('offsets are deleted on demand, unless the group consumes the topic', () =>
   expect(shard.committedOffsetOf('g', 't')).toBe(-1)
 })
 
-test('subscriptions are not read again for each topic whose offsets are to be deleted', () => {
+test('OffsetDelete does not parse the subscriptions again for each topic', () => {
   const shard = new TestShard()
   let readings = 0
   const protocol = {
@@ -398,7 +398,7 @@ test('subscriptions are not read again for each topic whose offsets are to be de
   expect(readings).toBeLessThan(10)
 })
 
-test('offsets of an unknown group, or of one in use that is not of consumers, stay', () => {
+test('OffsetDelete fails for an unknown group and for a non-empty non-consumer group', () => {
   const shard = new TestShard()
   expect(deleteOf(shard, 't').error).toBe('GROUP_ID_NOT_FOUND')
   joinAll(shard, ['a'], { protocolType: 'connect' })

@@ -6,7 +6,7 @@ import { GroupScript } from '../../testing/group-script.ts'
 const folder = new URL('./scripts/', import.meta.url)
 
 for (const name of readdirSync(folder)) {
-  test(`${name} happens as it is written`, () => {
+  test(`the script ${name} produces its expected output`, () => {
     const script = new GroupScript()
     runScript(new URL(name, folder), command => script.run(command))
   })

@@ -19,7 +19,7 @@ function stable(shard: TestShard): number | 'unstable' | undefined {
   return found?.isUnstable ? 'unstable' : found?.offset
 }
 
-/** The offset according to this coordinator and to those that load its log. */
+/** The distinct offsets returned by this coordinator and by new ones that load its log. */
 function everywhere(shard: TestShard) {
   return [...new Set([shard, shard.failOver(), shard.failOver({ compacts: true })].map(stable))]
 }
@@ -47,7 +47,7 @@ test.each([
   },
 )
 
-test('an offset is served only when its marker is replicated', () => {
+test('an offset is visible only after its commit marker is replicated', () => {
   const shard = new TestShard()
   add(shard, 7, 2)
   shard.commitsAtOnce = false
@@ -62,7 +62,7 @@ test('an offset is served only when its marker is replicated', () => {
   expect([marker.isAnswered, fetch.reply.topics[0]?.partitions[0]?.offset]).toEqual([true, 2])
 })
 
-test('the later record wins, whatever the order of the markers', () => {
+test('the later record wins, regardless of the order of the markers', () => {
   const shard = new TestShard()
   add(shard, 7, 1)
   add(shard, 8, 2)
@@ -75,7 +75,7 @@ test('the later record wins, whatever the order of the markers', () => {
   expect(everywhere(shard)).toEqual([4])
 })
 
-test('a producer that names a member is checked; one that does not is accepted', () => {
+test('TxnOffsetCommit validates group membership only if the request names a member', () => {
   const shard = new TestShard()
   expect(add(shard, 7, 1, { generationId: 1, knowsGroupIdNotFound: false })).toBe(
     'ILLEGAL_GENERATION',
@@ -133,7 +133,7 @@ test.each(Object.entries(deletions))('a marker does not undo %s', (_name, remove
   expect([everywhere(shard), shard.groups.heldBytes]).toEqual([[undefined], 0])
 })
 
-test('deleting a topic keeps the offset that a transaction has for its successor', () => {
+test('deleting a topic keeps a transaction’s offset for a new topic with the same name', () => {
   const shard = new TestShard()
   shard.commitOffset(1, ofTopic('old', 1))
   add(shard, 7, 2, ofTopic('new', 2))
@@ -143,7 +143,7 @@ test('deleting a topic keeps the offset that a transaction has for its successor
   expect(everywhere(shard)).toEqual([2])
 })
 
-test('offsets of open transactions count against the memory limit until their marker', () => {
+test('offsets of open transactions count toward the memory limit until the marker arrives', () => {
   const shard = new TestShard()
   shard.maxHeldBytes = 1_100
   expect([1, 2, 3].map(id => add(shard, id, 1))).toEqual([

@@ -11,7 +11,7 @@ function setup() {
   for (const record of [1, 2, 3]) shard.load(record, at(0))
   shard.loaded(3, at(0))
   let ids = 0
-  /** Runs an operation; the log takes it. */
+  /** Runs an operation whose append succeeds. */
   const run = (kind: CounterOperation['kind'], amount = 0, nowMs = 0): ReplyTo<number> => {
     ids += 1
     const replyTo = { id: ids }
@@ -22,13 +22,13 @@ function setup() {
   return { counter, shard, run }
 }
 
-test('what was in the log is state, appended and committed, before serving begins', () => {
+test('loading applies the log to both the appended and the committed state', () => {
   const { counter, shard } = setup()
   expect(counter).toMatchObject({ appended: 6, committedSum: 6, touched: 0 })
   expect(shard.committedOffset).toBe(3)
 })
 
-test('an answer leaves when its records are committed, and not before', () => {
+test('a response is released only when its records are committed', () => {
   const { counter, shard, run } = setup()
   const replyTo = run('add', 4)
   expect(counter.appended).toBe(10)
@@ -41,7 +41,7 @@ test('an answer leaves when its records are committed, and not before', () => {
   expect(shard.takeAnswers()).toEqual([])
 })
 
-test('one move of the high watermark releases all that it covers, in order', () => {
+test('one advance of the high watermark releases all responses it covers, in order', () => {
   const { shard, run } = setup()
   const handles = [run('add', 1), run('add', 1), run('add', 1)]
   shard.committed(5, at(1))
@@ -50,7 +50,7 @@ test('one move of the high watermark releases all that it covers, in order', () 
   expect(shard.takeAnswers().map(({ replyTo }) => replyTo)).toEqual(handles.slice(2))
 })
 
-test('a read of committed state is answered at once, one of appended state waits for it', () => {
+test('a read of committed state returns immediately; one of appended state awaits commit', () => {
   const { shard, run } = setup()
   run('add', 4)
   const committed = run('read')
@@ -62,7 +62,7 @@ test('a read of committed state is answered at once, one of appended state waits
   expect(shard.takeAnswers()).toEqual([{ replyTo: idle, reply: 10, error: undefined }])
 })
 
-test('what the log does not take has changed nothing, and the error is told', () => {
+test('a failed append changes no state and returns its error', () => {
   const { counter, shard } = setup()
   const replyTo = { id: 1 }
   const operation = add(4, replyTo)
@@ -72,7 +72,7 @@ test('what the log does not take has changed nothing, and the error is told', ()
   expect(shard.takeAnswers()).toEqual([{ replyTo, reply: undefined, error: 'NOT_ENOUGH_REPLICAS' }])
 })
 
-test('a timer whose records the log does not take is tried again', () => {
+test('a timer is retried if its records cannot be appended', () => {
   const { counter, shard, run } = setup()
   run('arm', 50)
   expect(shard.nextDeadlineMs()).toBe(50)
@@ -85,7 +85,7 @@ test('a timer whose records the log does not take is tried again', () => {
   expect(shard.takeDue(1_050)?.operation).toMatchObject({ kind: 'add', amount: 100 })
 })
 
-test('an answer that waits too long is an error; its records still count once committed', () => {
+test('a request that times out fails, but its records still apply once committed', () => {
   const { counter, shard, run } = setup()
   const replyTo = run('add', 4, 100)
   expect(shard.nextDeadlineMs()).toBe(5_100)
@@ -100,7 +100,7 @@ test('an answer that waits too long is an error; its records still count once co
   expect(shard.takeAnswers()).toEqual([])
 })
 
-test('a high watermark that goes back or beyond the log is taken for what it can be', () => {
+test('a high watermark that moves backwards or past the log end is clamped', () => {
   const { shard, run } = setup()
   run('add', 4)
   shard.committed(2, at(1))

@@ -2,7 +2,7 @@ import { seededRandom } from '@klamm/base'
 import { expect, test } from 'vitest'
 import { Timers } from './timers.ts'
 
-/** Takes everything that is due, in order. */
+/** Removes and returns all timers that are due, in order. */
 function takeAll(timers: Timers<string>, nowMs: number): readonly string[] {
   const taken: string[] = []
   for (;;) {
@@ -12,7 +12,7 @@ function takeAll(timers: Timers<string>, nowMs: number): readonly string[] {
   }
 }
 
-test('timers are taken in the order of their deadlines, and of being set when equal', () => {
+test('timers fire in deadline order, and in insertion order for equal deadlines', () => {
   const timers = new Timers<string>()
   timers.set('a', 30, 'a')
   timers.set('b', 10, 'b')
@@ -24,7 +24,7 @@ test('timers are taken in the order of their deadlines, and of being set when eq
   expect(timers.size).toBe(1)
 })
 
-test('nothing is due before its deadline', () => {
+test('no timer is due before its deadline', () => {
   const timers = new Timers<string>()
   timers.set('a', 10, 'a')
   expect(timers.takeDue(9)).toBeUndefined()
@@ -32,7 +32,7 @@ test('nothing is due before its deadline', () => {
   expect(timers.takeDue(10)).toBeUndefined()
 })
 
-test('a timer that is set again is due at its new deadline only, later or earlier', () => {
+test('a timer that is set again is due only at its new deadline, whether later or earlier', () => {
   const timers = new Timers<string>()
   timers.set('later', 10, 'old')
   timers.set('later', 30, 'new')
@@ -44,7 +44,7 @@ test('a timer that is set again is due at its new deadline only, later or earlie
   expect(timers.takeDue(100)).toBeUndefined()
 })
 
-test('a timer that is cancelled never fires, also when it is set again', () => {
+test('a cancelled timer never fires, even if its key is set again', () => {
   const timers = new Timers<string>()
   timers.set('a', 10, 'first')
   timers.cancel('a')
@@ -89,7 +89,7 @@ test('any mix of setting, moving and cancelling behaves like a sorted list', () 
   }
 })
 
-test('moving one deadline away many times costs no memory', () => {
+test('rescheduling and cancelling a timer many times leaves no entries behind', () => {
   const timers = new Timers<string>()
   timers.set('first', 1, 'first')
   for (let i = 0; i < 10_000; i++) {

@@ -1,4 +1,4 @@
-// Real record batches for a shard log in memory.
+// Encodes real record batches for the in-memory shard log.
 
 import { BatchBuilder } from '@klamm/protocol'
 import type { BatchWriter } from './memory-shard-log.ts'

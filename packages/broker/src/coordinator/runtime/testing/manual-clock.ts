@@ -1,4 +1,4 @@
-// A clock that stands still until a test moves it.
+// A clock that advances only when a test advances it.
 
 import type { Clock, Timer } from '@klamm/base/env'
 
@@ -34,7 +34,7 @@ export class ManualClock implements Clock {
     return promise
   }
 
-  /** Moves time and runs what is due, in order, each at its own time. */
+  /** Advances the clock and runs the timers that become due, in order, each at its deadline. */
   advance(byMs: number): void {
     const untilMs = this.#nowMs + byMs
     for (;;) {

@@ -1,10 +1,10 @@
-// The log of a shard in memory. What is appended is committed when the test says so.
+// An in-memory shard log. The test controls when appended records are committed.
 
 import { KafkaError, markerBatch } from '@klamm/protocol'
 import type { Marker, Producer } from '../core/outcome.ts'
 import type { ShardLog, ShardLogChunk, ShardLogRecord } from '../shard-log.ts'
 
-/** Makes the stored bytes of a batch. */
+/** Encodes a batch as it would be stored. */
 export type BatchWriter = (
   records: readonly ShardLogRecord[],
   baseOffset: number,
@@ -22,11 +22,11 @@ export class MemoryShardLog implements ShardLog {
   readonly logStartOffset = 0
   logEndOffset = 0
   highWatermark = 0
-  /** Set: `append` throws it. */
+  /** If set, `append` throws this error. */
   refusal: Error | undefined
-  /** What is appended is committed before `append` returns. */
+  /** If true, records are committed before `append` returns. */
   commitsAtOnce = false
-  /** How many batches one read gives. */
+  /** The maximum number of batches that one read returns. */
   batchesPerRead = 100
   readonly #writeBatch: BatchWriter
   readonly #batches: { readonly bytes: Uint8Array; readonly endOffset: number }[] = []
@@ -37,7 +37,7 @@ export class MemoryShardLog implements ShardLog {
     this.#writeBatch = writeBatch
   }
 
-  /** What a later leader finds: everything below `endOffset`, committed as far as is said. */
+  /** The log of a later leader: the batches below `endOffset`, with the given high watermark. */
   successor(endOffset: number, highWatermark: number): MemoryShardLog {
     const log = new MemoryShardLog(this.#writeBatch)
     for (const batch of this.#batches) if (batch.endOffset <= endOffset) log.#batches.push(batch)
@@ -86,7 +86,7 @@ export class MemoryShardLog implements ShardLog {
     this.#waiters = this.#waiters.filter(waiter => waiter.offset > offset)
   }
 
-  /** Another broker leads the partition. */
+  /** Simulates the loss of the partition's leadership to another broker. */
   lose(): void {
     this.#isLost = true
     const error = new KafkaError('NOT_LEADER_OR_FOLLOWER', 'another broker leads')

@@ -39,7 +39,7 @@ class Coordinator {
     return outcome
   }
 
-  /** Returns the first partition of the reply, with its error or that of the request. */
+  /** Sends a request. Returns the reply's first partition with the request or partition error. */
   ask(action: StateAction, fields: Partial<PartitionState> = {}, epoch = 0, groupId = 'g') {
     const request = {
       groupId,
@@ -73,7 +73,7 @@ function initialized(): Coordinator {
   return c
 }
 
-test('the first initialization of a topic counts, and later partitions start at 0', () => {
+test('only a topic’s first initialization applies, and partitions added later start at 0', () => {
   const c = initialized()
   c.ask('initialize', { startOffset: 9 })
   c.ask('initialize', { partition: 1, startOffset: 9 })
@@ -83,7 +83,7 @@ test('the first initialization of a topic counts, and later partitions start at 
   expect(c.ask('initialize', { topicId: 'new' }).error).toBe('COORDINATOR_LOAD_IN_PROGRESS')
 })
 
-test('a load fences earlier loads and earlier leaders, also after a fail-over (SHR-5)', () => {
+test('a load fences earlier loads and earlier leaders, even after a failover (SHR-5)', () => {
   const c = initialized()
   const { stateEpoch } = c.ask('load', { leaderEpoch: 1 })
   const ranges = Uint8Array.of(1, 2, 3)
@@ -95,7 +95,7 @@ test('a load fences earlier loads and earlier leaders, also after a fail-over (S
   expect(c.ask('load', { leaderEpoch: 1 }).error).toBe('FENCED_LEADER_EPOCH')
 })
 
-test('every load returns the lease of the last write, also after an offset reset (SHR-6)', () => {
+test('every load returns the lease of the last write, even after an offset reset (SHR-6)', () => {
   const c = initialized()
   const { stateEpoch } = c.ask('load', { leaderEpoch: 1 })
   c.ask('write', { stateEpoch, sequence: 1, leaseMs: 250 })
@@ -115,7 +115,7 @@ test('a delayed write does not replace a later one', () => {
   expect(c.ask('describe').startOffset).toBe(8)
 })
 
-test.each(['reset', 'delete'] as const)('%s fences the leader, whatever follows it', action => {
+test.each(['reset', 'delete'] as const)('%s fences the leader, even after a failover and reinitialization', action => {
   const c = initialized()
   const { stateEpoch, epoch } = c.ask('load')
   expect(c.ask(action, { startOffset: 1 }, epoch).error).toBe('NONE')
@@ -127,7 +127,7 @@ test.each(['reset', 'delete'] as const)('%s fences the leader, whatever follows 
 })
 
 test.each(['reset', 'delete'] as const)(
-  '%s fails if a member has joined since the check',
+  '%s fails if a member has joined since the state was described',
   action => {
     const c = initialized()
     const { epoch } = c.ask('describe')
@@ -143,7 +143,7 @@ test.each(['reset', 'delete'] as const)(
   },
 )
 
-test('without memory, state can shrink but not grow', () => {
+test('at the memory limit, state can shrink but not grow', () => {
   const c = initialized()
   const { stateEpoch } = c.ask('load')
   const write = (sequence: number, length: number) =>

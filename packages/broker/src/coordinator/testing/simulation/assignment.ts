@@ -8,7 +8,7 @@ import {
 } from '@klamm/protocol'
 import type { JoinedMember } from '../../group/core/types.ts'
 
-/** Checkers read the same assignments after every event. */
+/** A cache, because the checkers read the same assignments after every event. */
 const decoded = new WeakMap<Uint8Array, readonly number[]>()
 
 export function partitionsOf(bytes: Uint8Array): readonly number[] {
@@ -19,7 +19,7 @@ export function partitionsOf(bytes: Uint8Array): readonly number[] {
   return partitions
 }
 
-/** A subscription that lists the partitions that its sender owns, and since which generation. */
+/** A subscription that lists the member's owned partitions and their generation. */
 export function claim(generationId: number, owned: Iterable<number>): Uint8Array {
   const ownedPartitions = [{ topic: 't', partitions: [...owned] }]
   const empty = { userData: null, rackId: null }
@@ -35,7 +35,7 @@ function bytesOf(partitions: readonly number[]): Uint8Array {
   return encodeAssignment({ assignedPartitions: [{ topic: 't', partitions }], userData: null })
 }
 
-/** Everybody gets its share at once: whoever owned something has given it up before joining. */
+/** Assigns all partitions in one rebalance, because eager members revoke before they join. */
 export function assignEagerly(
   members: readonly JoinedMember[],
   partitionCount: number,
@@ -48,9 +48,9 @@ export function assignEagerly(
 }
 
 /**
- * Everybody keeps what it owns up to its share; what nobody owns goes to who has less. What
- * somebody must give up is given to nobody this time (KIP-429). Of two that claim the same
- * partition the one with the later generation owns it.
+ * Each member keeps its partitions up to its fair share. Unowned partitions go to the members with
+ * the fewest. A partition that must be revoked stays unassigned in this rebalance (KIP-429). If two
+ * members claim a partition, the one with the later generation owns it.
  */
 export function assignCooperatively(
   members: readonly JoinedMember[],

@@ -28,15 +28,15 @@ export function demand(condition: boolean, rule: Rule, message: () => string): v
 
 /** GRP-1: in one generation each partition is assigned to at most one member. */
 export class AssignmentChecker {
-  /** group → generation → owner → what it was told to own. */
+  /** group → generation → owner → the partitions assigned to that owner. */
   readonly #told = new Map<string, Map<number, Map<string, readonly number[]>>>()
 
-  /** The group was forgotten; one of the same name begins with generation 1 again. */
+  /** Reports a deleted group. A new group with the same id starts again at generation 1. */
   forgotten(groupId: string): void {
     this.#told.delete(groupId)
   }
 
-  /** A member was told its assignment. `owner` is its instance id, or else its member id. */
+  /** A member received its assignment. `owner` is its instance id, or else its member id. */
   assigned(groupId: string, generationId: number, owner: string, bytes: Uint8Array): void {
     const key = `${groupId} generation ${generationId}`
     const generations = this.#told.get(groupId) ?? new Map<number, Map<string, readonly number[]>>()
@@ -56,7 +56,9 @@ export class AssignmentChecker {
     }
   }
 
-  /** Of a stable group the assignments are disjoint, and complete unless some are being moved. */
+  /**
+   * Checks that a stable group's assignments are disjoint and, if `isComplete`, cover the topic.
+   */
   stable(group: ClassicGroup, isComplete: boolean): void {
     const all: number[] = []
     for (const { assignment } of group.members.values()) all.push(...partitionsOf(assignment))
@@ -88,7 +90,7 @@ function epochOf(table: GroupTable, groupId: string, memberId: string): number |
   return classic?.members.has(memberId) ? classic.generationId : undefined
 }
 
-/** GRP-2: no two current members hold a partition at once. `member` has just taken its own. */
+/** GRP-2: no two current members own the same partition. `member` just took its assignment. */
 export function checkOwnership(
   member: SimulatedMember,
   members: readonly SimulatedMember[],
@@ -111,8 +113,9 @@ export function checkOwnership(
 }
 
 /**
- * GRP-4: while a group has members, only they commit: with their current generation or epoch, or in
- * a consumer group with an older one for partitions that they have held ever since.
+ * GRP-4: while a group has members, only members can commit, using their current generation or
+ * epoch. In a consumer group, an older epoch is also valid for partitions that the member has owned
+ * since that epoch.
  */
 export function checkAcceptedCommit(request: OffsetCommitRequest, table: GroupTable): void {
   const { groupId, memberId, generationId, groupInstanceId } = request
@@ -134,14 +137,15 @@ export function checkAcceptedCommit(request: OffsetCommitRequest, table: GroupTa
 }
 
 /**
- * GRP-3, GRP-5 and GRP-7: a committed offset is the last acknowledged one or a later one whose
- * outcome is not known, never goes back, and is not forgotten while the group is in use.
+ * GRP-3, GRP-5 and GRP-7: a committed offset comes from the last acknowledged commit or from a
+ * later commit whose result is unknown. It never moves backwards, and is not deleted while the
+ * group is in use.
  */
 export class OffsetChecker {
   readonly #retentionMs: number
-  /** group and partition → what is known. Commits are told apart by their offsets. */
+  /** Group and partition → its known commits. Each commit is identified by its offset. */
   readonly #known = new Map<string, { floor: number; acked: number; possible: Set<number> }>()
-  /** group → when it was last seen with members. */
+  /** Group → the last time at which the group had members. */
   readonly #inUseMs = new Map<string, number>()
 
   constructor(retentionMs: number) {
@@ -152,7 +156,7 @@ export class OffsetChecker {
     this.#inUseMs.set(groupId, nowMs)
   }
 
-  /** A commit of `offset`, higher than any before, reaches the coordinator. */
+  /** Reports that a commit reached the coordinator. `offset` is higher than all earlier ones. */
   attempted(groupId: string, partition: number, offset: number): void {
     this.#of(groupId, partition).possible.add(offset)
   }
@@ -167,7 +171,7 @@ export class OffsetChecker {
     this.#raise(known, offset)
   }
 
-  /** A fetch was answered, `offset` -1 for nothing. */
+  /** Reports an OffsetFetch response. `offset` is -1 if there is no committed offset. */
   fetched(groupId: string, partition: number, offset: number, nowMs: number): void {
     const known = this.#of(groupId, partition)
     const where = `${groupId} partition ${partition}`
@@ -177,7 +181,7 @@ export class OffsetChecker {
       demand(idleMs >= this.#retentionMs, idleMs === 0 ? 'GRP-5' : 'GRP-3', () => {
         return `${where} was at ${known.floor} and is gone ${idleMs} ms after the last member`
       })
-      // It has expired, and with it all that was tried before.
+      // The offset has expired, so earlier commit attempts no longer matter.
       this.#known.delete(`${groupId} ${partition}`)
       return
     }

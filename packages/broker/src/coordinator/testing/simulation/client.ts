@@ -1,5 +1,5 @@
-// A simulated classic member: joins, asks for its assignment, sends heartbeats, commits, and does
-// all that real ones do wrong: it is paused, killed, restarted, and goes on after it was given up.
+// A simulated classic member that joins, syncs, sends heartbeats and commits. Like a real client,
+// it can be paused, killed or restarted, and can keep running after it was removed from the group.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { JoinReply, SyncReply } from '../../group/core/types.ts'
@@ -12,9 +12,9 @@ interface ClientOptions {
   readonly name: string
   readonly groupId: string
   readonly groupInstanceId: string | undefined
-  /** Keeps its partitions through a rebalance. */
+  /** Whether the member keeps its partitions during a rebalance. */
   readonly isCooperative: boolean
-  /** As the leader, it assumes that no member is cooperative. */
+  /** Whether the member, as group leader, assigns as if no member were cooperative. */
   readonly assignsEagerly: boolean
 }
 
@@ -23,17 +23,17 @@ export class Client implements SimulatedMember {
   memberId = ''
   generationId = -1
   owned = new Set<number>()
-  /** False: the process is gone, or stopped for good. */
+  /** False if the process was killed or stopped. */
   isRunning = false
-  /** Paused: nothing happens, answers wait. */
+  /** While paused, the client does nothing and its responses are queued. */
   isPaused = false
   readonly #world: World
   #waiting: (() => void)[] = []
-  /** Counts attempts: what an earlier one gets to hear does not matter any more. */
+  /** The number of the current attempt. Responses to earlier attempts are ignored. */
   #attempt = 0
-  /** Has its assignment. */
+  /** Whether the member has received its assignment. */
   #isStable = false
-  /** Counts starts. */
+  /** The number of times that the client has been started. */
   #life = 0
 
   constructor(options: ClientOptions, world: World) {
@@ -55,7 +55,7 @@ export class Client implements SimulatedMember {
     this.#every(1_500, () => this.#commit())
   }
 
-  /** The process dies: it forgets everything and says nothing. */
+  /** Simulates a crash: the client loses its state and does not send LeaveGroup. */
   kill(): void {
     this.isRunning = false
     this.#attempt += 1
@@ -63,7 +63,7 @@ export class Client implements SimulatedMember {
     this.#lose()
   }
 
-  /** Gives up what it owns, says good-bye and ends. */
+  /** Revokes its partitions, leaves the group and stops. */
   stop(): void {
     if (!this.isRunning) return
     this.owned.clear()
@@ -82,7 +82,7 @@ export class Client implements SimulatedMember {
     for (const run of waiting) run()
   }
 
-  /** Runs once the client is not paused, unless it has moved on since `attempt`. */
+  /** Calls `run` once the client is not paused, unless a newer attempt has started. */
   #then(attempt: number, run: () => void): void {
     const check = () => {
       if (!this.isRunning || attempt !== this.#attempt) return
@@ -109,7 +109,7 @@ export class Client implements SimulatedMember {
     this.#attempt += 1
     const attempt = this.#attempt
     this.#isStable = false
-    // An eager consumer gives everything up before it joins; a cooperative one says what it keeps.
+    // An eager consumer revokes all partitions before joining; a cooperative one reports them.
     if (!this.options.isCooperative) this.owned.clear()
     const metadata = claim(Math.max(this.generationId, 0), this.owned)
     this.#world.join(this, metadata, answer => {
@@ -228,7 +228,7 @@ export class Client implements SimulatedMember {
     this.#world.coordinator.after(100, () => this.#then(attempt, () => this.#join()))
   }
 
-  /** When nothing has been heard by then, begins again. */
+  /** Rejoins after `delayMs` if `attempt` is still the current attempt. */
   #retryAfter(attempt: number, delayMs: number): void {
     this.#world.coordinator.after(delayMs, () => {
       this.#then(attempt, () => this.#join())

@@ -15,7 +15,7 @@ export interface Committer {
   readonly generationId: number
 }
 
-/** Its offsets are committed by transactions and by admin clients; it never has members. */
+/** A group without members, whose offsets are committed by transactions and admin clients. */
 export const transactionalGroup = 'transactional'
 
 export class Commits {
@@ -38,7 +38,7 @@ export class Commits {
     this.#offsets.inUse(groupId, this.#coordinator.nowMs)
   }
 
-  /** `decided` receives the error, if there is one, in the step that rejects the commit. */
+  /** If the commit is rejected immediately, `decided` receives the error in the same step. */
   commit(who: Committer, partitions: readonly number[], decided?: (error: string) => void): void {
     const { groupId } = who
     let offset = 0
@@ -51,7 +51,7 @@ export class Commits {
         return asked
       },
       seen: ({ reply, error }) => {
-        // After a timeout or a fail-over, the commit may or may not take effect.
+        // After a timeout or a failover, the commit may or may not take effect.
         if (error === 'REQUEST_TIMED_OUT' || error === 'NOT_COORDINATOR') return
         for (const partition of partitions) {
           if (reply === undefined) this.#offsets.rejected(groupId, partition, offset)
@@ -61,7 +61,7 @@ export class Commits {
     })
   }
 
-  /** Commits as a sender that is not, no longer or not yet allowed to. */
+  /** Commits with a random member id and a generation that may be stale or in the future. */
   commitAsZombie(groupId: string, instanceId: string | undefined): void {
     const { random, shard } = this.#coordinator
     const classic = shard.groups.table.classic.get(groupId)
@@ -74,7 +74,7 @@ export class Commits {
     this.commit(who, [random.below(partitionCount)])
   }
 
-  /** Runs transactions of one producer for ever. Each commits offsets, then commits or aborts. */
+  /** Runs transactions of one producer forever. Each commits offsets, then commits or aborts. */
   transact(producerId: number): void {
     const coordinator = this.#coordinator
     const { random, shard } = coordinator
@@ -116,7 +116,7 @@ export class Commits {
     })
   }
 
-  /** Writes the marker until that is acknowledged, as a transaction coordinator does. */
+  /** Retries the marker until it is acknowledged, as a transaction coordinator does. */
   #end(producerId: number, committed: readonly number[], offset: number): void {
     const coordinator = this.#coordinator
     const retry = () => coordinator.after(200, () => this.#end(producerId, committed, offset))

@@ -1,4 +1,4 @@
-// A simulated member that uses the consumer protocol (KIP-848) as Java's does: it sends only
+// A simulated member that uses the consumer protocol (KIP-848) like the Java client: it sends only
 // changed fields, takes time to revoke partitions, and sends all fields after an error. It can be
 // paused, killed, restarted, or stuck in a revocation.
 
@@ -16,12 +16,12 @@ export interface ConsumerClientOptions {
   readonly name: string
   readonly groupId: string
   readonly groupInstanceId: string | undefined
-  /** Each start picks one of them, and so does `resubscribe`. */
+  /** The client picks one of these subscriptions at each start and in `resubscribe`. */
   readonly subscriptions: readonly Pick<ConsumerHeartbeatRequest, 'topics' | 'pattern'>[]
   readonly assignor: string | undefined
 }
 
-/** Partitions of topic `t` are their index; those of the topic with id `uN` start at 100 * N. */
+/** Numbers the partitions: those of topic `t` from 0, those of topic id `uN` from 100 * N. */
 export function numbersOf(list: readonly TopicPartitions[]): number[] {
   return list.flatMap(({ topicId, partitions }) => {
     return partitions.map(partition => 100 * Number(topicId.slice(1)) + partition)
@@ -41,7 +41,7 @@ export class ConsumerClient implements SimulatedMember {
   generationId = 0
   owned = new Set<number>()
   isRunning = false
-  /** It keeps sending heartbeats, but revokes no partition until it is fenced. */
+  /** A stuck member keeps sending heartbeats, but revokes no partition until it is fenced. */
   isStuck = false
   readonly #world: World
   #subscription: ConsumerClientOptions['subscriptions'][number] | undefined
@@ -50,9 +50,9 @@ export class ConsumerClient implements SimulatedMember {
   #changed = { all: true, subscription: false, owned: false }
   #isPaused = false
   #waiting: (() => void)[] = []
-  /** Counts heartbeats; the response to an earlier one is discarded. */
+  /** The number of the latest heartbeat. Responses to earlier heartbeats are discarded. */
   #attempt = 0
-  /** Counts the times that it has given up partitions. */
+  /** The number of times that the member has revoked partitions. */
   #revocations = 0
 
   constructor(options: ConsumerClientOptions, world: World) {
@@ -64,7 +64,7 @@ export class ConsumerClient implements SimulatedMember {
     return this.memberId
   }
 
-  /** Whether it subscribes to topic `u`, by name or by pattern. */
+  /** Whether the member subscribes to topic `u`, by name or by pattern. */
   get wantsU(): boolean {
     return this.#subscription?.topics?.length !== 1
   }
@@ -184,7 +184,10 @@ export class ConsumerClient implements SimulatedMember {
     )
   }
 
-  /** Moves to the target, or keeps working for a while. Returns when to confirm a change. */
+  /**
+   * Adopts the target assignment, unless a revocation is delayed. Returns the delay before the
+   * change is confirmed, or undefined if nothing changed.
+   */
   #reconcile(): number | undefined {
     const { random, isFaulty } = this.#world.coordinator
     const isRevoking = [...this.owned].some(partition => !this.#target.has(partition))

@@ -1,5 +1,5 @@
-// Bugs in consumer groups (KIP-848), in migration and in transactional offsets, each injected
-// around correct groups, with the invariant that it violates.
+// Bugs in consumer groups (KIP-848), migration and transactional offsets. Each is injected by
+// wrapping the correct implementation, and names the invariant that it violates.
 
 import { entriesOf, setOf } from '../../group/core/consumer/partitions.ts'
 import { emptyOutcome } from '../../group/core/effects.ts'

@@ -1,5 +1,6 @@
-// A group coordinator in virtual time, with faults by seed: requests and responses are late or
-// lost, appends fail, replication stalls, and another broker takes over with a compacted log.
+// A group coordinator in virtual time, with seeded fault injection: requests and responses are
+// delayed or lost, appends fail, replication stalls, and another broker takes over with a compacted
+// log.
 
 import { type Random, seededRandom } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -16,7 +17,7 @@ export interface SimulationOptions {
   readonly wrap?: (groups: Groups) => GroupMachine
   /** A bug in the driver: responses are sent when their records are appended. */
   readonly answersEarly?: boolean
-  /** A bug in the driver: it serves before it has read the end of the log. */
+  /** A bug in the driver: it serves requests before it has read the end of the log. */
   readonly loadsPartly?: boolean
 }
 
@@ -48,7 +49,7 @@ export class SimulatedCoordinator {
   readonly #arrived = new Map<object, number>()
   #shard: TestShard
   #isUp = true
-  /** No record is committed until then. */
+  /** No record is committed before this time. */
   #stalledUntilMs = 0
   #durableOffset = 0
   #scheduledOffset = 0
@@ -221,7 +222,7 @@ export class SimulatedCoordinator {
     return batches.slice(last + 1)
   }
 
-  /** Another broker takes over with the committed batches, and perhaps some of the others. */
+  /** Another broker takes over with all committed batches and possibly some uncommitted ones. */
   #failOver(): void {
     if (!this.#isUp) return
     const { log } = this.#shard

@@ -8,8 +8,8 @@ import { partitionCount } from './settings.ts'
 import type { SimulatedMember } from './world.ts'
 
 /**
- * GRP-6: without membership changes the group is stable, and its members own every partition. It is
- * a consumer group exactly if a member uses that protocol.
+ * GRP-6: without membership changes the group is stable, and its members own every partition. Its
+ * type is `consumer` if and only if a member uses the consumer protocol.
  */
 export function demandStable(
   clients: readonly SimulatedMember[],
@@ -35,7 +35,7 @@ export function demandStable(
   })
 }
 
-/** Loading the log, also once it is compacted, gives the state that serving has produced. */
+/** Checks that loading the log, compacted or not, reproduces the state of the running shard. */
 export function demandSameAfterLoading(shard: TestShard, groupIds: readonly string[]): void {
   for (const loaded of [shard.failOver(), shard.failOver({ compacts: true })]) {
     for (const groupId of groupIds) {

@@ -1,5 +1,5 @@
-// Mistakes that somebody could make, each around groups that make none, and the rule that each of
-// them breaks. A checker that does not notice its mutant proves nothing.
+// Deliberate bugs, each injected by wrapping the correct implementation, and the invariant that
+// each violates. A checker that does not detect its mutant proves nothing.
 
 import { emptyOutcome, type GroupChange, type GroupOutcome } from '../../group/core/effects.ts'
 import type { Groups } from '../../group/core/groups.ts'
@@ -14,14 +14,14 @@ import type { SimulationOptions } from './coordinator.ts'
 
 export interface Mutant {
   readonly name: string
-  /** The rule, or `assertion` when the groups themselves notice. */
+  /** The violated invariant, or `assertion` if an assertion in `Groups` detects the bug. */
   readonly rule: Rule | 'assertion'
   readonly options: Omit<SimulationOptions, 'seed'>
 }
 
 type Decide = (operation: GroupOperation, at: Instant) => GroupOutcome
 
-/** Groups whose decisions go through `mutate`. */
+/** Groups whose `decide` method is wrapped by `mutate`. */
 export function deciding(mutate: (groups: Groups, decide: Decide) => Decide): Mutant['options'] {
   return {
     wrap: groups => ({

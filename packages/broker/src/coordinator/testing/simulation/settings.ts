@@ -3,7 +3,7 @@
 import { defaultConsumerGroupConfig } from '../../group/core/consumer/types.ts'
 import type { GroupConfig } from '../../group/core/types.ts'
 
-/** Of topic `t`, which all members consume. */
+/** The partition count of topic `t`, which all members consume. */
 export const partitionCount = 6
 export const sessionTimeoutMs = 6_000
 export const rebalanceTimeoutMs = 12_000

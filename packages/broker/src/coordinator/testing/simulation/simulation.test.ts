@@ -6,13 +6,13 @@ import { consumerMutants } from './consumer-mutants.ts'
 import { mutants } from './mutants.ts'
 import { Simulation } from './simulation.ts'
 
-test.each(seeds(10))('classic groups keep every invariant with seed %i', seed => {
+test.each(seeds(10))('classic groups satisfy every invariant with seed %i', seed => {
   const simulation = new Simulation('classic', { seed })
   simulation.run()
   expect(simulation.commitCount).toBeGreaterThan(100)
 })
 
-test.each(seeds(6))('consumer groups and transactions keep every invariant with seed %i', seed => {
+test.each(seeds(6))('consumer groups and transactions satisfy every invariant with seed %i', seed => {
   const simulation = new Simulation('consumer', { seed })
   simulation.run()
   expect(simulation.commitCount).toBeGreaterThan(100)
@@ -32,7 +32,7 @@ test.each(['classic', 'consumer'] as const)('the same seed gives the same %s run
 test.each([
   ...mutants.map(mutant => ({ ...mutant, scenario: 'classic' as const })),
   ...consumerMutants.map(mutant => ({ ...mutant, scenario: 'consumer' as const })),
-])('a checker notices that $name', ({ scenario, rule, options }) => {
+])('a checker detects that $name', ({ scenario, rule, options }) => {
   const broken = new Set<string>()
   for (let seed = 0; seed < 60 && !broken.has(rule); seed++) {
     try {

@@ -1,6 +1,6 @@
-// A group coordinator and its members by seed: members are killed, paused and restarted while the
-// coordinator has faults of its own. The invariants of groups are checked after every event, and
-// liveness once the faults have stopped.
+// A seeded simulation of a group coordinator and its members. Members are killed, paused and
+// restarted while faults are injected into the coordinator. The group invariants are checked after
+// every event, and liveness is checked once the faults have stopped.
 
 import { Client } from './client.ts'
 import { transactionalGroup } from './commits.ts'
@@ -11,8 +11,9 @@ import { rebalanceTimeoutMs, retentionMs, sessionTimeoutMs } from './settings.ts
 import { type SimulatedMember, World } from './world.ts'
 
 /**
- * `classic`: a cooperative group, and one of eager and static members. `consumer`: a KIP-848 group
- * whose subscriptions and topics change, a group with members of both protocols, and transactions.
+ * `classic`: a cooperative group, and a group of eager and static members. `consumer`: a KIP-848
+ * group whose subscriptions and topics change, a group with members of both protocols, and
+ * transactions.
  */
 export type Scenario = 'classic' | 'consumer'
 
@@ -174,7 +175,7 @@ export class Simulation {
         const isTwin = other !== member && other.options.groupInstanceId === groupInstanceId
         return isTwin && groupInstanceId !== undefined && other.isRunning
       })
-      // Of two classic members with one instance id, the coordinator stops one.
+      // Only KIP-848 duplicates are killed here: the coordinator fences a classic duplicate.
       if (hasTwin && member instanceof ConsumerClient) member.kill()
       if (!hasTwin && !member.isRunning) member.start()
     }

@@ -14,14 +14,14 @@ export interface SimulatedMember {
   readonly options: { readonly groupId: string; readonly groupInstanceId: string | undefined }
   readonly name: string
   readonly memberId: string
-  /** Its generation or member epoch. */
+  /** The member's generation or member epoch. */
   readonly generationId: number
   readonly owned: ReadonlySet<number>
   readonly isRunning: boolean
   start(): void
   /** The process dies without leaving the group. */
   kill(): void
-  /** Gives up its partitions, leaves the group and exits. */
+  /** Revokes its partitions, leaves the group and exits. */
   stop(): void
   pause(): void
   resume(): void
@@ -81,7 +81,7 @@ export class World {
     const identity = identityOf(client)
     const { groupId, groupInstanceId, memberId, generationId } = identity
     const list = [...assignments].map(([id, assignment]) => ({ memberId: id, assignment }))
-    // In a consumer group, an assignment can change within one epoch.
+    // Only classic groups are checked: a consumer group can change an assignment within an epoch.
     let isClassic = false
     this.coordinator.send<SyncReply>({
       connection: connectionOf(client),

@@ -193,7 +193,7 @@ test.each([0, -1, 900_001])('a transaction timeout of %i ms is invalid', timeout
   )
 })
 
-test('the timeout runs from the first partition of a transaction', () => {
+test('the transaction timeout starts when the first partition is added', () => {
   const request = {
     transactionalId,
     ...producerOf('7:1'),

@@ -1,4 +1,4 @@
-// Random traffic of idempotent producers into one log, for tests of what is derived from it.
+// Random traffic from idempotent producers to one log, for tests of the state derived from it.
 
 import type { Random } from '@klamm/base'
 import { addToSequence } from '@klamm/protocol/batch-header'
@@ -9,9 +9,9 @@ export type Entry =
   | { readonly kind: 'marker'; readonly marker: LoggedMarker }
 
 /**
- * A log as leaders write it: sequences without gaps, epochs that rise now and then, transactions
- * that are committed or aborted under the next epoch, or stay open. Sequences begin close to where
- * they wrap.
+ * A log as leaders write it: sequence numbers have no gaps, epochs increase occasionally, and
+ * transactions are committed or aborted under the next epoch, or stay open. Sequence numbers start
+ * just before the point where they wrap around.
  */
 export function seededLog(random: Random, length: number): Entry[] {
   const producers = new Map<number, { epoch: number; next: number; isOpen: boolean }>()

@@ -14,7 +14,7 @@ function stateOf(shard: TestShard): string | undefined {
   return shard.groups.groups.get('g')?.state
 }
 
-test('followers wait until the leader has assigned, then each gets its own', () => {
+test('followers wait for the leader’s SyncGroup, then each receives its own assignment', () => {
   const shard = joined()
   const b = shard.sync({ memberId: 'b' })
   expect(b.isAnswered).toBe(false)
@@ -29,14 +29,14 @@ test('followers wait until the leader has assigned, then each gets its own', () 
   expect(stateOf(shard)).toBe('stable')
 })
 
-test('a member that asks when the group is stable gets its assignment at once', () => {
+test('SyncGroup in a stable group returns the member’s assignment immediately', () => {
   const shard = joined()
   shard.sync({ memberId: 'a', assignments: both })
   expect(shard.sync({ memberId: 'b' }).reply.assignment).toEqual(assignmentOf('b'))
   expect(shard.sync({ memberId: 'b' }).reply.assignment).toEqual(assignmentOf('b'))
 })
 
-test('nobody gets an assignment before it is committed', () => {
+test('no member receives its assignment before the assignment is committed', () => {
   const shard = joined()
   shard.commitsAtOnce = false
   const b = shard.sync({ memberId: 'b' })
@@ -50,7 +50,7 @@ test('nobody gets an assignment before it is committed', () => {
   expect([a.isAnswered, b.isAnswered, stateOf(shard)]).toEqual([true, true, 'stable'])
 })
 
-test('an assignment that is committed after the next rebalance began is given to nobody', () => {
+test('an assignment that commits after the next rebalance has started is not delivered', () => {
   const shard = joined()
   shard.commitsAtOnce = false
   const a = shard.sync({ memberId: 'a', assignments: both })
@@ -64,7 +64,7 @@ test('an assignment that is committed after the next rebalance began is given to
   expect(stateOf(shard)).toBe('completingRebalance')
 })
 
-test('a leader that asks again cannot replace the assignment it has already made', () => {
+test('a second SyncGroup from the leader does not replace its first assignment', () => {
   const shard = joined()
   shard.commitsAtOnce = false
   const first = shard.sync({ memberId: 'a', assignments: both })
@@ -76,7 +76,7 @@ test('a leader that asks again cannot replace the assignment it has already made
   expect(second.reply.assignment).toEqual(assignmentOf('a'))
 })
 
-test('members the leader forgot get nothing, strangers it names are ignored', () => {
+test('members that the leader omits get an empty assignment; unknown ids are ignored', () => {
   const shard = joined()
   const b = shard.sync({ memberId: 'b' })
   const assignments = ['a', 'x'].map(memberId => ({ memberId, assignment: new Uint8Array([1]) }))
@@ -86,14 +86,14 @@ test('members the leader forgot get nothing, strangers it names are ignored', ()
   expect(record?.members.map(({ memberId }) => memberId)).toEqual(['a', 'b'])
 })
 
-test('an assignment from anybody but the leader is ignored', () => {
+test('an assignment from a member other than the leader is ignored', () => {
   const shard = joined()
   shard.sync({ memberId: 'b', assignments: both })
   expect(stateOf(shard)).toBe('completingRebalance')
   expect(shard.log.batches).toHaveLength(0)
 })
 
-test('an assignment that cannot be logged leaves the leader free to try again', () => {
+test('the leader can retry SyncGroup if its assignment cannot be appended to the log', () => {
   const shard = joined()
   const b = shard.sync({ memberId: 'b' })
   shard.refusal = 'NOT_ENOUGH_REPLICAS'
@@ -104,7 +104,7 @@ test('an assignment that cannot be logged leaves the leader free to try again', 
   expect(b.reply.assignment).toEqual(assignmentOf('b'))
 })
 
-test('each mistake has its own error', () => {
+test('SyncGroup returns the matching error code for each kind of invalid request', () => {
   const shard = joined()
   const errors = [
     shard.sync({ groupId: 'none', memberId: 'a' }),
@@ -126,27 +126,27 @@ test('each mistake has its own error', () => {
   ])
 })
 
-test('the right protocol type and name are accepted', () => {
+test('SyncGroup accepts a protocol type and name that match the group’s', () => {
   const shard = joined(['a'])
   const protocol = { protocolType: 'consumer', protocolName: 'range' }
   expect(shard.sync({ memberId: 'a', ...protocol }).reply.error).toBe('NONE')
 })
 
-test('who asks for an assignment during a rebalance is told to join again', () => {
+test('SyncGroup during the join phase of a rebalance returns REBALANCE_IN_PROGRESS', () => {
   const shard = joined()
   syncAll(shard)
   shard.join({}, 'c')
   expect(shard.sync({ memberId: 'b' }).reply.error).toBe('REBALANCE_IN_PROGRESS')
 })
 
-test('nobody is in a group that has become empty', () => {
+test('SyncGroup returns UNKNOWN_MEMBER_ID once the group is empty', () => {
   const shard = new TestShard()
   stableGroup(shard, ['a'])
   shard.leave([{ memberId: 'a' }])
   expect(shard.sync({ memberId: 'a', generationId: 2 }).reply.error).toBe('UNKNOWN_MEMBER_ID')
 })
 
-test('a leader that never assigns is out after the rebalance time-out, and the others rejoin', () => {
+test('a leader that never syncs is removed at the rebalance timeout; followers rejoin', () => {
   const shard = joined(['a', 'b'], 20_000)
   const b = shard.sync({ memberId: 'b' })
   shard.advance(19_999)
@@ -157,7 +157,7 @@ test('a leader that never assigns is out after the rebalance time-out, and the o
   expect(shard.join({ memberId: 'b' }).reply).toMatchObject({ leader: 'b', generationId: 2 })
 })
 
-test('a follower that never asks is out after the rebalance time-out, though it sends heartbeats', () => {
+test('a follower that heartbeats but never syncs is removed at the rebalance timeout', () => {
   const shard = joined(['a', 'b'], 20_000)
   shard.sync({ memberId: 'a', assignments: both })
   shard.advance(19_999)
@@ -167,7 +167,7 @@ test('a follower that never asks is out after the rebalance time-out, though it 
   expect(stateOf(shard)).toBe('preparingRebalance')
 })
 
-test('once everybody has asked, the sync time-out means nothing', () => {
+test('the sync timeout has no effect once every member has sent SyncGroup', () => {
   const shard = joined(['a', 'b'], 20_000)
   shard.sync({ memberId: 'a', assignments: both })
   shard.sync({ memberId: 'b' })
@@ -175,7 +175,7 @@ test('once everybody has asked, the sync time-out means nothing', () => {
   expect(stateOf(shard)).toBe('stable')
 })
 
-test('an assignment that is not committed in time is given up and all join again', () => {
+test('an assignment that is not committed in time is abandoned, and all members must rejoin', () => {
   const shard = joined(['a', 'b'], 20_000)
   shard.commitsAtOnce = false
   const a = shard.sync({ memberId: 'a', assignments: both })
@@ -187,7 +187,7 @@ test('an assignment that is not committed in time is given up and all join again
   expect(stateOf(shard)).toBe('preparingRebalance')
 })
 
-test('the session of who waited for the assignment begins again when it comes', () => {
+test('a waiting member’s session timeout restarts when it receives its assignment', () => {
   const shard = new TestShard()
   joinAll(shard, ['a', 'b'])
   const b = shard.sync({ memberId: 'b' })

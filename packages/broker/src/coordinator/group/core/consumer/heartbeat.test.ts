@@ -31,7 +31,8 @@ test('a partition moves only after its owner has confirmed the revocation', () =
   expect(b.join()).toMatchObject({ memberEpoch: 2, assignment: [], heartbeatIntervalMs: 500 })
   const owned = a.assignment
   expect([a.send().memberEpoch, a.partitions]).toEqual([1, 't-0 t-1'])
-  // Neither an absent list nor one that still has the partitions confirms it.
+  // A heartbeat does not confirm the revocation if it omits the owned partitions or still lists the
+  // revoked ones.
   expect([a.send().memberEpoch, a.send({ owned }).memberEpoch]).toEqual([1, 1])
   expect(b.send().assignment).toBeUndefined()
   expect(groupOf(shard)?.state).toBe('Reconciling')
@@ -128,7 +129,7 @@ test('a new coordinator fences members that stay silent or do not revoke', () =>
   expect([memberIds(shard), settle(c)]).toEqual([['c'], [all]])
 })
 
-test('a topic that changed during a fail-over is noticed', () => {
+test('the new coordinator detects a topic that changed during the failover', () => {
   const old = newShard()
   const [a] = formGroup(old, 'a')
   old.context.setTopic('t', 4, 'recreated')
@@ -138,7 +139,7 @@ test('a topic that changed during a fail-over is noticed', () => {
   expect(settle(a)).toEqual([''])
 })
 
-test('assignments are computed once per interval, but an unsubscribed topic goes at once', () => {
+test('assignments are computed once per interval, but unsubscribing revokes immediately', () => {
   const shard = newShard({ assignmentIntervalMs: { value: 1_000, min: 0, max: 1_000 } })
   const [a, b] = formGroup(shard, 'a', 'b')
   expect([b.partitions, groupOf(shard)?.state]).toEqual(['', 'Assigning'])
@@ -147,7 +148,7 @@ test('assignments are computed once per interval, but an unsubscribed topic goes
   expect(settle(a, b)).toEqual(['', all])
 })
 
-test('a static member keeps its partitions for its successor, without a rebalance', () => {
+test('a static member that is replaced passes on its partitions without a rebalance', () => {
   const shard = newShard()
   const [a] = formGroup(shard, 'a')
   const first = new TestMember(shard, 'first', { instanceId: 'i' })
@@ -167,7 +168,7 @@ test('a static member keeps its partitions for its successor, without a rebalanc
   expect(settle(a)).toEqual([all])
 })
 
-test('members of an earlier run of an embedded cluster hold up no rebalance', () => {
+test('members from an earlier run of an embedded cluster do not delay a rebalance', () => {
   const old = newShard()
   old.context.runId = 'first'
   const fields = { runId: 'first' }
@@ -185,7 +186,7 @@ test('members of an earlier run of an embedded cluster hold up no rebalance', ()
   expect([successor.join().error, successor.partitions]).toEqual(['NONE', all])
 })
 
-test('a pattern matches the topics that its subscriber may describe, also later ones', () => {
+test('a pattern matches the topics that its subscriber may describe, including new ones', () => {
   const shard = newShard()
   shard.context.setTopic('t-secret', 1)
   const mayDescribe = (topic: string) => !topic.includes('secret')
@@ -220,7 +221,7 @@ test('members with equal subscriptions share one list of topics in the assignor'
   expect(b?.topics).toBe(a?.topics)
 })
 
-test('the group uses the assignor that most members ask for', () => {
+test('the group uses the assignor that most members request', () => {
   const shard = newShard()
   const a = new TestMember(shard, 'a', { assignor: 'range' })
   a.join()
@@ -230,7 +231,7 @@ test('the group uses the assignor that most members ask for', () => {
   expect(describe()).toMatchObject({ assignor: 'uniform', groupEpoch: 2 })
 })
 
-test('the configs of a group override those of the broker, within its limits', () => {
+test('group configs override the broker’s defaults, within the broker’s limits', () => {
   const shard = newShard()
   const overrides = {
     'consumer.heartbeat.interval.ms': '7000',

@@ -27,7 +27,7 @@ function classicGroup(shard: TestShard, join: Partial<JoinRequest> = {}, userDat
   shard.sync({ memberId: 'old', assignments: [{ memberId: 'old', assignment }] })
 }
 
-/** JoinGroup and SyncGroup of a follower. Returns its generation and partitions. */
+/** Sends JoinGroup and SyncGroup as a follower. Returns the member's generation and partitions. */
 function rejoin(shard: TestShard, owned: readonly number[], memberId = 'old') {
   const { generationId } = shard.join({ memberId, protocols: owning(owned) }).reply
   const { assignment } = shard.sync({ memberId, generationId }).reply
@@ -52,7 +52,7 @@ test('a classic group converts in one batch, and its member keeps consuming and 
   expect(shard.heartbeat({ memberId: 'old', generationId: a.epoch })).toBe('NONE')
 })
 
-test('the group converts back with its last KIP-848 member, and rebalances after a fail-over', () => {
+test('a group reverts to classic without KIP-848 members, and rebalances after failover', () => {
   const shard = newShard()
   classicGroup(shard)
   const a = new TestMember(shard, 'a')
@@ -83,7 +83,7 @@ test('a member whose group converts back between its JoinGroup and SyncGroup rej
   expect(reply.error).toBe('REBALANCE_IN_PROGRESS')
 })
 
-test('it converts back only when all classic members have the latest epoch', () => {
+test('a group converts back only when all classic members have the latest epoch', () => {
   const shard = newShard()
   classicGroup(shard)
   const a = new TestMember(shard, 'a')
@@ -109,7 +109,7 @@ test.each([
     /malformed/,
   ],
   ['its assignor has user data', {}, {}, 3, /user data/],
-])('a classic group stays as it is if %s', (_why, config, join, userData, message) => {
+])('a classic group is not converted if %s', (_why, config, join, userData, message) => {
   const shard = newShard(config)
   classicGroup(shard, join, userData)
   const { endOffset } = shard.log
@@ -121,7 +121,7 @@ test.each([
   expect([shard.log.endOffset, shard.heartbeat({ memberId: 'old' })]).toEqual([endOffset, 'NONE'])
 })
 
-test('an empty group changes its type whatever the policy, and keeps its offsets', () => {
+test('an empty group changes its type under any migration policy, and keeps its offsets', () => {
   const shard = newShard({ mayUpgrade: false, mayDowngrade: false })
   classicGroup(shard)
   shard.commitOffset(5, { memberId: 'old', generationId: 1 })
@@ -134,7 +134,7 @@ test('an empty group changes its type whatever the policy, and keeps its offsets
   expect([typeOf(shard), typeOf(next), next.committedOffsetOf()]).toEqual(['classic', 'classic', 5])
 })
 
-test('requests that were parked in the classic group make their members rejoin', () => {
+test('members whose requests are pending when a classic group converts must rejoin', () => {
   const shard = newShard()
   classicGroup(shard)
   const parked = shard.join({ protocols: owning([]) }, 'waiting')

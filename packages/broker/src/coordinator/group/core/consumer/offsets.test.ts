@@ -24,7 +24,7 @@ function commit(shard: TestShard, partition: number, request: Partial<OffsetComm
 
 const producer = { producerId: 1, producerEpoch: 0 }
 
-test('an older epoch may commit the partitions that the member has held since then', () => {
+test('a member may commit with an older epoch for partitions it has owned since then', () => {
   const shard = newShard()
   const [a] = formGroup(shard, 'a')
   const b = new TestMember(shard, 'b')
@@ -54,7 +54,7 @@ test.each([
   expect(commit(shard, 0, request)).toBe(error)
 })
 
-test('a fetch that names a member must have its current epoch', () => {
+test('an OffsetFetch that names a member must carry that member’s current epoch', () => {
   const shard = newShard()
   formGroup(shard, 'a')
   const fetch = (memberId: string, memberEpoch: number) => {
@@ -67,7 +67,7 @@ test('a fetch that names a member must have its current epoch', () => {
   expect(errors).toEqual([undefined, 'STALE_MEMBER_EPOCH', 'UNKNOWN_MEMBER_ID', undefined])
 })
 
-test('offsets and the group expire only after it has been empty for the retention time', () => {
+test('a group and its offsets expire only after it has been empty for the retention time', () => {
   const old = newShard()
   const [a] = formGroup(old, 'a')
   commit(old, 0, { generationId: 1 })
@@ -81,7 +81,7 @@ test('offsets and the group expire only after it has been empty for the retentio
   expect([shard.committedOffsetOf(), shard.groups.groupIds().size]).toEqual([-1, 0])
 })
 
-test('neither the group nor the offsets of its topics can be deleted while it has members', () => {
+test('a group with members cannot be deleted, nor can the offsets of its topics', () => {
   const shard = newShard()
   const [a] = formGroup(shard, 'a')
   commit(shard, 0, { generationId: 1 })

@@ -53,7 +53,7 @@ function shardWithTopic(): TestShard {
 
 const both = [{ topicId: 't', partitions: [0, 1] }]
 
-test('every member gets every partition in its first response, once that is committed', () => {
+test('every member gets every partition in its first response, sent after replication', () => {
   const shard = shardWithTopic()
   shard.commitsAtOnce = false
   const asked = heartbeat(shard, { topics: ['t'] })
@@ -68,7 +68,7 @@ test('every member gets every partition in its first response, once that is comm
   expect(join(shard, 'b')).toMatchObject({ memberEpoch: 2, assignment: both })
 })
 
-test('a member receives its assignment until it reports the group epoch, without any write', () => {
+test('an assignment is resent, without a write, until the member reports the group epoch', () => {
   const shard = shardWithTopic()
   join(shard)
   shard.context.setTopic('t', 3)
@@ -81,7 +81,7 @@ test('a member receives its assignment until it reports the group epoch, without
   expect(next.log.endOffset).toBe(endOffset)
 })
 
-test('a topic that appears after the subscription is marked, and noticed soon', () => {
+test('a missing topic shortens the heartbeat interval, and is flagged if created later', () => {
   const shard = shardWithTopic()
   expect(join(shard, 'a', ['t', 'u'])).toMatchObject({ heartbeatIntervalMs: 50, assignment: both })
   shard.advance(5_000)
@@ -93,7 +93,7 @@ test('a topic that appears after the subscription is marked, and noticed soon', 
   ])
 })
 
-test('a member is removed when it leaves or its session expires, also on a new coordinator', () => {
+test('a member is removed when it leaves or its session expires, even after a failover', () => {
   const first = shardWithTopic()
   for (const memberId of ['a', 'b']) join(first, memberId)
   expect(heartbeat(first, { memberEpoch: -1 }).reply).toMatchObject({
@@ -111,7 +111,7 @@ test('a member is removed when it leaves or its session expires, also on a new c
   expect(shard.groups.heldBytes).toBe(0)
 })
 
-test('the in-process members of an earlier run are removed at once', () => {
+test('the in-process members of an earlier run are removed immediately', () => {
   const first = new TestShard({ runId: 'first' })
   heartbeat(first, { topics: ['t'], runId: 'first' })
   const shard = first.failOver({ runId: 'second' })
@@ -119,7 +119,7 @@ test('the in-process members of an earlier run are removed at once', () => {
   expect(whenEmpty(shard, 'check')).toBeUndefined()
 })
 
-test('invalid heartbeats and those beyond a limit store nothing', () => {
+test('heartbeats that are invalid or exceed a limit store nothing', () => {
   const shard = shardWithTopic()
   for (const memberId of ['a', 'b', 'c']) join(shard, memberId)
   const { endOffset } = shard.log
@@ -143,7 +143,7 @@ test('invalid heartbeats and those beyond a limit store nothing', () => {
   expect(shard.log.endOffset).toBe(endOffset)
 })
 
-test('empty groups count toward the limit of groups, and take no memory from members', () => {
+test('empty groups count toward the group limit, but not toward the members’ memory', () => {
   const shard = shardWithTopic()
   expect(whenEmpty(shard, 'create', true)).toBe('GROUP_MAX_SIZE_REACHED')
   join(shard)
@@ -161,7 +161,7 @@ test('empty groups count toward the limit of groups, and take no memory from mem
   expect(shard.groups.retainedBytes).toBe(0)
 })
 
-test('a group id has one type', () => {
+test('a share group cannot have the same id as a group of another type', () => {
   const shard = shardWithTopic()
   expect(whenEmpty(shard, 'create')).toBeUndefined()
   expect(shard.join({}).reply.error).toBe('INCONSISTENT_GROUP_PROTOCOL')
@@ -198,7 +198,7 @@ test.each([
   [10_000, 3],
   [9_999, 1000],
 ])(
-  '%i partitions among %i members: each has two members, within a bound',
+  '%i partitions among %i members: each has at least two members, the total is bounded',
   (partitionCount, memberCount) => {
     const counts = new Array<number>(partitionCount).fill(0)
     for (let position = 0; position < memberCount; position++) {

@@ -52,7 +52,7 @@ describe.each(Object.entries(assignors))('%s', (_name, assign) => {
     expect(visits).toBeLessThanOrEqual(600)
   })
 
-  test('gives each partition to exactly one subscriber, and then changes nothing', () => {
+  test('gives each partition to exactly one subscriber, and a second run changes nothing', () => {
     const random = seededRandom(1)
     let result: Result | undefined
     for (let round = 0; round < 300; round++) {
@@ -82,7 +82,7 @@ describe.each(Object.entries(assignors))('%s', (_name, assign) => {
   })
 })
 
-test('uniform leaves no subscriber of a partition with two fewer than its owner', () => {
+test('uniform: a partition’s owner has at most one partition more than other subscribers', () => {
   const random = seededRandom(2)
   let result: Result | undefined
   for (let round = 0; round < 300; round++) {
@@ -117,7 +117,7 @@ function distinctMembers(count: number, shared: Topic, previous?: Result): Subsc
   })
 }
 
-test('uniform does not visit every subscription for each free partition', () => {
+test('uniform does not visit every subscription for each unassigned partition', () => {
   const peek = vi.spyOn(Heap.prototype, 'peek')
   onTestFinished(() => peek.mockRestore())
   const result = assignors.uniform(distinctMembers(50, topic('a', 1_000)))
@@ -125,7 +125,7 @@ test('uniform does not visit every subscription for each free partition', () => 
   expect(peek.mock.calls.length).toBeLessThan(10 * 1_050)
 })
 
-test('uniform stops balancing at its limit, assigns everything, and continues next time', () => {
+test('uniform stops balancing at its work limit, assigns all, and resumes in the next run', () => {
   const shared = topic('a', 100)
   const subscribers = distinctMembers(10, shared, assignors.uniform(distinctMembers(1, shared)))
   const first = assignors.uniform(subscribers, 500)
@@ -136,13 +136,13 @@ test('uniform stops balancing at its limit, assigns everything, and continues ne
   expect(new Set(loads(result))).toEqual(new Set([11]))
 })
 
-test('the limit of uniform does not apply to members with equal subscriptions', () => {
+test('uniform’s work limit does not apply to members with identical subscriptions', () => {
   const topics = [topic('a', 50), topic('b', 50)]
   const result = assignors.uniform(members(10, topics, assignors.uniform(members(1, topics))), 1)
   expect(new Set(loads(result))).toEqual(new Set([10]))
 })
 
-test('range starts with contiguous ranges', () => {
+test('the first assignment by range consists of contiguous ranges', () => {
   const result = assignors.range(members(3, [topic('a', 7)]))
   const ranges = [...result.values()].map(set => listOf(set)[0]?.partitions)
   expect(ranges).toEqual([
@@ -152,7 +152,7 @@ test('range starts with contiguous ranges', () => {
   ])
 })
 
-test('range keeps equal partition numbers together, also after another assignor', () => {
+test('range co-locates equal partition numbers, even after another assignor was used', () => {
   const topics = [topic('a', 7), topic('b', 7)]
   let result = assignors.uniform(members(4, topics))
   for (const count of [4, 5, 2, 9, 3]) {
