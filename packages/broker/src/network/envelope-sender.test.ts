@@ -1,4 +1,5 @@
-// Who has sent a forwarded request is known to the controller as to the broker that he asked.
+// The controller sees the same principal and host for a forwarded request as the broker that
+// received the request from the client.
 
 import { encodePrincipal } from '@klamm/protocol'
 import { expect, test } from 'vitest'
@@ -20,7 +21,7 @@ test.each([
   expect(hostOf(sender.remoteAddress)).toBe(seen)
 })
 
-test('who is not named is nobody in particular, and nobody is a broker', () => {
+test('treats a missing principal as anonymous, and rejects broker or malformed senders', () => {
   const sender = fromEnvelope({ requestPrincipal: null, clientHostAddress: host })
   expect(sender.principal).toEqual(anonymous)
   const broker = encodePrincipal({ ...brokerPrincipal, tokenAuthenticated: false })

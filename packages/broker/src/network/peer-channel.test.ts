@@ -1,4 +1,4 @@
-// Requests to one other broker: matched, lost together, made anew, given up.
+// Requests to one other broker: matching responses, connection loss, reconnecting and aborting.
 
 import { concatBytes } from '@klamm/base'
 import { type ByteStream, LocalNetwork, type Network, silentLogger } from '@klamm/base/env'
@@ -22,11 +22,11 @@ const never = new AbortController().signal
 
 const noApis = buildApiVersionsResponse(0, [])
 
-/** Broker 2, which answers when the test says so. */
+/** A fake broker 2, which responds only when the test calls one of its methods. */
 class OtherBroker {
   readonly streams: ByteStream[] = []
   readonly correlationIds: number[] = []
-  /** Of the requests that only ask whether it is there. */
+  /** Correlation ids of the pings (ApiVersions requests that check whether the broker is alive). */
   readonly pings: number[] = []
 
   accept(stream: ByteStream): void {
@@ -76,7 +76,7 @@ function outcome(promise: Promise<unknown>): Promise<unknown> {
   )
 }
 
-test('answers find their requests in whatever order they come', async () => {
+test('matches responses to their requests in any order', async () => {
   const { clock, listen, other, ask } = await channelTo()
   await listen()
   const [first, second] = [ask(), ask()]
@@ -90,7 +90,7 @@ test('answers find their requests in whatever order they come', async () => {
   expect(await Promise.all([first, second])).toMatchObject([{ errorCode: 11 }, { errorCode: 22 }])
 })
 
-test('a broker that is not there refuses, and is found once it is', async () => {
+test('fails requests while the peer is down, and connects once it is up', async () => {
   const { clock, listen, other, ask } = await channelTo()
   const refused = outcome(ask())
   await turns(clock)
@@ -103,7 +103,7 @@ test('a broker that is not there refuses, and is found once it is', async () => 
   expect(await found).toMatchObject({ errorCode: 5 })
 })
 
-test('a lost connection fails all that wait, and the next request makes another', async () => {
+test('a lost connection fails all pending requests, and the next request reconnects', async () => {
   const { clock, listen, other, ask } = await channelTo()
   await listen()
   const lost = [outcome(ask()), outcome(ask())]
@@ -114,14 +114,14 @@ test('a lost connection fails all that wait, and the next request makes another'
   const again = ask()
   await turns(clock)
   expect(other.streams).toHaveLength(2)
-  // Ids are not used again: an answer to an earlier request can be taken for no other.
+  // Correlation ids are not reused, so a late response cannot be matched to the wrong request.
   expect(new Set(other.correlationIds).size).toBe(3)
   other.answer(other.correlationIds[2] ?? 0, 3)
   await turns(clock)
   expect(await again).toMatchObject({ errorCode: 3 })
 })
 
-test('the loss of a connection is told, and whether the broker is there shows afterwards', async () => {
+test('reports a lost connection, and connected() then shows whether the peer is up', async () => {
   const { clock, listen, other, channel, lost } = await channelTo()
   const listener = await listen()
   const connected = channel.connected()
@@ -145,7 +145,7 @@ test('the loss of a connection is told, and whether the broker is there shows af
   expect(lost).toEqual([2, 2])
 })
 
-test('a connection that this broker closes itself is not lost', async () => {
+test('does not report a connection as lost when this broker closes it', async () => {
   const { clock, listen, channel, lost } = await channelTo()
   await listen()
   const connected = channel.connected()
@@ -156,7 +156,7 @@ test('a connection that this broker closes itself is not lost', async () => {
   expect(lost).toEqual([])
 })
 
-test('who gives up hears so at once; the answer comes to nobody, the listener is gone', async () => {
+test('an aborted request rejects immediately, and its late response is ignored', async () => {
   const { clock, listen, other, ask } = await channelTo()
   await listen()
   const abort = new AbortController()
@@ -169,7 +169,7 @@ test('who gives up hears so at once; the answer comes to nobody, the listener is
   expect(await kept).toMatchObject({ errorCode: 1 })
 })
 
-test('giving up does not wait for a connection that hangs', async () => {
+test('aborting a request does not wait for a connection attempt that hangs', async () => {
   const clock = new TestClock()
   const hanging: Network = {
     listen: () => Promise.reject(new Error('not here')),
@@ -183,7 +183,7 @@ test('giving up does not wait for a connection that hangs', async () => {
   expect(await given).toMatchObject({ message: 'enough' })
 })
 
-test('connecting takes no longer than its time', async () => {
+test('a connection attempt times out after peerConnectTimeoutMs', async () => {
   const clock = new TestClock()
   const network: Network = {
     listen: () => Promise.reject(new Error('not here')),
@@ -206,7 +206,7 @@ test.each([
   ['a frame too short for a header', Uint8Array.of(0, 0, 0, 2, 1, 2)],
   ['a length that is none', Uint8Array.of(0xff, 0xff, 0xff, 0xff)],
   ['an answer cut off', Uint8Array.of(0, 0, 0, 6, 0, 0, 0, 1, 0, 0)],
-])('%s is a lost connection', async (_what, bytes) => {
+])('treats %s as a lost connection', async (_what, bytes) => {
   const { clock, listen, other, ask } = await channelTo()
   await listen()
   const failed = [outcome(ask()), outcome(ask())]
@@ -222,7 +222,7 @@ test.each([
   expect(await again).toMatchObject({ errorCode: 0 })
 })
 
-test('posts are sent when there is a connection, and lost when there can be none', async () => {
+test('sends one-way messages if it can connect, and drops them otherwise', async () => {
   const { clock, listen, other, channel } = await channelTo()
   const post = () => channel.post([concatBytes([Uint8Array.of(0, 0, 0, 10), new Uint8Array(10)])])
   post()
@@ -235,7 +235,7 @@ test('posts are sent when there is a connection, and lost when there can be none
   expect(other.correlationIds).toHaveLength(2)
 })
 
-test('what a broker that does not read is sent has a bound', async () => {
+test('limits the bytes queued for a peer that does not read', async () => {
   const written: (readonly Uint8Array[])[] = []
   const stream = { queuedBytes: maxPeerBytesQueued - 1, handle() {}, write: pushTo(written) }
   const { channel, ask } = await channelTo({
@@ -252,7 +252,7 @@ test('what a broker that does not read is sent has a bound', async () => {
   expect(written).toHaveLength(2)
 })
 
-test('a closed channel refuses what waits and what comes', async () => {
+test('a closed channel rejects both pending and new requests', async () => {
   const { clock, listen, other, channel, ask } = await channelTo()
   await listen()
   const waiting = outcome(ask())
@@ -264,7 +264,7 @@ test('a closed channel refuses what waits and what comes', async () => {
   expect(await outcome(ask())).toMatchObject({ code: 'closed' })
 })
 
-test('a broker that says nothing any more is taken for dead, and its requests fail', async () => {
+test('considers a silent peer dead, and fails the pending requests', async () => {
   const { clock, listen, other, ask, channel, lost } = await channelTo()
   await listen()
   const waiting = [outcome(ask()), outcome(ask())]
@@ -292,7 +292,7 @@ test('a broker that says nothing any more is taken for dead, and its requests fa
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('an answer may take its time when the broker shows that it is there', async () => {
+test('waits for a slow response as long as the peer responds to pings', async () => {
   const { clock, listen, other, ask, lost } = await channelTo()
   await listen()
   const slow = ask()
@@ -309,7 +309,7 @@ test('an answer may take its time when the broker shows that it is there', async
   expect([other.streams.length, lost]).toEqual([1, []])
 })
 
-test('a broker that is only posted to is asked whether it is there', async () => {
+test('also pings a peer that receives only one-way messages', async () => {
   const { clock, listen, other, channel, lost } = await channelTo()
   await listen()
   const post = async () => {
@@ -327,7 +327,7 @@ test('a broker that is only posted to is asked whether it is there', async () =>
   expect(lost).toEqual([2])
 })
 
-test('while nothing is owed no timer runs and nobody is asked', async () => {
+test('runs no timer and sends no pings while no response is pending', async () => {
   const { clock, listen, other, ask, lost } = await channelTo()
   await listen()
   const answered = ask()

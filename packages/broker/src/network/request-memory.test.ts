@@ -1,4 +1,4 @@
-// Who is read when the memory for requests is used up, and who has to go.
+// Which connections may read when request memory is exhausted, and which are closed.
 
 import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
@@ -8,7 +8,7 @@ import { type RequestClaim, RequestMemory } from './request-memory.ts'
 const free = freeRequestBytesPerConnection
 const mib = 1024 * 1024
 
-/** A connection as the memory sees it: it sends as much as the test says, when it is read. */
+/** A fake connection for `RequestMemory`. The test may send bytes only while it is not paused. */
 class Sender {
   readonly #memory: RequestMemory
   readonly #claim: RequestClaim
@@ -35,7 +35,7 @@ class Sender {
     this.#balance()
   }
 
-  /** The rest of the frame comes. */
+  /** Simulates the arrival of the rest of the frame. */
   completes(): void {
     expect(this.isRead).toBe(true)
     this.inProgress += this.receiving
@@ -66,7 +66,7 @@ function memoryOf(limitBytes: number) {
   }
 }
 
-test('all are read while there is memory, and what is answered makes room', () => {
+test('keeps reading while memory is available, and frees it when a request completes', () => {
   const { memory, sender, clock } = memoryOf(10 * mib)
   const one = sender()
   for (let i = 0; i < 5; i++) {
@@ -93,7 +93,7 @@ test('small requests never wait for large ones', () => {
   expect(small.isRead).toBe(true)
 })
 
-test('half frames that take all the memory come through one after the other', () => {
+test('partial frames that fill the memory are completed one after another', () => {
   const { memory, senders } = memoryOf(10 * mib)
   const all = senders(10)
   for (const each of all) each.sends(mib)
@@ -112,12 +112,13 @@ test('half frames that take all the memory come through one after the other', ()
   expect(memory.takenBytes).toBe(0)
 })
 
-test('only one may go beyond the limit at a time, until it is answered', () => {
+test('only one connection at a time may exceed the limit, until it gets its response', () => {
   const { memory, senders } = memoryOf(10 * mib)
   const all = senders(4)
   for (const each of all) each.sends(4 * mib)
   const [first, second, third, fourth] = all as [Sender, Sender, Sender, Sender]
-  // The third reached the limit and got the turn; the first two are not paused before they send.
+  // The third connection reached the limit and may exceed it. The first two are not paused until
+  // they send more.
   expect([third.isRead, fourth.isRead]).toEqual([true, false])
   first.sends(1)
   second.sends(1)
@@ -131,7 +132,7 @@ test('only one may go beyond the limit at a time, until it is answered', () => {
   expect([first.isRead, second.isRead]).toEqual([false, false])
 })
 
-test('the line is first come, first served', () => {
+test('paused connections resume in first-come, first-served order', () => {
   const { senders } = memoryOf(10 * mib)
   const all = senders(5)
   for (const each of all) each.sends(10 * mib)
@@ -145,20 +146,20 @@ test('the line is first come, first served', () => {
   expect(order).toEqual([0, 1, 2, 3, 4])
 })
 
-test('who waits for its own answers does not take the turn', () => {
+test('a connection that only waits for responses is not chosen to exceed the limit', () => {
   const { senders } = memoryOf(10 * mib)
   const [busy, half] = senders(2) as [Sender, Sender]
   busy.sends(9 * mib)
   busy.completes()
   half.sends(2 * mib)
   expect(half.isRead).toBe(true)
-  // It has the turn, and gives it back when it is answered; the other still waits for itself.
+  // `half` may exceed the limit until it gets its response. `busy` still waits for its own.
   half.completes()
   half.isAnswered()
   expect(half.isRead).toBe(true)
 })
 
-test('a turn that is not used costs all large half frames of the kind, at once', () => {
+test('evicts many large partial frames together if the connection over the limit stalls', () => {
   const { clock, memory, senders, sender } = memoryOf(100 * mib)
   const attackers = senders(500)
   for (const each of attackers) each.sends(mib / 4)
@@ -171,7 +172,7 @@ test('a turn that is not used costs all large half frames of the kind, at once',
   expect(memory.takenBytes).toBeLessThanOrEqual(51 * mib)
 })
 
-test('who has the turn and delivers keeps it', () => {
+test('the connection that may exceed the limit stays open while it keeps sending', () => {
   const { clock, senders } = memoryOf(10 * mib)
   const [first, second] = senders(2) as [Sender, Sender]
   first.sends(10 * mib)
@@ -188,7 +189,7 @@ test('who has the turn and delivers keeps it', () => {
   expect(second.isRead).toBe(true)
 })
 
-test('a turn does not last for ever, whatever is sent', () => {
+test('closes a connection that exceeds the limit for 30 s, even if it keeps sending', () => {
   const { clock, senders } = memoryOf(10 * mib)
   const [first, second] = senders(2) as [Sender, Sender]
   first.sends(10 * mib)
@@ -201,27 +202,28 @@ test('a turn does not last for ever, whatever is sent', () => {
   expect(second.isRead).toBe(true)
 })
 
-test('a large half frame of which nothing comes is given up when others wait, not before', () => {
+test('evicts a stalled large partial frame only when other connections are waiting', () => {
   const { clock, senders } = memoryOf(10 * mib)
   const [stalled, ...others] = senders(4) as [Sender, ...Sender[]]
   stalled.sends(10 * mib - 1)
   clock.advance(60_000)
   expect(stalled.isGone).toBe(false)
   for (const each of others) each.sends(mib)
-  // The first of them has the turn, and uses it.
+  // The first of these connections may exceed the limit, and keeps sending.
   others[0]?.sends(mib)
   clock.advance(2_000)
   expect(stalled.isGone).toBe(true)
   expect(others.map(each => each.isGone)).toEqual([false, false, false])
 })
 
-test('a connection that ends while it has the turn or stands in line is forgotten', () => {
+test('releases a connection that closes while it is over the limit or queued', () => {
   const { clock, memory, senders } = memoryOf(10 * mib)
   const claims = senders(3)
   const [first, second, third] = claims as [Sender, Sender, Sender]
   for (const each of claims) each.sends(10 * mib)
   expect(claims.map(each => each.isRead)).toEqual([true, false, false])
-  // Nothing comes from the first: it is closed, and the last with it, by age.
+  // The first connection sends nothing, so it is closed. The third is closed too, because it has
+  // the oldest partial frame apart from the second, which may now exceed the limit.
   clock.advance(2_000)
   expect([first.isGone, second.isGone, third.isGone]).toEqual([true, false, true])
   expect(second.isRead).toBe(true)
@@ -232,7 +234,7 @@ test('a connection that ends while it has the turn or stands in line is forgotte
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('who has had the turn is read again when there is room, answered or not', () => {
+test('resumes the connection over the limit once memory is free, even before its response', () => {
   const { senders } = memoryOf(10 * mib)
   const [busy, half] = senders(2) as [Sender, Sender]
   busy.sends(9 * mib)

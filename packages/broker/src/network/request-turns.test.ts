@@ -1,4 +1,4 @@
-// Whose requests begin in which turn of the event loop, with handlers that take their time.
+// Which requests start in which event loop iteration when request handlers are slow.
 
 import { silentLogger, type Timer } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
@@ -10,7 +10,7 @@ import type { ResponseChunks } from './connection.ts'
 import { RequestTurns } from './request-turns.ts'
 import { listening, request } from './testing/listening.ts'
 
-/** Handlers take time in which no timer fires; what is due at once waits for `advance`. */
+/** No timer fires during the time that handlers use. Timers with no delay wait for `advance`. */
 class WorkingClock extends TestClock {
   workedMs = 0
 
@@ -23,7 +23,7 @@ class WorkingClock extends TestClock {
   }
 }
 
-/** Every request keeps the event loop busy for so long, and is answered then. */
+/** Starts a listener whose handler blocks the event loop for `msOf(id)` ms and then responds. */
 async function working(msOf: (id: number) => number) {
   const clock = new WorkingClock()
   const begun: number[] = []
@@ -38,7 +38,10 @@ async function working(msOf: (id: number) => number) {
       return Promise.resolve([request(id)])
     },
   })
-  /** One turn of the event loop: what was put off, then what has come. Returns what begins. */
+  /**
+   * Runs one event loop iteration: first deferred requests, then newly arrived data. Returns the
+   * ids of the requests that started.
+   */
   const turn = async (): Promise<readonly number[]> => {
     const before = begun.length
     clock.advance(1)
@@ -50,13 +53,13 @@ async function working(msOf: (id: number) => number) {
   return { clock, connect: listener.connect, turn }
 }
 
-/** A little more than half of a turn: some bytes were paid for it. */
+/** Slightly more than half of the time slice, to offset the discount for the request's size. */
 const halfMs = clientTimeSliceMs / 2 + 0.1
 
 const range = (from: number, count: number) => Array.from({ length: count }, (_, i) => from + i)
 const requests = (from: number, count: number) => range(from, count).map(id => request(id))
 
-test('long requests begin a few in a turn, and those of others in between', async () => {
+test('starts a few slow requests per iteration, interleaved with those of other clients', async () => {
   const { clock, connect, turn } = await working(id => (id < 100 ? halfMs : 0))
   const [floods, other] = [await connect(), await connect()]
   floods.send(...requests(0, 10))
@@ -73,7 +76,7 @@ test('long requests begin a few in a turn, and those of others in between', asyn
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('of those who wait each begins one request before any begins another', async () => {
+test('serves queued connections round-robin, one request at a time', async () => {
   const { connect, turn } = await working(() => 2 * halfMs)
   const clients = [await connect(), await connect(), await connect()]
   for (const [i, client] of clients.entries()) client.send(...requests(10 * i, 3))
@@ -82,7 +85,7 @@ test('of those who wait each begins one request before any begins another', asyn
   expect(begun).toEqual([[0], [1], [10], [20], [2], [11], [21], [12], [22]])
 })
 
-test('what clients usually have in flight begins as it comes', async () => {
+test('starts a typical number of in-flight requests as soon as they arrive', async () => {
   const { connect, turn } = await working(() => clientTimeSliceMs / 6)
   const client = await connect()
   for (let from = 0; from < 100; from += 5) {
@@ -91,14 +94,14 @@ test('what clients usually have in flight begins as it comes', async () => {
   }
 })
 
-test('who sends much may keep the broker busy with it', async () => {
+test('allows more processing time for large requests', async () => {
   const { connect, turn } = await working(() => clientTimeSliceMs)
   const client = await connect()
   client.send(...range(0, 5).map(id => request(id, 1024 * 1024)))
   expect(await turn()).toEqual(range(0, 5))
 })
 
-test('who goes while he waits holds up nobody', async () => {
+test('a client that disconnects while queued does not block other clients', async () => {
   const { clock, connect, turn } = await working(() => 2 * halfMs)
   const [goes, stays] = [await connect(), await connect()]
   goes.send(...requests(0, 3))

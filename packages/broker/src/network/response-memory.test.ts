@@ -1,4 +1,5 @@
-// How much may be read for one more answer, and who hears when there is room again.
+// How many bytes a fetch may read for its response, and which waiters are woken when memory is
+// freed.
 
 import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
@@ -6,7 +7,7 @@ import { ResponseMemory } from './response-memory.ts'
 
 const mib = 1024 * 1024
 
-test('an answer gets what is left, then one batch, then nothing', () => {
+test('as memory fills, a response gets the remaining bytes, then one batch, then nothing', () => {
   const memory = new ResponseMemory(100, new TestClock())
   const rooms = [0, 60, 39, 1, 99, 1].map(bytes => {
     memory.changed(bytes)
@@ -22,13 +23,13 @@ test('an answer gets what is left, then one batch, then nothing', () => {
   ])
 })
 
-test('what was just read counts until its connection counts it', () => {
+test('counts bytes just read from the log until their connection reports them', () => {
   const clock = new TestClock()
   const memory = new ResponseMemory(100, clock)
   memory.read(70)
   memory.read(20)
   expect(memory.availableBytes).toBe(10)
-  // The connection has been given 70 of them, which it cannot send at once.
+  // The connection has queued 70 of these bytes, which it cannot send immediately.
   memory.changed(70)
   clock.advance(0)
   expect(memory.availableBytes).toBe(30)
@@ -38,7 +39,7 @@ test('what was just read counts until its connection counts it', () => {
   expect([memory.availableBytes, clock.pendingTimers]).toEqual([30, 0])
 })
 
-test('who waits for room hears of it once, in order, and not after it left', () => {
+test('wakes each waiter once and in order, and skips waiters that have cancelled', () => {
   const clock = new TestClock()
   const memory = new ResponseMemory(10 * mib, clock)
   memory.changed(30 * mib)
@@ -49,7 +50,8 @@ test('who waits for room hears of it once, in order, and not after it left', () 
   memory.whenAvailable(() => woken.push('d'))
   memory.changed(-9 * mib)
   expect(woken).toEqual([])
-  // Room for two batches: not everybody is woken to find that the others have taken it.
+  // Memory for two batches is free, so only two waiters are woken. Others would find no memory
+  // left.
   memory.changed(-3 * mib)
   expect(woken).toEqual(['a', 'c'])
   memory.changed(-mib)

@@ -1,4 +1,4 @@
-// Who is answered when.
+// The order in which responses are sent.
 
 import { InvariantError } from '@klamm/base'
 import { expect, test } from 'vitest'
@@ -17,7 +17,7 @@ function queueOf(ordered: boolean) {
 
 const bytes = (n: number): Uint8Array[] => [Uint8Array.of(n, 0, 0)]
 
-test('responses leave in the order of their requests', () => {
+test('sends responses in the order of their requests', () => {
   const { queue, sent } = queueOf(true)
   const [first, second, third] = [queue.enter('a'), queue.enter('b'), queue.enter('c')]
   queue.settle(third, bytes(3))
@@ -39,7 +39,7 @@ test('a request without a response holds its place and sends nothing', () => {
   expect(finished).toEqual(['first', 'second'])
 })
 
-test('between brokers each response leaves when it is ready', () => {
+test('between brokers, sends each response as soon as it is ready', () => {
   const { queue, sent } = queueOf(false)
   const [first, second] = [queue.enter('a'), queue.enter('b')]
   queue.settle(second, bytes(2))
@@ -48,7 +48,7 @@ test('between brokers each response leaves when it is ready', () => {
   expect(queue).toMatchObject({ size: 0, bytes: 0 })
 })
 
-test('nothing is kept for a connection that is gone', () => {
+test('discards the responses of a closed connection', () => {
   const { queue, sent } = queueOf(true)
   const [first, second] = [queue.enter('a'), queue.enter('b')]
   queue.settle(second, bytes(2))
@@ -58,7 +58,7 @@ test('nothing is kept for a connection that is gone', () => {
   expect(sent).toEqual([])
 })
 
-test('a second answer to the same request is a bug', () => {
+test('a second response to the same request throws an InvariantError', () => {
   const { queue } = queueOf(true)
   const slot = queue.enter('a')
   queue.settle(slot, bytes(1))

@@ -1,4 +1,4 @@
-// What a replica knows of its high watermark after a restart.
+// How a replica restores its high watermark after a restart.
 
 import { silentLogger } from '@klamm/base/env'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -21,7 +21,7 @@ import {
 
 const configs = { 'min.insync.replicas': '2' }
 
-/** Four records, of which three are committed and noted to be. */
+/** A replica with four records, of which three are committed and checkpointed. */
 async function checkpointed() {
   const replica = await openReplica(configs)
   const { partition } = replica
@@ -38,7 +38,7 @@ async function checkpointed() {
   return replica
 }
 
-/** The replica as a restart finds it. */
+/** Reopens the replica from its store, as a restart does. */
 function reopened({ store, clock }: Replica): Partition {
   return new Partition({
     topicId,
@@ -57,20 +57,20 @@ function reopened({ store, clock }: Replica): Partition {
   })
 }
 
-test('a new leader with an ISR that is too small serves what was known to be committed', async () => {
+test('a new leader below min ISR serves records up to the checkpointed high watermark', async () => {
   const partition = reopened(await checkpointed())
   partition.lead(partitionImage({ leaderEpoch: 2, isr: [1] }), brokers)
   expect(partition.readable()).toMatchObject({ highWatermark: 3, logEndOffset: 4 })
-  // What clients were told may have been more (KIP-207).
+  // Clients may already have seen a larger high watermark, so none is reported (KIP-207).
   expect(partition.leader?.clientHighWatermark()).toBeUndefined()
 })
 
-test('a follower waits for what its leader says, and is cut where the leader says', async () => {
+test('a follower waits for the leader’s high watermark; truncation lowers the checkpoint', async () => {
   const replica = await checkpointed()
   const partition = reopened(replica)
   partition.follow(partitionImage({ leader: 2, leaderEpoch: 2 }))
   expect(partition.highWatermark).toBe(0)
-  // Nor does it forget, before its leader has said anything.
+  // The follower also keeps its checkpoint until the leader has responded.
   partition.checkpoint()
   expect(partition.log.checkpointedHighWatermark).toBe(3)
   await partition.log.truncate(2)
@@ -79,7 +79,7 @@ test('a follower waits for what its leader says, and is cut where the leader say
   expect(again.highWatermark).toBe(2)
 })
 
-test('high watermarks are noted at intervals, and at a stop', async () => {
+test('checkpoints high watermarks periodically and at shutdown', async () => {
   const { clock, cluster, store, manager, begin, publish, partition } = await managed()
   begin()
   cluster.createPartition('orders', [1])
@@ -122,6 +122,6 @@ test('checkpoints and lag checks visit only the replicas that have changed', asy
   orders.leaderAppended(orders.leader!)
   clock.advance(15_000)
   expect(new Set([...ticks.mock.contexts, ...checkpoints.mock.contexts])).toEqual(new Set([orders]))
-  // The follower has been silent for longer than it may lag.
+  // The follower has not fetched for longer than the maximum replica lag time.
   expect(publish()).toEqual(['propose orders'])
 })

@@ -1,4 +1,4 @@
-// What a broker does about replicas whose log it cannot vouch for.
+// How a broker handles replicas whose log is corrupt or may have lost records.
 
 import { silentLogger } from '@klamm/base/env'
 import { expect, test, vi } from 'vitest'
@@ -11,7 +11,9 @@ const segment = 'segment-0000000000'
 
 type Broker = Awaited<ReturnType<typeof managed>>
 
-/** Broker 1 ran, led `orders` with these replicas, and has stopped with three batches in it. */
+/**
+ * Runs broker 1 as the leader of `orders` with these replicas, appends three batches, and stops it.
+ */
 async function stopped(replicas: readonly number[] = [1, 2, 3]) {
   const engine = new CrashEngine()
   const first = await managed({ engine })
@@ -32,7 +34,7 @@ async function stopped(replicas: readonly number[] = [1, 2, 3]) {
   return { engine, cluster, restart, id: `${topicId}-0` }
 }
 
-/** The same, and then one byte of the second batch changed, which no start notices. */
+/** Like `stopped`, with one byte of the second batch changed. Startup does not detect this. */
 async function damaged(replicas?: readonly number[]) {
   const before = await stopped(replicas)
   await replace(before.engine, segment, 3, value => {
@@ -42,14 +44,14 @@ async function damaged(replicas?: readonly number[]) {
   return before
 }
 
-/** The same, and the store cannot tell any more what came after the first batch. */
+/** Like `stopped`, but the store can no longer read anything after the first batch. */
 async function cutShort(replicas?: readonly number[]) {
   const before = await stopped(replicas)
   await replace(before.engine, segment, 2, value => value.fill(0, 60))
   return before
 }
 
-/** The same, and the log was marked when its damage was found. */
+/** Like `damaged`, but a read has found the corruption and marked the log as corrupt. */
 async function marked(replicas?: readonly number[]) {
   const before = await damaged(replicas)
   const second = await managed({ ...before, incarnation: 98 })
@@ -61,7 +63,7 @@ async function marked(replicas?: readonly number[]) {
   return before
 }
 
-test('a damaged log is held at the start, until the controller knows and a new epoch begins', async () => {
+test('at startup, keeps a corrupt log offline until it is reported and a new epoch starts', async () => {
   const { restart, cluster, id } = await marked()
   const { store, manager, begin, partition, reports, reported, publish } = await restart()
   expect(begin()).toEqual([])
@@ -70,7 +72,8 @@ test('a damaged log is held at the start, until the controller knows and a new e
   expect(partition('orders')).toBeUndefined()
   expect([...store.corruptLogs.keys()]).toEqual([id])
   cluster.loseReplica(1, 'orders')
-  // The controller has answered, the metadata are late: what they say rests on the lost log.
+  // The controller has responded, but the metadata is stale: it still assumes that the log is
+  // intact.
   expect(await reported()).toEqual([])
   expect(manager.mayUnfence).toBe(true)
   expect(store.corruptLogs.size).toBe(1)
@@ -80,7 +83,7 @@ test('a damaged log is held at the start, until the controller knows and a new e
   expect(store.corruptLogs.size).toBe(0)
 })
 
-test('metadata that are early wait for the answer of the controller', async () => {
+test('if the new metadata arrives first, still waits for the controller’s response', async () => {
   const { restart, cluster } = await marked()
   const { begin, reported, publish, partition } = await restart()
   begin()
@@ -91,7 +94,7 @@ test('metadata that are early wait for the answer of the controller', async () =
   expect(partition('orders')?.log.logEndOffset).toBe(0)
 })
 
-test('the only replica stays offline and keeps what it has, until loss is accepted', async () => {
+test('the only replica stays offline and keeps its log until an unclean election', async () => {
   const { restart, cluster, id } = await marked([1])
   using logged = vi.spyOn(silentLogger, 'error')
   const { store, begin, reported, publish, partition } = await restart()
@@ -112,7 +115,7 @@ test('the only replica stays offline and keeps what it has, until loss is accept
   expect(partition('orders')?.log.logEndOffset).toBe(0)
 })
 
-test('damage that a read finds ends the leadership at once, and stays known', async () => {
+test('corruption found by a read ends leadership immediately, and is recorded on disk', async () => {
   const { restart, cluster, engine, id } = await damaged()
   const broker = await restart()
   await leads(broker)
@@ -120,7 +123,7 @@ test('damage that a read finds ends the leadership at once, and stays known', as
   const leading = present(partition('orders'))
   const told: string[] = []
   leading.whenCommitted(9, error => told.push(error))
-  // The first batch is whole.
+  // The first batch is intact.
   expect(leading.read(0, 1, 3, true)?.nextOffset).toBe(1)
   expect(leading.read(0, 1_000, 3, true)).toBeUndefined()
   expect(told).toEqual(['KAFKA_STORAGE_ERROR'])
@@ -131,12 +134,12 @@ test('damage that a read finds ends the leadership at once, and stays known', as
   await store.close()
   const again = await managed({ engine, cluster, incarnation: 101 })
   expect([...again.store.corruptLogs.keys()]).toEqual([id])
-  // This broker goes on as if it had not stopped.
+  // The original partition manager continues as if the store had not been closed.
   expect(await reported()).toEqual(['unfollow orders', 'led orders'])
   expect(publish()).toEqual([])
 })
 
-test('who was told to lead by metadata of the past does not lead on with an empty log', async () => {
+test('a broker that stale metadata names as leader does not lead with an empty log', async () => {
   const { restart, cluster } = await damaged()
   const broker = await restart()
   await leads(broker)
@@ -151,14 +154,14 @@ test('who was told to lead by metadata of the past does not lead on with an empt
   expect(partition('orders')?.log.logEndOffset).toBe(0)
 })
 
-test('a store that has lost its end is not written to before the controller knows of all it had', async () => {
+test('does not write to a store that lost its tail until all its replicas are reported', async () => {
   const { restart, cluster, engine, id } = await cutShort()
   cluster.createPartition('later', [2, 1])
   const keys = await keysOf(engine, segment)
   const { store, manager, begin, reports, reported, publish, partition } = await restart()
   expect(begin()).toEqual([])
   await settled()
-  // Also of those that have no log: it may have been lost altogether.
+  // Replicas without a log are reported too, because their whole log may have been lost.
   expect(reports[0]?.replicas).toHaveLength(2)
   expect(manager.mayUnfence).toBe(false)
   expect(store.endSequence).toBeGreaterThan(keys.length)
@@ -174,11 +177,11 @@ test('a store that has lost its end is not written to before the controller know
     'follow orders',
   ])
   expect(manager.mayUnfence).toBe(true)
-  // What is there is right, and need not be fetched again.
+  // The remaining records are valid and need not be fetched again.
   expect(partition('orders')?.log.logEndOffset).toBe(1)
 })
 
-test('a topic that is deleted meanwhile takes the held log along', async () => {
+test('deletes the offline corrupt log if its topic is deleted in the meantime', async () => {
   const { restart, cluster, id } = await marked()
   const { store, begin, reported, publish } = await restart()
   begin()
@@ -190,7 +193,7 @@ test('a topic that is deleted meanwhile takes the held log along', async () => {
   expect(await reported()).toEqual([])
 })
 
-test('without damage there is nothing to wait for', async () => {
+test('without corruption, reports nothing and opens the replicas immediately', async () => {
   const { restart } = await stopped()
   const { manager, begin, reports, partition } = await restart()
   expect(manager.mayUnfence).toBe(true)
@@ -199,7 +202,7 @@ test('without damage there is nothing to wait for', async () => {
   expect(partition('orders')?.log.logEndOffset).toBe(3)
 })
 
-/** Broker 1 has caught up and leads `orders` again. */
+/** Puts broker 1 back in the ISR and makes it the leader of `orders` again. */
 async function leads({ cluster, begin, publish, partition }: Broker) {
   begin()
   cluster.proposeIsr('orders', [1, 2, 3])

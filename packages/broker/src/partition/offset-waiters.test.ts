@@ -1,4 +1,4 @@
-// Waiting for offsets.
+// Callbacks that wait for an offset to be reached.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import { expect, test } from 'vitest'
@@ -12,7 +12,7 @@ function waitersOf() {
   return { waiters, told, wait }
 }
 
-test('each is told once, when its offset is reached, in the order of offsets', () => {
+test('notifies each waiter once, when its offset is reached, in offset order', () => {
   const { waiters, told, wait } = waitersOf()
   wait('late', 5)
   wait('early', 2)
@@ -29,7 +29,7 @@ test('each is told once, when its offset is reached, in the order of offsets', (
   expect(waiters.size).toBe(0)
 })
 
-test('all that wait are told when it will never be', () => {
+test('fail() passes the error to all waiters', () => {
   const { waiters, told, wait } = waitersOf()
   wait('one', 1)
   wait('two', 2)
@@ -42,7 +42,7 @@ test('all that wait are told when it will never be', () => {
   expect(told).toHaveLength(2)
 })
 
-test('who gave up is told nothing, whatever becomes of the offset', () => {
+test('never notifies a cancelled waiter, on success or on failure', () => {
   const { waiters, told, wait } = waitersOf()
   const giveUp = wait('gone', 1)
   wait('here', 1)
@@ -50,14 +50,14 @@ test('who gave up is told nothing, whatever becomes of the offset', () => {
   giveUp()
   waiters.reached(1)
   expect(told).toEqual([['here', 'NONE']])
-  // Giving up what was told already changes nothing.
+  // Cancelling again after the offset was reached has no effect.
   giveUp()
   wait('gone', 2)()
   waiters.fail('NOT_LEADER_OR_FOLLOWER')
   expect(told).toHaveLength(1)
 })
 
-test('those that gave up do not pile up while an offset is not reached', () => {
+test('cancelled waiters do not accumulate while an offset is not reached', () => {
   const { waiters, told, wait } = waitersOf()
   wait('here', 10)
   for (let i = 0; i < 10_000; i++) {
@@ -69,7 +69,7 @@ test('those that gave up do not pile up while an offset is not reached', () => {
   expect(waiters.size).toBe(0)
 })
 
-test('who is told may wait for more', () => {
+test('a callback may add another waiter', () => {
   const { waiters, told, wait } = waitersOf()
   waiters.add(1, () => wait('next', 2))
   waiters.reached(2)

@@ -1,21 +1,22 @@
-// What a broker does about its replicas when the metadata change.
+// How a broker updates its replicas when the metadata changes.
 
 import { expect, test } from 'vitest'
 import { settled } from '../testing/turns.ts'
 import { managed } from './testing/managed.ts'
 import { appendTo } from './testing/replica.ts'
 
-test('what is said of an earlier incarnation is not for this one', async () => {
+test('ignores metadata that applies to an earlier incarnation of the broker', async () => {
   const { cluster, publish, begin, partition } = await managed()
   cluster.createPartition('orders', [1, 2, 3])
   expect(publish()).toEqual([])
   expect(partition('orders')).toBeUndefined()
-  // Registered, it is fenced and led past; then it learns everything at once.
+  // Registration fences the broker and moves leadership to broker 2. The broker then applies all
+  // the metadata in one step.
   expect(begin()).toEqual(['follow orders 2 1'])
   expect(partition('orders')?.follower?.leaderEpoch).toBe(1)
 })
 
-test('leading, leading on with another ISR, following', async () => {
+test('becomes the leader, stays the leader when the ISR changes, then becomes a follower', async () => {
   const { cluster, publish, begin, partition } = await managed()
   begin()
   cluster.createPartition('orders', [1, 2, 3])
@@ -30,7 +31,7 @@ test('leading, leading on with another ISR, following', async () => {
   expect(partition('orders')?.leader).toBeUndefined()
 })
 
-test('a broker that is forgotten while it runs leads no more, and follows when it is back', async () => {
+test('a running broker stops leading when unregistered, and follows after re-registering', async () => {
   const { cluster, publish, begin, partition } = await managed()
   begin()
   cluster.createPartition('orders', [1, 2, 3])
@@ -43,7 +44,7 @@ test('a broker that is forgotten while it runs leads no more, and follows when i
   expect(publish()).toEqual(['follow invoices 2 0'])
 })
 
-test('a broker whose id another process has leads and follows nothing until it is back', async () => {
+test('a broker whose id another process took stops its replicas until it re-registers', async () => {
   const { cluster, publish, begin, partition } = await managed()
   begin()
   cluster.createPartition('orders', [1, 2, 3])
@@ -63,7 +64,7 @@ test('a broker whose id another process has leads and follows nothing until it i
   ])
 })
 
-test('without a leader nothing is led, followed or answered', async () => {
+test('a replica of a leaderless partition does not lead, follow or serve reads', async () => {
   const { cluster, publish, begin, partition } = await managed()
   begin()
   cluster.createPartition('orders', [1])
@@ -79,7 +80,7 @@ test('without a leader nothing is led, followed or answered', async () => {
   expect(open.readable()).toBeUndefined()
 })
 
-test('a deleted topic takes its log along, and whoever waits hears of it', async () => {
+test('deleting a topic deletes its log and fails the requests that wait for a commit', async () => {
   const { cluster, store, publish, begin, partition } = await managed()
   begin()
   cluster.createPartition('orders', [1, 2])
@@ -97,7 +98,7 @@ test('a deleted topic takes its log along, and whoever waits hears of it', async
   expect(store.logIds()).toEqual([])
 })
 
-test('logs of replicas that are not here any more are deleted, but only when that is known', async () => {
+test('deletes stray logs, but only once the metadata includes this broker’s registration', async () => {
   const stray = 'c3RyYXktdG9waWMtMDAwMA-3'
   const { cluster, store, publish, begin } = await managed({ strays: [stray] })
   cluster.createPartition('orders', [1, 2])
@@ -109,7 +110,7 @@ test('logs of replicas that are not here any more are deleted, but only when tha
   expect(store.logIds()).toEqual([`${id}-0`])
 })
 
-test('configs reach partitions that are open, and those opened later', async () => {
+test('applies topic configs to partitions', async () => {
   const { cluster, publish, begin, partition } = await managed()
   begin()
   cluster.createPartition('orders', [1], [['max.message.bytes', '4000']])
@@ -117,7 +118,7 @@ test('configs reach partitions that are open, and those opened later', async () 
   expect(partition('orders')?.config.maxMessageBytes).toBe(4_000)
 })
 
-test('leaders look for followers that lag, until the broker stops', async () => {
+test('leaders check for lagging followers until the broker stops', async () => {
   const { clock, cluster, manager, publish, begin } = await managed()
   begin()
   cluster.createPartition('orders', [1, 2, 3])

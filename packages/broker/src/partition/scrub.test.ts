@@ -1,4 +1,4 @@
-// Damage is found without anybody reading.
+// The background scrub finds corruption even if no client reads the log.
 
 import { expect, test } from 'vitest'
 import { settled } from '../testing/turns.ts'
@@ -36,7 +36,7 @@ async function scrubbed() {
   return { ...replica, current, reads, failures, scrub, pass }
 }
 
-test('a round reads everything that is durable, a little at a time, and then rests', async () => {
+test('a scrub pass reads all durable batches in small steps, and then pauses', async () => {
   const { clock, reads, scrub, pass } = await scrubbed()
   await pass(1_000)
   expect(reads).toEqual([0])
@@ -48,7 +48,7 @@ test('a round reads everything that is durable, a little at a time, and then res
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('a broker that is let serve late has its first round then', async () => {
+test('if the replicas open late, the first pass starts as soon as they are open', async () => {
   const { partition, current, reads, scrub, pass } = await scrubbed()
   current.delete(partition)
   await pass(1_000)
@@ -59,7 +59,7 @@ test('a broker that is let serve late has its first round then', async () => {
   await scrub[Symbol.asyncDispose]()
 })
 
-test('what is written during a round waits for the next one', async () => {
+test('batches appended during a pass are read in the next pass', async () => {
   const { partition, reads, scrub, pass } = await scrubbed()
   await pass(1_000)
   appendTo(partition.log, 1, { values: [value] })
@@ -71,7 +71,7 @@ test('what is written during a round waits for the next one', async () => {
   await scrub[Symbol.asyncDispose]()
 })
 
-test('what is damaged is told as any other read tells it', async () => {
+test('reports corruption in the same way as any other read', async () => {
   const replica = await scrubbed()
   const { damages, failures, scrub, pass } = replica
   damage(replica)
@@ -80,7 +80,7 @@ test('what is damaged is told as any other read tells it', async () => {
   await scrub[Symbol.asyncDispose]()
 })
 
-test('a log that begins later meanwhile is read on from there', async () => {
+test('continues from the new log start offset if it advances during a pass', async () => {
   const { partition, reads, failures, scrub, pass } = await scrubbed()
   await pass(1_000)
   partition.log.advanceStart(3)
@@ -89,7 +89,7 @@ test('a log that begins later meanwhile is read on from there', async () => {
   await scrub[Symbol.asyncDispose]()
 })
 
-test('a replica that goes meanwhile is left alone', async () => {
+test('stops reading a replica that is removed during a pass', async () => {
   const { partition, current, reads, failures, scrub, pass } = await scrubbed()
   await pass(1_000)
   current.delete(partition)

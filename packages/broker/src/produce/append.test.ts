@@ -1,4 +1,4 @@
-// Appends of producers on the leader.
+// How the leader appends batches from producers.
 
 import { readBatchHeader, readRecords, stampMaxTimestamp, verifyCrc } from '@klamm/protocol'
 import { expect, test } from 'vitest'
@@ -31,12 +31,12 @@ function append(partition: Partition, batch: TestBatch = {}, changes: Partial<Ap
   return appendProduced(partition, batchOf(batch), { ...options, ...changes })
 }
 
-/** All batches of the log, in one. */
+/** Reads all batches of the log. */
 function stored({ log }: Partition): readonly Uint8Array[] {
   return log.read(log.logStartOffset, 1e9, log.logEndOffset, true).chunks
 }
 
-test('a batch gets the next offsets and the epoch of its leader, and keeps its checksum', async () => {
+test('assigns the next offsets and the leader epoch to a batch, and its CRC stays valid', async () => {
   const { partition } = await leading()
   expect(append(partition, { values: ['a', 'b'] })).toEqual({
     error: 'NONE',
@@ -50,7 +50,7 @@ test('a batch gets the next offsets and the epoch of its leader, and keeps its c
   expect(verifyCrc(second, 0)).toBe(true)
 })
 
-test('nobody but the leader appends', async () => {
+test('only the leader accepts appends', async () => {
   const { partition } = await openReplica()
   expect(append(partition)).toMatchObject({ error: 'NOT_LEADER_OR_FOLLOWER' })
   partition.follow(partitionImage({ leader: 2 }))
@@ -58,13 +58,13 @@ test('nobody but the leader appends', async () => {
   expect(partition.log.logEndOffset).toBe(0)
 })
 
-test('acks=all needs min.insync.replicas, others do not', async () => {
+test('enforces min.insync.replicas for acks=all, but not for acks=1', async () => {
   const { partition } = await leading({ 'min.insync.replicas': '2' }, partitionImage({ isr: [1] }))
   expect(append(partition)).toMatchObject({ error: 'NOT_ENOUGH_REPLICAS' })
   expect(append(partition, {}, { acks: 1 })).toMatchObject({ error: 'NONE', baseOffset: 0 })
 })
 
-test('as long as the disk has no room for it nothing is appended, and the client reads why', async () => {
+test('rejects appends while the disk is full, and returns the reason to the client', async () => {
   const { partition, disk } = await leading()
   disk.refusal = 'the disk is full'
   expect(append(partition)).toMatchObject({
@@ -75,7 +75,7 @@ test('as long as the disk has no room for it nothing is appended, and the client
   expect(append(partition)).toMatchObject({ error: 'NONE' })
 })
 
-test('a flipped bit is found and nothing is appended', async () => {
+test('rejects a batch with a flipped bit as CORRUPT_MESSAGE', async () => {
   const { partition } = await leading()
   const batch = batchOf({ values: ['precious'] })
   const last = batch.length - 1
@@ -98,14 +98,14 @@ test.each([
   ['a batch cut off', batchOf().subarray(0, -1)],
   ['two batches', new Uint8Array([...batchOf(), ...batchOf()])],
   ['zeros', new Uint8Array(100)],
-])('%s is refused, not a failure of the broker', async (_what, bytes) => {
+])('returns an error instead of throwing for malformed input: %s', async (_what, bytes) => {
   const { partition } = await leading()
   const { error } = appendProduced(partition, bytes.slice(), options)
   expect(['INVALID_RECORD', 'CORRUPT_MESSAGE']).toContain(error)
   expect(partition.log.logEndOffset).toBe(0)
 })
 
-test('a retried batch is stored once and answered with its first offset', async () => {
+test('a retried batch is stored once and returns its original offset', async () => {
   const { partition } = await leading()
   const producer = { producerId: 7, producerEpoch: 0 }
   const batch = { ...producer, baseSequence: 0, values: ['a', 'b'] }
@@ -120,7 +120,7 @@ test('a retried batch is stored once and answered with its first offset', async 
   })
 })
 
-test('with LogAppendTime the batch has the time of its append, also when it is sent again', async () => {
+test('with LogAppendTime, a batch gets the append time, and a retry returns the same time', async () => {
   const { partition } = await leading({ 'message.timestamp.type': 'LogAppendTime' })
   const batch = { producerId: 7, producerEpoch: 0, baseSequence: 0 }
   expect(append(partition, batch)).toMatchObject({ logAppendTimeMs: options.wallMs })
@@ -135,11 +135,11 @@ test.each([
   { compression: 'none', wanted: 'producer' },
   { compression: 'none', wanted: 'gzip' },
   { compression: 'gzip', wanted: 'producer' },
-] as const)('a batch that lacks its latest time gets it: $compression, $wanted', async each => {
+] as const)('fills in a missing max timestamp: $compression, $wanted', async each => {
   const { partition } = await leading({ 'compression.type': each.wanted })
   const { compression } = each
   const batch = batchOf({ values: ['a', 'b'], timestamp: options.wallMs, compression })
-  // As sarama sent them until 2025.
+  // Sarama sent batches without a max timestamp until 2025.
   stampMaxTimestamp(batch, -1)
   expect(appendProduced(partition, batch, options)).toMatchObject({ error: 'NONE' })
   const [bytes = new Uint8Array()] = stored(partition)
@@ -149,14 +149,14 @@ test.each([
   expect(found?.baseOffset).toBe(0)
 })
 
-test('what is too late is refused, whatever the batch says', async () => {
+test('rejects a record timestamp too far in the future, whatever the batch header claims', async () => {
   const { partition } = await leading()
   const batch = batchOf({ timestamp: options.wallMs + 3_600_001 })
   stampMaxTimestamp(batch, -1)
   expect(appendProduced(partition, batch, options)).toMatchObject({ error: 'INVALID_TIMESTAMP' })
 })
 
-test('compacted topics want keys, and say which records have none', async () => {
+test('a compacted topic rejects records without a key, and lists them in the error', async () => {
   const { partition } = await leading({ 'cleanup.policy': 'compact' })
   expect(append(partition, { key: 'k' })).toMatchObject({ error: 'NONE' })
   expect(append(partition, { values: ['a', 'b'] })).toMatchObject({
@@ -166,7 +166,7 @@ test('compacted topics want keys, and say which records have none', async () => 
   expect(partition.log.logEndOffset).toBe(1)
 })
 
-test('a topic that wants another compression gets it, with a checksum that matches', async () => {
+test('recompresses a batch to the topic’s compression.type, with a valid CRC', async () => {
   const { partition } = await leading({ 'compression.type': 'gzip' })
   expect(append(partition, { values: ['x'.repeat(500)] })).toMatchObject({ error: 'NONE' })
   const [bytes = new Uint8Array()] = stored(partition)
@@ -176,7 +176,7 @@ test('a topic that wants another compression gets it, with a checksum that match
   expect([...readRecords(bytes)].map(({ offset }) => offset)).toEqual([0])
 })
 
-test.each(['gzip', 'zstd'])('a topic says how hard %s is to work', async codec => {
+test.each(['gzip', 'zstd'])('applies the topic’s compression level for %s', async codec => {
   const words = Array.from({ length: 3_000 }, (_, i) => `${(i * 7_919) % 1_009} of ${i % 17}`)
   const sizeAt = async (level: string) => {
     const configs = { 'compression.type': codec, [`compression.${codec}.level`]: level }
@@ -201,7 +201,7 @@ test('an append is committed when the other replica has fetched beyond it', asyn
   expect(told).toEqual(['durable NONE', 'committed NONE'])
 })
 
-test('who waits hears when the leadership ends, and is not told of later commits', async () => {
+test('fails waiting appends when leadership is lost, and reports no later commit', async () => {
   const replica = await leading()
   const { partition } = replica
   const told: string[] = []

@@ -1,4 +1,4 @@
-// When a node asks for votes without having waited for a whole time-out.
+// When a node starts an election without waiting for a full election timeout.
 
 import { seededRandom } from '@klamm/base'
 import { TestClock } from '@klamm/base/testing'
@@ -23,7 +23,7 @@ function campaigning() {
   return { clock, status, atMs, campaigns }
 }
 
-test('votes are asked for again and again until somebody leads', () => {
+test('campaigns repeatedly until there is a leader', () => {
   const { clock, status, atMs, campaigns } = campaigning()
   campaigns.begin(50)
   clock.advance(1_000)
@@ -40,7 +40,7 @@ test('votes are asked for again and again until somebody leads', () => {
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('an election in a new term is given its time', () => {
+test('skips one campaign when an election in a new term is in progress', () => {
   const { clock, status, atMs, campaigns } = campaigning()
   campaigns.begin(50)
   status.term = 5
@@ -50,7 +50,7 @@ test('an election in a new term is given its time', () => {
   expect(atMs).toHaveLength(1)
 })
 
-test('a candidate goes on waiting for the votes it has asked for', () => {
+test('a candidate keeps waiting for its votes instead of campaigning again', () => {
   const { clock, status, atMs, campaigns } = campaigning()
   campaigns.begin(50)
   status.role = 'candidate'
@@ -61,7 +61,7 @@ test('a candidate goes on waiting for the votes it has asked for', () => {
   expect(atMs).not.toEqual([])
 })
 
-test('a node that cannot read its state asks for nothing', () => {
+test('a node that cannot read its state does not campaign', () => {
   const { clock, status, atMs, campaigns } = campaigning()
   status.role = 'unreadable'
   campaigns.begin(50)
@@ -69,7 +69,7 @@ test('a node that cannot read its state asks for nothing', () => {
   expect([atMs.length, clock.pendingTimers]).toEqual([0, 0])
 })
 
-test('a new beginning takes the place of the one before, and an end ends it', () => {
+test('begin() replaces the previous schedule, and disposing cancels it', () => {
   const { clock, atMs, campaigns } = campaigning()
   campaigns.begin(50)
   campaigns.begin(80)

@@ -34,7 +34,7 @@ const registration = {
   logDirs: [],
 } satisfies MetadataRecord
 
-/** By broker 2, where 1 is preferred. */
+/** A partition led by broker 2, although broker 1 is the preferred leader. */
 const ledByTheOther: MetadataRecord = {
   kind: 'partition',
   topicId: topic.topicId,
@@ -82,7 +82,7 @@ function driving(isLeaderRebalanceEnabled = true) {
     publishers: [],
     onApplied: entry => driver.applied(entry),
   })
-  /** All that was proposed is committed. */
+  /** Commits and applies all proposed entries. */
   const commit = async () => {
     loader.apply(log.splice(0))
     await settled()
@@ -109,7 +109,7 @@ function driving(isLeaderRebalanceEnabled = true) {
   return { clock, bugs, log, state, driver, loader, commit, elect, run, append }
 }
 
-test('nobody decides before the first entry of its own term is applied', async () => {
+test('the controller is inactive until the first entry of its own term is applied', async () => {
   const { driver, append, commit, run } = driving()
   driver.roleChanged({ role: 'leader', term: 3 } as never)
   expect(driver.isActive).toBe(false)
@@ -121,7 +121,7 @@ test('nobody decides before the first entry of its own term is applied', async (
   expect(driver.isActive).toBe(true)
 })
 
-test('a reply leaves when its records are committed, and is in the metadata by then', async () => {
+test('replies once the records are committed and applied to the metadata image', async () => {
   const { elect, run, commit, loader } = driving()
   await elect()
   const made = run([topic])
@@ -132,7 +132,7 @@ test('a reply leaves when its records are committed, and is in the metadata by t
   expect(loader.image.topics.byName('orders')).toBeDefined()
 })
 
-test('what is committed releases the replies that depend on no more', async () => {
+test('a commit releases only the replies whose records are all committed', async () => {
   const { elect, run, log, loader } = driving()
   await elect()
   const [first, second] = [
@@ -147,7 +147,7 @@ test('what is committed releases the replies that depend on no more', async () =
   expect(second.value).toBe('done')
 })
 
-test('a decision without records waits for those before it, which it has seen', async () => {
+test('an operation without records sees earlier records, and waits until they commit', async () => {
   const { elect, driver, run, commit } = driving()
   await elect()
   const made = run([topic])
@@ -170,7 +170,7 @@ test('a decision without records waits for those before it, which it has seen', 
   expect(again.value).toBe('done')
 })
 
-test('who resigns cannot say what becomes of the records that are not committed', async () => {
+test('on resignation, operations with uncommitted records fail with REQUEST_TIMED_OUT', async () => {
   const { clock, driver, elect, run, commit } = driving()
   await elect()
   const made = run([topic])
@@ -185,7 +185,7 @@ test('who resigns cannot say what becomes of the records that are not committed'
   expect(late.value).toBe('NOT_CONTROLLER')
 })
 
-test('an entry of another term at the index of a proposal is not that proposal', async () => {
+test('an entry of another term at a proposal’s index does not complete the proposal', async () => {
   const { elect, run, log, loader, state } = driving()
   await elect()
   const made = run([topic])
@@ -200,7 +200,7 @@ test.each([
   ['busy', 'THROTTLING_QUOTA_EXCEEDED'],
   ['tooLarge', 'POLICY_VIOLATION'],
   ['notLeader', 'NOT_CONTROLLER'],
-])('a proposal refused as %s is %s, and changes nothing', async (reason, error) => {
+])('a proposal that Raft rejects as %s fails with %s and changes nothing', async (reason, error) => {
   const { elect, run, state, driver } = driving()
   await elect()
   state.refusal = { ok: false, reason }
@@ -215,7 +215,7 @@ test.each([
   expect(seen).toBeUndefined()
 })
 
-test('a decision that throws is the failure of who asked', async () => {
+test('an operation that throws fails only its caller', async () => {
   const { elect, driver, bugs } = driving()
   await elect()
   const bug = new TypeError('of undefined')
@@ -231,11 +231,11 @@ test('a decision that throws is the failure of who asked', async () => {
   expect(bugs).toEqual([])
 })
 
-test('a second election in a later term begins from what is committed', async () => {
+test('a controller re-elected in a later term starts from the committed state', async () => {
   const { elect, driver, run, state, log } = driving()
   await elect()
   run([topic])
-  // Lost: the next leader has something else there.
+  // The entry is lost: the next leader has a different entry at that index.
   log.splice(0)
   state.lastIndex -= 1
   driver.roleChanged({ role: 'follower', term: 4 } as never)
@@ -249,7 +249,7 @@ test('a second election in a later term begins from what is committed', async ()
   expect(seen).toBeUndefined()
 })
 
-test('stopped, it has no timer left', async () => {
+test('stop() cancels all timers', async () => {
   const { clock, driver, elect } = driving()
   await elect()
   expect(clock.pendingTimers).toBe(1)
@@ -257,7 +257,7 @@ test('stopped, it has no timer left', async () => {
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('of its predecessor the controller knows what the quorum knew', async () => {
+test('a new controller fences the previous one based on the quorum’s last contact with it', async () => {
   const { clock, driver, loader, append, commit, state } = driving()
   append('normal', encodeRecords([registration]))
   const lastContactMs = Number.NEGATIVE_INFINITY
@@ -274,7 +274,7 @@ test('of its predecessor the controller knows what the quorum knew', async () =>
 test.each([
   [true, 1],
   [false, 2],
-])('with auto.leader.rebalance.enable=%o broker %i leads after a round', async (isOn, leader) => {
+])('with auto.leader.rebalance.enable=%o, broker %i leads after a check', async (isOn, leader) => {
   const { clock, loader, commit, elect, append } = driving(isOn)
   const brokers = [1, 2].map(brokerId => ({ ...registration, brokerId }))
   append('normal', encodeRecords([...brokers, topic, ledByTheOther]))

@@ -1,4 +1,4 @@
-// Three quorums on one network: who leads, and what becomes of it when a process ends.
+// Three quorum nodes on one network: which node leads, and what happens when a process exits.
 
 import { concatBytes, seededRandom, uuidFrom } from '@klamm/base'
 import {
@@ -91,7 +91,7 @@ class TestNode {
     this.#close = () => listener.close()
   }
 
-  /** Every connection to this node breaks; new ones can be made. */
+  /** Breaks every connection to this node. New connections are still accepted. */
   drop(): void {
     for (const stream of this.#streams) stream.destroy()
   }
@@ -116,7 +116,7 @@ class TestNode {
   }
 }
 
-/** Of a broker that serves: only those get votes. */
+/** The registration of an unfenced broker. Only unfenced brokers can become voters. */
 function registration(brokerId: number): MetadataRecord {
   return {
     kind: 'registerBroker',
@@ -147,7 +147,7 @@ async function threeNodes() {
   return { clock, network, nodes, node, run, leaders }
 }
 
-/** All are started; the first leads. */
+/** Starts all three nodes, with node 1 as the leader. */
 async function ledByFirst() {
   const all = await threeNodes()
   const { node, run } = all
@@ -161,20 +161,20 @@ async function ledByFirst() {
   return all
 }
 
-test('a first attempt that nobody heard is repeated soon', async () => {
+test('soon retries a first campaign that reached no other node', async () => {
   const { node, run, leaders } = await threeNodes()
   await node(1).start()
-  // Its first campaign is long over, and nothing has come of it.
+  // After this time, node 1's first campaign has long since failed.
   await run(650)
   expect(leaders()).toEqual([])
-  // It is said once.
+  // The role is logged only once, however often the node campaigns.
   expect(node(1).roles).toEqual(['follower', 'preCandidate'])
   await node(2).listen()
   await run(250)
   expect(leaders()).toEqual([node(1)])
 })
 
-test('when the process of the leader ends, another leads at once', async () => {
+test('elects a new leader immediately when the leader’s process exits', async () => {
   const { node, run, leaders } = await ledByFirst()
   await node(1).end()
   await run(60)
@@ -183,7 +183,7 @@ test('when the process of the leader ends, another leads at once', async () => {
   expect([...node(2).failures, ...node(3).failures]).toEqual([])
 })
 
-test('a process that is about to end may let others in, and throw them out again', async () => {
+test('fails over quickly even if the exiting leader accepts and then closes connections', async () => {
   const { network, node, run, leaders } = await ledByFirst()
   const connect = network.connect.bind(network)
   let thrownOut = 0
@@ -198,14 +198,14 @@ test('a process that is about to end may let others in, and throw them out again
   expect([...node(2).failures, ...node(3).failures]).toEqual([])
 })
 
-test('who ended together with the leader is noticed by the next one', async () => {
+test('the new leader fences a broker that exited together with the old leader', async () => {
   const { node, run, leaders } = await ledByFirst()
   const registered = node(1).quorum.controller.run(() => {
     return { records: [1, 2, 3, 4].map(registration), reply: undefined }
   })
   await run(100)
   await registered
-  // Broker 4 does not vote, and nobody but the leader had a connection to it.
+  // Broker 4 is not a voter, and only the leader had a connection to it.
   await node(1).end()
   await run(200)
   const [leader] = leaders()
@@ -213,7 +213,7 @@ test('who ended together with the leader is noticed by the next one', async () =
   expect([1, 2, 3, 4].map(id => cluster.isUnfenced(id))).toEqual([false, true, true, false])
 })
 
-test('a leader that only lost its connections goes on leading', async () => {
+test('a leader that only lost its connections remains the leader', async () => {
   const { node, run, leaders } = await ledByFirst()
   node(1).drop()
   await run(500)
@@ -221,7 +221,7 @@ test('a leader that only lost its connections goes on leading', async () => {
   expect(node(2).quorum.controllerId).toBe(1)
 })
 
-test('the end of a follower is noticed at once and changes nothing else', async () => {
+test('fences a follower as soon as its process exits, and keeps the same leader', async () => {
   const { node, run, leaders } = await ledByFirst()
   const registered = node(1).quorum.controller.run(() => {
     return { records: [1, 2, 3].map(registration), reply: undefined }
@@ -238,7 +238,10 @@ test('the end of a follower is noticed at once and changes nothing else', async 
   expect(node(2).quorum.controllerId).toBe(1)
 })
 
-/** Node 1 as it was stopped: with a snapshot that has broker 1, and an entry for broker 2. */
+/**
+ * The persisted state of node 1: a snapshot that contains broker 1, and a log entry that registers
+ * broker 2.
+ */
 function stoppedState(configuration: Configuration): PersistedState {
   const position = { offset: 5, epoch: 1 }
   const data = encodeImage(imageAfter(MetadataImage.empty, [registration(1)], position))
@@ -252,7 +255,7 @@ function stoppedState(configuration: Configuration): PersistedState {
   }
 }
 
-test('a node begins with what its snapshot holds, and goes on with the entries after it', async () => {
+test('a node restores its snapshot at startup, and then applies the later entries', async () => {
   const clock = new TestClock()
   const [voter] = voters as readonly [VoterId]
   const state = stoppedState({ voters: [voter] })
@@ -268,7 +271,7 @@ test('a node begins with what its snapshot holds, and goes on with the entries a
   expect(node.failures).toEqual([])
 })
 
-test('what its leader says before a node has started does not come before its snapshot', async () => {
+test('a heartbeat received before start() applies no entries ahead of the snapshot', async () => {
   const clock = new TestClock()
   const [voter, leader] = voters as readonly [VoterId, VoterId]
   const state = stoppedState({ voters })
@@ -284,7 +287,7 @@ test('what its leader says before a node has started does not come before its sn
   expect(node.failures).toEqual([])
 })
 
-test('a node that comes back with nothing votes again, as another replica', async () => {
+test('a node that returns with an empty disk becomes a voter again, with a new identity', async () => {
   const { clock, network, node, run } = await ledByFirst()
   const register = async (ids: readonly number[]) => {
     const registered = node(1).quorum.controller.run(() => {
@@ -303,7 +306,7 @@ test('a node that comes back with nothing votes again, as another replica', asyn
   await run(2_000)
   expect(back.quorum.controllerId).toBe(1)
   await run(4_000)
-  // One of the three may go again: with the first one it is a majority.
+  // The quorum can lose a node again: node 1 and the returned node form a majority.
   await node(2).end()
   await run(3_000)
   expect(node(1).quorum.controller.isActive).toBe(true)

@@ -1,4 +1,5 @@
-// The order in which a raft node is served: written before it counts, applied in order; its end.
+// How the driver runs a Raft node: it acknowledges writes only once they are durable, applies
+// entries in order, and stops on failure or shutdown.
 
 import { TestClock } from '@klamm/base/testing'
 import type { Entry, Packet, RaftNode, Ready, RoleChange } from '@klamm/raft'
@@ -6,7 +7,10 @@ import { expect, test } from 'vitest'
 import { settled } from '../testing/turns.ts'
 import { RaftDriver } from './raft-driver.ts'
 
-/** A node that gives the readies a test has prepared and notes what it is told. */
+/**
+ * A fake Raft node that returns the `Ready` objects prepared by the test, and records the calls
+ * that it receives.
+ */
 class FakeNode {
   readonly told: string[] = []
   readonly readies: Ready[] = []
@@ -88,7 +92,7 @@ function driven() {
   return { clock, node, did, hooks, failures, writes, driver, step }
 }
 
-test('what needs no disk leaves first, then write, restore, apply, role', () => {
+test('processes a Ready in order: send, write, restore, apply, role change', () => {
   const { node, did, step } = driven()
   const apply = [{}, {}]
   node.readies.push(
@@ -104,7 +108,7 @@ test('what needs no disk leaves first, then write, restore, apply, role', () => 
   expect(did).toEqual(['send a', 'write', 'restore', 'apply 2', 'role leader'])
 })
 
-test('the node hears of a write when it is durable, and what follows from it is done then', async () => {
+test('reports a write to the node once it is durable, then processes the resulting Ready', async () => {
   const { node, did, writes, step } = driven()
   node.readies.push(readyOf(1, { write: { entries: [] } }), readyOf(2, { write: { entries: [] } }))
   step()
@@ -120,7 +124,7 @@ test('the node hears of a write when it is durable, and what follows from it is 
   expect(node.told.at(-1)).toBe('persisted 2')
 })
 
-test('input that comes while entries are applied waits until they are', () => {
+test('a Ready caused by a reentrant call is processed after the current Ready', () => {
   const { node, did, hooks, driver, step } = driven()
   node.readies.push(readyOf(1, { role: { role: 'leader' } }))
   hooks.onRole = () => {
@@ -132,7 +136,7 @@ test('input that comes while entries are applied waits until they are', () => {
   expect(did).toEqual(['role leader', 'proposed', 'send from inside'])
 })
 
-test('time runs by one timer, which is only moved forward', () => {
+test('uses a single timer, which is rescheduled only to an earlier time', () => {
   const { clock, node, step } = driven()
   node.wakeMs = 500
   step()
@@ -149,7 +153,7 @@ test('time runs by one timer, which is only moved forward', () => {
   expect(node.told.at(-1)).toBe('tick 900')
 })
 
-test('a later wake-up does not put off an earlier one', () => {
+test('a later wake-up does not postpone an earlier one', () => {
   const { clock, node, step } = driven()
   node.wakeMs = 500
   step()
@@ -159,7 +163,7 @@ test('a later wake-up does not put off an earlier one', () => {
   expect(node.told.at(-1)).toBe('tick 500')
 })
 
-test('before it campaigns or forgets its leader the node is told the time', () => {
+test('ticks the node before campaign() and forgetLeader()', () => {
   const { clock, node, driver } = driven()
   clock.advance(70)
   driver.campaign()
@@ -167,7 +171,7 @@ test('before it campaigns or forgets its leader the node is told the time', () =
   expect(node.told).toEqual(['tick 70', 'campaign', 'tick 70', 'forget 2'])
 })
 
-test('a leader whose disk hangs hands over, and ends when it hangs on', async () => {
+test('a leader with a hung disk transfers leadership after 5 s, and fails after 30 s', async () => {
   const { clock, node, failures, driver, step } = driven()
   node.readies.push(readyOf(1, { write: { entries: [] } }))
   step()
@@ -183,11 +187,11 @@ test('a leader whose disk hangs hands over, and ends when it hangs on', async ()
   ])
   expect(node.told.filter(each => each === 'transfer')).toHaveLength(1)
   expect(clock.pendingTimers).toBe(0)
-  // What hangs is not waited for.
+  // Disposal does not wait for the hung write.
   await driver[Symbol.asyncDispose]()
 })
 
-test('a disk that is slow but gets something done is waited for', async () => {
+test('tolerates a slow disk as long as writes keep completing', async () => {
   const { clock, node, failures, writes, step } = driven()
   for (let i = 0; i < 20; i++) {
     node.readies.push(readyOf(i + 1, { write: { entries: [] } }))
@@ -205,7 +209,7 @@ test('a disk that is slow but gets something done is waited for', async () => {
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('a snapshot is made when so many bytes have come after the last one', () => {
+test('takes a snapshot once snapshotAfterBytes have been appended since the last one', () => {
   const { node, did, step } = driven()
   node.bytesSinceSnapshot = 99
   step()
@@ -216,7 +220,7 @@ test('a snapshot is made when so many bytes have come after the last one', () =>
   expect(node.told.at(-1)).toBe('compact 9')
 })
 
-test('after a failed write the node does nothing more', async () => {
+test('stops driving the node after a failed write', async () => {
   const { clock, node, failures, writes, step } = driven()
   node.wakeMs = 100
   node.readies.push(readyOf(1, { write: { entries: [] } }))
@@ -238,7 +242,7 @@ test.each<[string, (parts: ReturnType<typeof driven>) => unknown]>([
   ['a hand-over', ({ driver }) => driver.resign()],
   ['a write', ({ writes }) => writes[0]?.resolve()],
 ])(
-  'a bug that shows by %s ends the broker, and is not thrown at who calls',
+  'an exception triggered by %s goes to onFailure, not to the caller',
   async (_what, input) => {
     const parts = driven()
     parts.node.wakeMs = 100
@@ -253,7 +257,7 @@ test.each<[string, (parts: ReturnType<typeof driven>) => unknown]>([
   },
 )
 
-test('stopped, it waits for the write in flight and says nothing of it', async () => {
+test('on shutdown, waits for the in-flight write but does not report it to the node', async () => {
   const { clock, node, failures, writes, driver, step } = driven()
   driver.start()
   node.wakeMs = 100

@@ -1,4 +1,4 @@
-// A broker and what the controller says of it.
+// How a broker registers with the controller, sends heartbeats and handles the responses.
 
 import { silentLogger, TimeoutError } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
@@ -78,7 +78,7 @@ function registered(controller: Partial<Controller> = {}, mayUnfence = () => tru
   return { clock, state, registration, failures, log, pass }
 }
 
-test('it registers, then sends heartbeats under the epoch it was given', async () => {
+test('registers, then sends heartbeats with the assigned broker epoch', async () => {
   const { registration, log, pass } = registered()
   await pass(4_100)
   expect(log).toEqual(['register', 'beat 1', 'beat 1', 'beat 1'])
@@ -87,7 +87,7 @@ test('it registers, then sends heartbeats under the epoch it was given', async (
   await registration[Symbol.asyncDispose]()
 })
 
-test('its epoch is the later one of those in the metadata and in the answer', async () => {
+test('uses the higher of the broker epochs from the metadata and from the response', async () => {
   const { registration, state, pass } = registered()
   expect(registration.brokerEpoch).toBe(-1)
   state.publishedEpoch = 0
@@ -97,7 +97,7 @@ test('its epoch is the later one of those in the metadata and in the answer', as
   await registration[Symbol.asyncDispose]()
 })
 
-test('while it is fenced it asks more often', async () => {
+test('sends heartbeats more often while fenced', async () => {
   const { registration, state, log, pass } = registered({ beat: () => ({ isFenced: true }) })
   await pass(500)
   expect(log.length).toBeGreaterThan(8)
@@ -108,7 +108,7 @@ test('while it is fenced it asks more often', async () => {
   await registration[Symbol.asyncDispose]()
 })
 
-test('it asks to stay fenced until it may serve, and not again after that', async () => {
+test('requests to stay fenced until the broker is ready, and never again after that', async () => {
   const wants: boolean[] = []
   let mayUnfence = false
   const beat = (_wantShutDown: boolean, wantFence: boolean) => {
@@ -133,7 +133,7 @@ test.each<ErrorName | 'no answer'>([
   'DUPLICATE_BROKER_REGISTRATION',
   'THROTTLING_QUOTA_EXCEEDED',
   'REQUEST_TIMED_OUT',
-])('a registration answered with %s is made again', async error => {
+])('retries a registration that fails with %s', async error => {
   const { registration, state, failures, pass } = registered({ register: () => error })
   await pass(100)
   expect(registration.brokerEpoch).toBe(-1)
@@ -144,7 +144,7 @@ test.each<ErrorName | 'no answer'>([
   await registration[Symbol.asyncDispose]()
 })
 
-test('a controller that is busy is sent a heartbeat again', async () => {
+test('retries a heartbeat that a busy controller rejects', async () => {
   const busy = (): Beat => ({ error: 'THROTTLING_QUOTA_EXCEEDED' })
   const { registration, failures, log, pass } = registered({ beat: busy })
   await pass(200)
@@ -154,7 +154,7 @@ test('a controller that is busy is sent a heartbeat again', async () => {
   await registration[Symbol.asyncDispose]()
 })
 
-test('an epoch that is not known any more is asked for anew; until then it is fenced', async () => {
+test('re-registers after STALE_BROKER_EPOCH, and is fenced until that succeeds', async () => {
   const { registration, state, log, pass } = registered()
   await pass(0)
   expect(registration.isFenced).toBe(false)
@@ -170,7 +170,7 @@ test('an epoch that is not known any more is asked for anew; until then it is fe
   await registration[Symbol.asyncDispose]()
 })
 
-test('who is not answered is not counted on, however well all was before', async () => {
+test('confirmNotFenced() is false if the controller does not respond, even after a success', async () => {
   const { registration, state, pass } = registered()
   const { signal } = new AbortController()
   await pass(100)
@@ -184,14 +184,14 @@ test('who is not answered is not counted on, however well all was before', async
   await registration[Symbol.asyncDispose]()
 })
 
-test('who has lost something is counted on as soon as he knows of it', async () => {
+test('confirmNotFenced() is true as soon as the broker has caught up on the metadata', async () => {
   const { clock, registration, state, log, pass } = registered()
   await pass(100)
   state.beat = () => ({ isCaughtUp: false })
   const sent = log.length
   const confirmed = registration.confirmNotFenced(new AbortController().signal)
   await pass(500)
-  // He asks at once, and again and again, but not all the time.
+  // The broker sends a heartbeat immediately and keeps retrying, but not in a busy loop.
   expect(log.length - sent).toBeGreaterThan(5)
   expect(log.length - sent).toBeLessThan(100)
   state.beat = () => ({})
@@ -201,14 +201,14 @@ test('who has lost something is counted on as soon as he knows of it', async () 
   await registration[Symbol.asyncDispose]()
 })
 
-test('a refusal for good ends the broker', async () => {
+test('a non-retriable registration error is fatal to the broker', async () => {
   const { registration, failures, pass } = registered({ register: () => 'INCONSISTENT_CLUSTER_ID' })
   await pass(0)
   expect(failures).toMatchObject([{ errorName: 'INCONSISTENT_CLUSTER_ID' }])
   await registration[Symbol.asyncDispose]()
 })
 
-test('who wants to stop says so at once, and hears when it may', async () => {
+test('requests controlled shutdown immediately, and resolves when the controller allows it', async () => {
   const { registration, state, pass } = registered()
   await pass(0)
   const wanted: boolean[] = []
@@ -227,7 +227,7 @@ test('who wants to stop says so at once, and hears when it may', async () => {
   await registration[Symbol.asyncDispose]()
 })
 
-test('when it stops no timer is left, and who waits for the cluster hears of it', async () => {
+test('stopping cancels all timers and rejects whenUnfenced()', async () => {
   const { clock, registration, failures, pass } = registered({ beat: () => ({ isFenced: true }) })
   await pass(0)
   const waiting = expect(registration.whenUnfenced()).rejects.toThrow('stopped before')

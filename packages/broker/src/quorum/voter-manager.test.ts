@@ -1,4 +1,4 @@
-// Which change of the voters comes next, and when it is asked for.
+// Which change to the voter set comes next, and when the leader proposes it.
 
 import { silentLogger } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
@@ -8,7 +8,7 @@ import { nextChange, VoterManager } from './voter-manager.ts'
 
 const nowMs = 100_000
 
-/** Registered brokers in zones a, b, c, a, b, … unless they are fenced. */
+/** Registered brokers in zones a, b, c, a, b, and so on. Those listed in `fenced` are fenced. */
 function registered(count: number, fenced: readonly number[] = []) {
   return new Map(
     Array.from({ length: count }, (_, i) => {
@@ -35,7 +35,7 @@ function follower(id: VoterId, changes: Partial<FollowerStatus> = {}): FollowerS
   }
 }
 
-/** Node 1 leads the voters 1 to 3; 3 has come back with another directory. */
+/** Node 1 is the leader of voters 1 to 3. Node 3 has returned with a new directory id. */
 function leading(changes: { voters?: VoterId[]; old?: object; back?: object } = {}) {
   const { voters = [voter(1), voter(2), voter(3)], old = {}, back = {} } = changes
   const followers = [
@@ -56,7 +56,7 @@ function status(voters: readonly VoterId[], followers: readonly FollowerStatus[]
   } as const satisfies Partial<Status>
 }
 
-test('the replica that is gone loses its vote, then the one that came gets it', () => {
+test('removes the voter with the old directory id, then adds the one with the new id', () => {
   const change = nextChange(leading(), registered(3), nowMs)
   expect(change).toEqual({ kind: 'removeVoter', voter: voter(3) })
   const without = leading({ voters: [voter(1), voter(2)] })
@@ -69,7 +69,7 @@ test('the replica that is gone loses its vote, then the one that came gets it', 
   expect(nextChange(done, registered(3), nowMs)).toBeUndefined()
 })
 
-test('one that was never heard of in this term is gone too', () => {
+test('also removes the old voter if it has had no contact with the leader in this term', () => {
   const never = leading({ old: { lastContactMs: undefined } })
   expect(nextChange(never, registered(3), nowMs)?.kind).toBe('removeVoter')
 })
@@ -79,17 +79,17 @@ test.each([
   ['the new one is silent', { back: { lastContactMs: nowMs - 5_000 } }],
   ['the new one lags', { back: { matchIndex: 100 } }],
   ['it is not known where the new one stands', { back: { state: 'probe' } }],
-] as const)('nothing changes as long as %s', (_what, changes) => {
+] as const)('does not replace a voter while %s', (_what, changes) => {
   expect(nextChange(leading(changes), registered(3), nowMs)).toBeUndefined()
 })
 
-test('a voter that is away keeps its vote, and nobody votes in its place', () => {
+test('a voter that is down stays a voter, and no other node replaces it', () => {
   const voters = [voter(1), voter(2), voter(3)]
   const away = [follower(voter(2), { isVoter: true, lastContactMs: undefined }), follower(voter(4))]
   expect(nextChange(status(voters, away), registered(4, [2]), nowMs)).toBeUndefined()
 })
 
-test('a cluster that has grown gets more voters, of the zones with the fewest', () => {
+test('adds voters as the cluster grows, from the zones with the fewest voters', () => {
   const more = [4, 5, 6].map(id => follower(voter(id)))
   const three = [voter(1), voter(2), voter(3)]
   expect(nextChange(status(three, more), registered(4), nowMs)).toBeUndefined()
@@ -103,7 +103,7 @@ test('a cluster that has grown gets more voters, of the zones with the fewest', 
   expect(third).toEqual({ kind: 'addVoter', voter: voter(6) })
 })
 
-test('whoever does not serve or is not registered does not begin to vote', () => {
+test('does not add a fenced or unregistered broker as a voter', () => {
   const two = [voter(1), voter(2)]
   const three = [follower(voter(3))]
   expect(nextChange(status(two, three), registered(3, [3]), nowMs)).toBeUndefined()
@@ -111,12 +111,12 @@ test('whoever does not serve or is not registered does not begin to vote', () =>
   expect(nextChange(status(two, three), others, nowMs)).toBeUndefined()
 })
 
-test('only the leader changes anything', () => {
+test('only the leader changes the voter set', () => {
   const following = { ...leading(), role: 'follower' } as const
   expect(nextChange(following, registered(3), nowMs)).toBeUndefined()
 })
 
-test('the leader looks again and again, until it leads no more', () => {
+test('checks the voter set periodically, but only while it is the leader', () => {
   const clock = new TestClock()
   const asked: ConfigChange[] = []
   const keeper = new VoterManager({

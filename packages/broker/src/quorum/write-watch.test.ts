@@ -1,10 +1,10 @@
-// When a write is taken to hang, by looks and not by the clock on the wall.
+// When a write is considered hung. `WriteWatch` counts its periodic checks, not elapsed time.
 
 import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { WriteWatch } from './write-watch.ts'
 
-/** A clock on which the test lets the next timer fire, whenever that is. */
+/** A clock whose next timer fires when the test calls `fire`, regardless of its delay. */
 class SteppedClock extends TestClock {
   readonly timers: (() => void)[] = []
 
@@ -36,7 +36,7 @@ function watching() {
   return { clock, seen, watch }
 }
 
-test('a write that does not end is slow, then hangs, and is looked at no more', () => {
+test('reports an unfinished write as slow, then as hung, and then stops checking', () => {
   const { clock, seen, watch } = watching()
   watch.began()
   clock.fire()
@@ -51,7 +51,7 @@ test('a write that does not end is slow, then hangs, and is looked at no more', 
   expect(clock.timers).toEqual([])
 })
 
-test('a process that was stopped for an hour does not take that for a disk that hangs', () => {
+test('does not mistake a process that was paused for an hour for a hung disk', () => {
   const { clock, seen, watch } = watching()
   watch.began()
   clock.advance(3_600_000)
@@ -62,7 +62,7 @@ test('a process that was stopped for an hour does not take that for a disk that 
   expect([seen, clock.timers]).toEqual([[], []])
 })
 
-test('as long as one write after the other ends, none of them hangs', () => {
+test('reports nothing as long as writes keep completing', () => {
   const { clock, seen, watch } = watching()
   watch.began()
   for (let i = 0; i < 20; i++) {
@@ -74,7 +74,7 @@ test('as long as one write after the other ends, none of them hangs', () => {
   expect(clock.timers).toHaveLength(1)
 })
 
-test('a write that begins after a quiet time is not blamed for it', () => {
+test('does not count earlier checks against a write that starts after an idle period', () => {
   const { clock, seen, watch } = watching()
   watch.began()
   clock.fire()

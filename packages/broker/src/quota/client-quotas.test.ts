@@ -3,7 +3,7 @@ import { ClientQuotas, type LimitsOf, maxTracked } from './client-quotas.ts'
 
 const windowSeconds = 10
 
-/** Written as `user/client`, where * is the default and nothing is left out. */
+/** Keys are `user/client`. A `*` is the default entity, and an empty part is unspecified. */
 function quotas(limits: Readonly<Record<string, number>>, key = 'producer_byte_rate'): LimitsOf {
   const text = (name: string | null | undefined) => (name === null ? '*' : (name ?? ''))
   return (user, clientId) => {
@@ -12,13 +12,13 @@ function quotas(limits: Readonly<Record<string, number>>, key = 'producer_byte_r
   }
 }
 
-/** For how many ms the client is held up when it produces so many bytes at once. */
+/** Returns the client's throttle time, in ms, after it produces `bytes` in one request. */
 function produce(held: ClientQuotas, client: string, bytes: number, nowMs = 0) {
   const [user = '', clientId = ''] = client.split('/')
   return held.usageOf(user, clientId, nowMs)?.recordTransferredBytes('produce', bytes, nowMs)
 }
 
-test('where nobody has a quota nothing is accounted for', () => {
+test('tracks no usage when no quotas are configured', () => {
   const held = new ClientQuotas(windowSeconds)
   expect(held.usageOf('u', 'c', 0)).toBeUndefined()
   held.update(quotas({ 'u/c': 1 }))
@@ -27,7 +27,7 @@ test('where nobody has a quota nothing is accounted for', () => {
   expect(held.usageOf('u', 'c', 0)).toBeUndefined()
 })
 
-test('a quota of the alias applies, unless the name has one that is as specific', () => {
+test('a quota for a user’s alias applies unless the user name has an equally specific one', () => {
   const throttleMs = (limits: Readonly<Record<string, number>>) => {
     const held = new ClientQuotas(windowSeconds)
     held.update(quotas(limits))
@@ -41,13 +41,13 @@ test('a quota of the alias applies, unless the name has one that is as specific'
   expect(throttleMs({ 'alias/': 1, 'u/': 100 })).toBe(0)
 })
 
-test('the quota closest to the client holds, users before clients', () => {
+test('applies the most specific quota, with user quotas before client id quotas', () => {
   const byPrecedence = ['u/c', 'u/*', 'u/', '*/c', '*/*', '*/', '/c', '/*']
   for (let first = 0; first < byPrecedence.length; first++) {
     const limits = byPrecedence.slice(first).map((entity, index) => [entity, index + 1] as const)
     const held = new ClientQuotas(windowSeconds)
     held.update(quotas(Object.fromEntries(limits)))
-    // The first of them allows 1 byte a second.
+    // The quota with the highest precedence allows 1 byte per second.
     expect(produce(held, 'u/c', windowSeconds), byPrecedence[first]).toBe(0)
     expect(produce(held, 'u/c', 2), byPrecedence[first]).toBe(2_000)
   }
@@ -57,14 +57,14 @@ test.each([
   ['*/*', ['u/d', 'v/c']],
   ['*/', ['v/c', 'v/d']],
   ['/*', ['u/d', 'v/d']],
-])('%s is a quota for each of them, not for all together', (entity, others) => {
+])('the default quota %s applies to each entity separately, not to all together', (entity, others) => {
   const held = new ClientQuotas(windowSeconds)
   held.update(quotas({ [entity]: 100 }))
   expect(produce(held, 'u/c', 1_100)).toBe(1_000)
   for (const other of others) expect(produce(held, other, 1)).toBe(0)
 })
 
-test('all clients of a user share what the user has, and all users what a client has', () => {
+test('a user’s clients share the user quota, and a client id’s users share its quota', () => {
   const held = new ClientQuotas(windowSeconds)
   held.update(quotas({ 'u/': 100, '/c': 100 }))
   expect(produce(held, 'u/c', 1_100)).toBe(1_000)
@@ -73,7 +73,7 @@ test('all clients of a user share what the user has, and all users what a client
   expect(produce(held, 'w/c', 0)).toBe(2_000)
 })
 
-test('a changed quota holds from the next request on, and debts stay', () => {
+test('a changed quota applies from the next request, and excess usage carries over', () => {
   const held = new ClientQuotas(windowSeconds)
   held.update(quotas({ '/c': 100 }))
   expect(produce(held, 'u/c', 1_500)).toBe(5_000)
@@ -83,19 +83,19 @@ test('a changed quota holds from the next request on, and debts stay', () => {
   expect(produce(held, 'u/c', 1_000_000)).toBe(0)
 })
 
-test('nobody is held up for longer than a window at once, but the debt stays', () => {
+test('caps each throttle time at one quota window, but carries over the excess usage', () => {
   const held = new ClientQuotas(windowSeconds)
   held.update(quotas({ '/c': 100 }))
   expect(produce(held, 'u/c', 1_000_000)).toBe(10_000)
   expect(produce(held, 'u/c', 0, 10_000)).toBe(10_000)
 })
 
-test('however many consumers share a rate, together they get little more', () => {
+test('many consumers that share a rate limit together exceed it only slightly', () => {
   const held = new ClientQuotas(windowSeconds)
   held.setTotalRates({ produced: undefined, fetched: 1_000 }, 0)
   const batchBytes = 100
   const seconds = 100
-  // When each of them asks again; each has no end of records to read.
+  // The time of each consumer's next fetch. Every consumer has an unlimited backlog to read.
   const nextMs = Array.from({ length: 20 }, () => 0)
   let bytes = 0
   for (let nowMs = 0; nowMs < seconds * 1_000; nowMs = Math.min(...nextMs)) {
@@ -110,7 +110,7 @@ test('however many consumers share a rate, together they get little more', () =>
   expect(bytes).toBeLessThan(1_000 * (seconds + windowSeconds) * 1.5)
 })
 
-test('each request counts where it belongs: bytes in, bytes out, time', () => {
+test('counts each request toward the matching quota: bytes in, bytes out or request time', () => {
   const held = new ClientQuotas(windowSeconds)
   held.update(quotas({ '/c': 100 }, 'consumer_byte_rate'))
   const consumer = held.usageOf('u', 'c', 0)
@@ -121,13 +121,13 @@ test('each request counts where it belongs: bytes in, bytes out, time', () => {
   held.update(quotas({ '/c': 5 }, 'request_percentage'))
   const worker = held.usageOf('u', 'c', 0)
   expect(worker?.maxFetchBytes(0)).toBe(Infinity)
-  // 5 % of 10 s are 500 ms; 100 ms more take 2 s.
+  // 5% of the 10 s window is 500 ms. The 100 ms beyond that cause a throttle time of 2 s.
   worker?.recordRequestTime(600, 0)
   expect(worker?.recordTransferredBytes('other', 0, 0)).toBe(2_000)
   expect(worker?.recordTransferredBytes('fetch', 1_000_000, 500)).toBe(1_500)
 })
 
-test('who makes up client ids does not fill the memory, and frees nobody else', () => {
+test('a flood of client ids uses bounded memory, and resets no other client’s throttle', () => {
   const held = new ClientQuotas(windowSeconds)
   held.update(quotas({ '/c': 100, '/*': 100 }))
   produce(held, 'u/c', 1_500)

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
 import { ConnectionRates } from './connection-rates.ts'
 
-/** How many of so many are let in at once. */
+/** Returns how many of 100 simultaneous connections are admitted. */
 function admitted(rates: ConnectionRates, host: string, nowMs: number, maxRate = Infinity): number {
   return Array.from({ length: 100 }, () => rates.admit(host, maxRate, nowMs)).filter(Boolean).length
 }
 
-test('an address gets what its rate allows, and those that were refused do not count', () => {
+test('limits the connection rate per address, and does not count rejected connections', () => {
   const rates = new ConnectionRates(10)
   expect(admitted(rates, 'a', 0)).toBe(100)
   rates.update(host => (host === 'a' ? 2 : undefined))
@@ -18,7 +18,7 @@ test('an address gets what its rate allows, and those that were refused do not c
   expect(admitted(rates, 'a', 1_000)).toBe(100)
 })
 
-test('there is a rate for all addresses together, which can be changed', () => {
+test('enforces a total connection rate for all addresses, which can be changed', () => {
   const rates = new ConnectionRates(10)
   expect(admitted(rates, 'a', 0, 3)).toBe(30)
   expect(admitted(rates, 'b', 1_000, 3)).toBe(3)

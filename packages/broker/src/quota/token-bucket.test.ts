@@ -2,7 +2,7 @@ import { seededRandom } from '@klamm/base'
 import { expect, test } from 'vitest'
 import { TokenBucket } from './token-bucket.ts'
 
-test('who has used nothing for a while may use a window at once, and then waits for the rest', () => {
+test('a full bucket allows a burst of one window, and further use requires a wait', () => {
   const bucket = new TokenBucket(100, 10, 0)
   bucket.take(1_000, 0)
   expect(bucket.waitMs(0)).toBe(0)
@@ -14,7 +14,7 @@ test('who has used nothing for a while may use a window at once, and then waits 
   expect(bucket.isUnused(10_500)).toBe(true)
 })
 
-test('another rate leaves what is owed, and allows no more than its own window', () => {
+test('a rate change keeps any deficit, and caps the tokens at one window of the new rate', () => {
   const bucket = new TokenBucket(100, 10, 0)
   bucket.change(10, 0)
   expect(bucket.available(0)).toBe(100)
@@ -24,7 +24,7 @@ test('another rate leaves what is owed, and allows no more than its own window',
   expect(bucket.waitMs(0)).toBe(100)
 })
 
-test('whoever waits as he is told never gets more than the rate and one window', () => {
+test('a caller that honours waitMs() never gets more than the rate plus one window', () => {
   for (let seed = 0; seed < 50; seed++) {
     const random = seededRandom(`bucket ${seed}`)
     const rate = 1 + random.below(1_000)

@@ -1,4 +1,4 @@
-// What the log of a follower is after each thing its machine may decide.
+// The state of a follower's log after each action that its state machine can return.
 
 import { StorageError } from '@klamm/base/env'
 import { readBatchHeader } from '@klamm/protocol'
@@ -30,7 +30,7 @@ interface Answer {
   readonly divergingEpoch?: { readonly leaderEpoch: number; readonly endOffset: number }
 }
 
-/** The leader has answered: the machine decides, and that is done. */
+/** Passes the leader's response to the follower state machine, and applies the resulting action. */
 function apply(partition: Partition, answer: Answer) {
   const follower = partition.follower as PartitionFollower
   const { batches = [], error = 'NONE', divergingEpoch } = answer
@@ -53,7 +53,7 @@ function apply(partition: Partition, answer: Answer) {
   }
 }
 
-test('batches are appended as they came, and it is done when they are durable', async () => {
+test('appends batches unchanged, and resolves when they are durable', async () => {
   const partition = await following()
   const batches = [ledBatch(0, 1, ['a', 'b']), ledBatch(2, 1)]
   const { done } = apply(partition, { batches, highWatermark: 3 })
@@ -67,7 +67,7 @@ test('batches are appended as they came, and it is done when they are durable', 
   )
 })
 
-test('only as many batches are appended as continue the log', async () => {
+test('appends only the leading batches that validly continue the log', async () => {
   const partition = await following()
   const { action, done } = apply(partition, { batches: [ledBatch(0, 1), ledBatch(7, 9)] })
   expect(action).toMatchObject({ kind: 'append', batchCount: 1 })
@@ -75,7 +75,7 @@ test('only as many batches are appended as continue the log', async () => {
   expect(partition.log.logEndOffset).toBe(1)
 })
 
-test('an empty log takes a batch that begins before it, and begins where it did', async () => {
+test('an empty log accepts a batch that starts before it, and keeps its log start offset', async () => {
   const partition = await following()
   await apply(partition, { error: 'OFFSET_OUT_OF_RANGE', logStartOffset: 5 }).done
   expect(partition.log).toMatchObject({ logStartOffset: 5, logEndOffset: 5 })
@@ -89,7 +89,7 @@ test('an empty log takes a batch that begins before it, and begins where it did'
   expect(partition.log).toMatchObject(offsets)
 })
 
-test('a cut is done when it is durable, and only then the next fetch is known', async () => {
+test('a truncation resolves when it is durable, and only then is the next fetch available', async () => {
   const partition = await following()
   await apply(partition, { batches: [ledBatch(0, 1), ledBatch(1, 1)] }).done
   const { done } = apply(partition, { divergingEpoch: { leaderEpoch: 1, endOffset: 1 } })
@@ -99,7 +99,7 @@ test('a cut is done when it is durable, and only then the next fetch is known', 
   expect(partition.follower?.nextFetch()).toMatchObject({ fetchOffset: 1 })
 })
 
-test('no news change nothing, but that the high watermark may rise', async () => {
+test('a response without records can still advance the high watermark', async () => {
   const partition = await following()
   await apply(partition, { batches: [ledBatch(0, 1)] }).done
   expect(partition.highWatermark).toBe(0)
@@ -108,14 +108,14 @@ test('no news change nothing, but that the high watermark may rise', async () =>
   expect(partition.highWatermark).toBe(1)
 })
 
-test('a log that begins later is told to the leader when that is durable', async () => {
+test('waits for a new log start offset to be durable before reporting it to the leader', async () => {
   const partition = await following()
   await apply(partition, { batches: [ledBatch(0, 1), ledBatch(1, 1)], highWatermark: 1 }).done
   const moved = apply(partition, { highWatermark: 2, logStartOffset: 1 })
   expect(partition.log).toMatchObject({ logStartOffset: 1, durableStartOffset: 0 })
   await moved.done
   expect(partition.log.durableStartOffset).toBe(1)
-  // The mark that lets it go comes with the records that follow.
+  // The high watermark that allows the deletion arrives together with the next records.
   const batches = [ledBatch(2, 1)]
   const { done } = apply(partition, { batches, highWatermark: 3, logStartOffset: 3 })
   await done
@@ -127,7 +127,7 @@ test.each<[string, Answer]>([
   ['a cut', { divergingEpoch: { leaderEpoch: 1, endOffset: 2 } }],
   ['a new beginning', { error: 'OFFSET_OUT_OF_RANGE', logStartOffset: 9 }],
 ])(
-  '%s comes while the log durably begins later, and is done all the same',
+  'completes %s that arrives while a new log start offset is being flushed',
   async (_what, answer) => {
     const partition = await following()
     const batches = [ledBatch(0, 1), ledBatch(1, 1), ledBatch(2, 1)]
@@ -145,7 +145,7 @@ test.each<[string, Answer]>([
 test.each<[string, Answer]>([
   ['a cut', { divergingEpoch: { leaderEpoch: 1, endOffset: 0 } }],
   ['a new beginning', { error: 'OFFSET_OUT_OF_RANGE', logStartOffset: 9 }],
-])('%s that ends in another leader epoch is nothing to its follower', async (_what, answer) => {
+])('%s that completes in a later leader epoch does not affect the new follower', async (_what, answer) => {
   const partition = await following()
   await apply(partition, { batches: [ledBatch(0, 1)] }).done
   const { done } = apply(partition, answer)
@@ -165,7 +165,7 @@ test.each<[string, Answer]>([
   ['a cut', { divergingEpoch: { leaderEpoch: 1, endOffset: 0 } }],
   ['a new beginning', { error: 'OFFSET_OUT_OF_RANGE', logStartOffset: 9 }],
 ])(
-  '%s that ends when the replica leads is nothing to what it has appended since',
+  '%s that completes after the replica becomes leader does not affect later appends',
   async (_what, answer) => {
     const partition = await following()
     await apply(partition, { batches: [ledBatch(0, 1)] }).done
@@ -185,19 +185,19 @@ test.each<[string, Answer]>([
   },
 )
 
-test('that a new beginning failed is told by the store, not by a promise that nobody has', async () => {
+test('a failed log reset does not cause an unhandled promise rejection', async () => {
   const partition = await following()
   await apply(partition, { error: 'OFFSET_OUT_OF_RANGE', logStartOffset: 5 }).done
   const { log } = partition
   Object.assign(log, {
     restart: () => Promise.reject(new StorageError('io', 'a test says so')),
   })
-  // A rejection that is not handled would fail this run.
+  // An unhandled rejection would fail this test run.
   expect(() => apply(partition, { batches: [ledBatch(3, 1, ['a', 'b', 'c'])] })).toThrow()
   await settled()
 })
 
-test('the role may change before a log that begins inside of a batch is durable', async () => {
+test('the leader epoch may change before a log that starts inside a batch is durable', async () => {
   const partition = await following()
   await apply(partition, { error: 'OFFSET_OUT_OF_RANGE', logStartOffset: 5 }).done
   apply(partition, { batches: [ledBatch(3, 1, ['a', 'b', 'c', 'd'])], logStartOffset: 5 })
@@ -207,16 +207,16 @@ test('the role may change before a log that begins inside of a batch is durable'
   expect(partition.follower?.nextFetch()).toMatchObject({ fetchOffset: 7, logStartOffset: 5 })
 })
 
-test('a replica that nobody counts on gives up what an unclean election has', async () => {
+test('a replica outside the ISR truncates committed records lost in an unclean election', async () => {
   const partition = await following()
   const batches = [ledBatch(0, 1), ledBatch(1, 1), ledBatch(2, 1)]
   await apply(partition, { batches, highWatermark: 3 }).done
-  // The replicas that are in sync by now have said that the partition has recovered.
+  // The partition has already recovered from the election, and the ISR is now brokers 2 and 3.
   const isr = [2, 3]
   partition.follow(partitionImage({ replicas: [1, 2, 3], isr, leader: 2, leaderEpoch: 3 }))
   const cut = apply(partition, { divergingEpoch: { leaderEpoch: 1, endOffset: 1 } })
   expect(cut.action).toEqual({ kind: 'truncate', toOffset: 1 })
-  // Another leader, before that is durable.
+  // This replica becomes the leader before the truncation is durable.
   partition.lead(partitionImage({ leaderEpoch: 4 }), brokers)
   expect(partition).toMatchObject({ highWatermark: 1, leader: { highWatermark: 1 } })
   await cut.done

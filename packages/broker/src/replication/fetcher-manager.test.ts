@@ -1,4 +1,4 @@
-// Which leader is asked for which partition.
+// Which partitions are fetched from which leader.
 
 import { silentLogger } from '@klamm/base/env'
 import { expect, test } from 'vitest'
@@ -49,7 +49,7 @@ async function managing(count: number) {
   }
 }
 
-test('each leader is asked, in one request, for what it leads', async () => {
+test('sends each leader one fetch request for all the partitions that it leads', async () => {
   const { partitions, leaders, follow } = await managing(3)
   for (const [i, partition] of partitions.entries()) follow(partition, i === 1 ? 3 : 2, 1)
   await settled()
@@ -58,7 +58,7 @@ test('each leader is asked, in one request, for what it leads', async () => {
   expect(leaders.get(3)?.lastAsked).toEqual(['1@0/1'])
 })
 
-test('a partition goes along with its leadership', async () => {
+test('moves a partition to the fetcher of its new leader', async () => {
   const { partitions, leaders, follow } = await managing(1)
   const [partition] = partitions
   follow(partition, 2, 1)
@@ -69,13 +69,13 @@ test('a partition goes along with its leadership', async () => {
   leaders.get(2)?.answer([{}])
   await settled()
   expect(leaders.get(2)?.asked).toHaveLength(1)
-  // And back: the fetcher of that leader is still there.
+  // Leadership returns to broker 2, whose fetcher still exists.
   follow(partition, 2, 3)
   await settled()
   expect(leaders.get(2)?.lastAsked).toEqual(['0@0/3'])
 })
 
-test('what is not followed any more is not asked for', async () => {
+test('stops fetching a partition that is no longer followed', async () => {
   const { partitions, leaders, manager, follow } = await managing(2)
   const [first, second] = partitions as unknown as [Partition, Partition]
   follow(first, 2, 1)
@@ -88,7 +88,7 @@ test('what is not followed any more is not asked for', async () => {
   expect(leaders.get(2)?.lastAsked).toEqual(['1@0/1'])
 })
 
-test('when it stops nothing is followed, also not what comes later', async () => {
+test('after shutdown, fetches nothing and ignores newly followed partitions', async () => {
   const { clock, partitions, leaders, manager, follow, failures } = await managing(2)
   follow(partitions[0], 2, 1)
   await settled()

@@ -1,4 +1,4 @@
-// What a follower asks its leader for, when, and what becomes of the answers.
+// Which fetches a follower sends to its leader, when, and how it handles the responses.
 
 import { NetworkError, silentLogger } from '@klamm/base/env'
 import { DecodeError, errorCodes } from '@klamm/protocol'
@@ -42,7 +42,7 @@ async function fetching(count = 1, throttle = unthrottled) {
   return { clock, partitions, partition, leader, fetcher, disk, failures, add, wait }
 }
 
-test('every partition is asked for from its end, by a follower under its own registration', async () => {
+test('fetches each partition from its log end, with the follower’s id and broker epoch', async () => {
   const { partitions, leader, add } = await fetching(2)
   for (const partition of partitions) add(partition, 3)
   await settled()
@@ -57,7 +57,7 @@ test('every partition is asked for from its end, by a follower under its own reg
   })
 })
 
-test('what was fetched is acknowledged by the next fetch, and that waits for the disk', async () => {
+test('acknowledges fetched records with the next fetch, once they are durable', async () => {
   const { partition, leader, add, failures } = await fetching()
   add(partition)
   await settled()
@@ -74,7 +74,7 @@ test('what was fetched is acknowledged by the next fetch, and that waits for the
   expect(failures).toEqual([])
 })
 
-test('a replica that has just led is asked for once its own tail is on the disk', async () => {
+test('a former leader starts fetching only once its own records are durable', async () => {
   const { partition, leader, add } = await fetching()
   partition.lead(partitionImage({ leaderEpoch: 1 }), brokers)
   appendProduced(partition, batchOf(), {
@@ -90,7 +90,7 @@ test('a replica that has just led is asked for once its own tail is on the disk'
   expect(leader.lastAsked).toEqual(['0@1/2'])
 })
 
-test('with a session only what has changed is asked for, and no news means to ask again', async () => {
+test('in a session, sends only changed partitions, and refetches after an empty response', async () => {
   const { partitions, leader, add } = await fetching(2)
   for (const partition of partitions) add(partition)
   await settled()
@@ -108,7 +108,7 @@ test.each<[string, (leader: ScriptedLeader) => void]>([
   ['a lost connection', leader => leader.fail(new NetworkError('closed', 'lost'))],
   ['nonsense', leader => leader.fail(new DecodeError('too short'))],
   ['a refusal', leader => leader.answer([], 0, errorCodes.FETCH_SESSION_ID_NOT_FOUND)],
-])('after %s the same is asked for again, a little later and in full', async (_what, break_) => {
+])('after %s, retries with a full fetch after a backoff', async (_what, break_) => {
   const { partition, leader, add, wait, failures } = await fetching()
   add(partition)
   await settled()
@@ -124,7 +124,7 @@ test.each<[string, (leader: ScriptedLeader) => void]>([
   expect(failures).toEqual([])
 })
 
-test('a leader that does not answer at all is asked again', async () => {
+test('retries a fetch that times out', async () => {
   const { partition, leader, add, wait } = await fetching()
   add(partition)
   await settled()
@@ -135,7 +135,7 @@ test('a leader that does not answer at all is asked again', async () => {
   expect(leader.asked).toHaveLength(2)
 })
 
-test('damaged batches are not appended, and asked for again', async () => {
+test('does not append corrupt batches, and fetches them again', async () => {
   const { partition, leader, add, wait } = await fetching()
   add(partition)
   await settled()
@@ -149,7 +149,7 @@ test('damaged batches are not appended, and asked for again', async () => {
   expect(leader.lastAsked).toEqual(['0@0/1'])
 })
 
-test('a partition that is added while a request waits is asked for at once', async () => {
+test('adding a partition ends the pending long poll, so that it is fetched immediately', async () => {
   const { partitions, leader, add, failures } = await fetching(3)
   const [first, second, third] = partitions as [Partition, Partition, Partition]
   add(first)
@@ -158,7 +158,7 @@ test('a partition that is added while a request waits is asked for at once', asy
   add(second)
   add(third)
   await settled()
-  // Once: both go with the next request.
+  // The long poll is ended only once: both new partitions are in the next request.
   expect(leader.releases).toBe(1)
   leader.answer([{}])
   await settled()
@@ -167,7 +167,7 @@ test('a partition that is added while a request waits is asked for at once', asy
   expect(failures).toEqual([])
 })
 
-test('an error of one partition delays that one alone, and it need not wait for the others', async () => {
+test('an error delays only its partition, whose retry does not wait for the long poll', async () => {
   const { partitions, leader, add, wait } = await fetching(2)
   for (const partition of partitions) add(partition)
   await settled()
@@ -184,7 +184,7 @@ test('an error of one partition delays that one alone, and it need not wait for 
   expect(leader.lastAsked.toSorted()).toEqual(['0@0/1', '1@0/1'])
 })
 
-test('a leader that cannot be told to answer now answers when it likes', async () => {
+test('waits for the regular response if the request to end the long poll fails', async () => {
   const { partitions, leader, add, failures } = await fetching(2)
   const [first, second] = partitions as [Partition, Partition]
   add(first)
@@ -200,7 +200,7 @@ test('a leader that cannot be told to answer now answers when it likes', async (
   expect(failures).toEqual([])
 })
 
-test('where the logs part the follower cuts, and asks from there', async () => {
+test('truncates where the logs diverge, and fetches from that offset', async () => {
   const { partition, leader, add, failures } = await fetching()
   add(partition)
   await settled()
@@ -216,7 +216,7 @@ test('where the logs part the follower cuts, and asks from there', async () => {
   expect(failures).toEqual([])
 })
 
-test('a log of which the leader has nothing left begins anew where the leader begins', async () => {
+test('resets the log to the leader’s log start offset after OFFSET_OUT_OF_RANGE', async () => {
   const { partition, leader, add } = await fetching()
   add(partition)
   await settled()
@@ -226,14 +226,14 @@ test('a log of which the leader has nothing left begins anew where the leader be
   expect(leader.lastAsked).toEqual(['0@40/1'])
 })
 
-test('a replica that cannot follow its leader is not asked for any more, the others are', async () => {
+test('stops fetching a replica that cannot follow its leader, and continues the others', async () => {
   const { partitions, leader, add, wait } = await fetching(2)
   for (const partition of partitions) add(partition)
   await settled()
   const records = [ledBatch(0, 1)]
   leader.answer([{ partitionIndex: 0, records, highWatermark: 1 }, { partitionIndex: 1 }])
   await settled()
-  // The leader lacks what it said was committed.
+  // The leader lacks records that it had reported as committed.
   leader.answer([
     { partitionIndex: 0, divergingEpoch: { epoch: 0, endOffset: 0 } },
     { partitionIndex: 1 },
@@ -244,7 +244,7 @@ test('a replica that cannot follow its leader is not asked for any more, the oth
   expect(leader.lastAsked).toEqual(['1@0/1'])
 })
 
-test('what was asked in an earlier epoch is of no use in this one', async () => {
+test('discards the response to a fetch from an earlier leader epoch', async () => {
   const { partition, leader, fetcher, add } = await fetching()
   add(partition)
   await settled()
@@ -257,7 +257,7 @@ test('what was asked in an earlier epoch is of no use in this one', async () => 
   expect(leader.lastAsked).toEqual(['0@0/2'])
 })
 
-test('a partition that is not followed any more gets nothing', async () => {
+test('appends nothing to a partition that is no longer followed', async () => {
   const { partition, leader, fetcher, add, failures } = await fetching()
   add(partition)
   await settled()
@@ -270,7 +270,7 @@ test('a partition that is not followed any more gets nothing', async () => {
   expect(failures).toEqual([])
 })
 
-test('on a full disk nothing is appended, but what the leader deletes goes here, too', async () => {
+test('on a full disk, appends nothing but still follows the leader’s log start offset', async () => {
   const { partition, leader, disk, add, wait, failures } = await fetching()
   add(partition)
   await settled()
@@ -291,7 +291,7 @@ test('on a full disk nothing is appended, but what the leader deletes goes here,
   expect(failures).toEqual([])
 })
 
-test('while the disk is behind with what leaders have sent they are asked for nothing more', async () => {
+test('pauses fetching while the disk has a backlog of replicated writes', async () => {
   const { partition, leader, disk, add, wait, failures } = await fetching()
   add(partition)
   await settled()
@@ -307,7 +307,7 @@ test('while the disk is behind with what leaders have sent they are asked for no
   expect(failures).toEqual([])
 })
 
-test('a bug ends the broker', async () => {
+test('an unexpected exception is fatal to the broker', async () => {
   const { partition, leader, add, failures } = await fetching()
   add(partition)
   await settled()
@@ -317,7 +317,7 @@ test('a bug ends the broker', async () => {
   expect(failures).toEqual([bug])
 })
 
-test('when it stops nothing is asked, nothing waits and nothing fails', async () => {
+test('after shutdown, sends no fetches, leaves no timers and reports no failure', async () => {
   const { clock, partitions, leader, fetcher, add, wait, failures } = await fetching(2)
   for (const partition of partitions) add(partition)
   await settled()
@@ -331,7 +331,7 @@ test('when it stops nothing is asked, nothing waits and nothing fails', async ()
   expect(failures).toEqual([])
 })
 
-test('a partition that is held up is left out of the next requests, until it may go on', async () => {
+test('omits a throttled partition from fetches until its throttle time has passed', async () => {
   const recordBytes = vi.fn()
   let heldUpMs = 0
   const throttle = {
@@ -368,7 +368,7 @@ test('when the throttle rate is exceeded, partitions that got no records pause t
   expect(leader.lastBody.forgottenTopicsData).toMatchObject([{ partitions: [0, 1] }])
 })
 
-test('beside a partition that is held up, idle ones do not wait for longer', async () => {
+test('does not raise maxWaitMs for idle partitions while another partition is throttled', async () => {
   const waitMs = ({ partitionIndex }: Partition) => (partitionIndex === 0 ? 10_000 : 0)
   const { partitions, leader, add, wait } = await fetching(60, { waitMs, recordBytes: vi.fn() })
   for (const partition of partitions) add(partition)
@@ -388,7 +388,7 @@ test('beside a partition that is held up, idle ones do not wait for longer', asy
 test.each([
   [49, [500, 500, 500, 500, 500, 500]],
   [50, [500, 3_000, 3_000, 3_000, 3_000, 3_000]],
-])('%i partitions without news wait for it %j ms', async (count, expected) => {
+])('with %i idle partitions, successive fetches wait for up to %j ms', async (count, expected) => {
   const { partitions, leader, add, wait } = await fetching(count)
   for (const partition of partitions) add(partition)
   await settled()

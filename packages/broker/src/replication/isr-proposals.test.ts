@@ -1,4 +1,4 @@
-// Proposals on their way to the controller.
+// How ISR proposals are sent to the controller.
 
 import { silentLogger, TimeoutError } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
@@ -37,7 +37,7 @@ function proposing() {
   return { clock, requests, answers, failures, proposals }
 }
 
-/** A leader that notes what it is told. */
+/** A fake leader that records the calls that it receives. */
 function leaderOf(topicId: string, partitionIndex = 0) {
   const told: string[] = []
   const leader = {
@@ -85,7 +85,7 @@ function answerTo({ topics }: Request, errorCode = 0, partitionEpoch = 5) {
   }
 }
 
-test('the proposals of one moment go together, those that come meanwhile with the next', async () => {
+test('batches simultaneous proposals, and sends later ones in the next request', async () => {
   const { clock, requests, answers, proposals } = proposing()
   const [one, two, three] = [leaderOf(a), leaderOf(b), leaderOf(a, 1)]
   proposals.propose(one.partition, one.leader, proposal())
@@ -116,7 +116,7 @@ test('one request is in flight at a time', async () => {
   expect(requests).toHaveLength(2)
 })
 
-test('a refusal is told with its error, and so is an answer without the partition', async () => {
+test('fails a proposal that is rejected or missing from the response', async () => {
   const { clock, requests, answers, proposals } = proposing()
   const { told, leader, partition } = leaderOf(a)
   proposals.propose(partition, leader, proposal())
@@ -133,7 +133,7 @@ test('a refusal is told with its error, and so is an answer without the partitio
   ])
 })
 
-test('a change is left to the metadata, which come in order', async () => {
+test('leaves an accepted ISR change to be applied from the metadata, which is ordered', async () => {
   const { clock, requests, answers, proposals } = proposing()
   const { told, leader, partition } = leaderOf(a)
   proposals.propose(partition, leader, proposal())
@@ -143,7 +143,7 @@ test('a change is left to the metadata, which come in order', async () => {
   expect(told).toEqual(['performed'])
 })
 
-test('no answer in time says nothing of what became of the proposal', async () => {
+test('a timeout reports the result of the proposal as unknown', async () => {
   const { clock, answers, failures, proposals } = proposing()
   const { told, leader, partition } = leaderOf(a)
   proposals.propose(partition, leader, proposal())
@@ -154,10 +154,10 @@ test('no answer in time says nothing of what became of the proposal', async () =
   expect(failures).toEqual([])
 })
 
-test('a retry that fires late does not take the place of what overtook it', async () => {
+test('a delayed retry does not replace a newer proposal', async () => {
   const { clock, requests, answers, proposals } = proposing()
   const [{ leader, partition }, other] = [leaderOf(a), leaderOf(b)]
-  // One is in flight, so the others gather.
+  // A request is in flight, so the following proposals are queued.
   proposals.propose(other.partition, other.leader, proposal())
   clock.advance(0)
   proposals.propose(partition, leader, proposal({ delayMs: 50 }))
@@ -168,7 +168,7 @@ test('a retry that fires late does not take the place of what overtook it', asyn
   expect(requests[1]?.topics[0]?.partitions[0]?.partitionEpoch).toBe(6)
 })
 
-test('of two proposals of one partition only the newer leaves: both would be given one answer', async () => {
+test('sends only the newer of two proposals for a partition, as they would share a result', async () => {
   const { clock, requests, answers, proposals } = proposing()
   const [older, newer] = [leaderOf(a), leaderOf(a)]
   const { partition } = older
@@ -193,7 +193,7 @@ test('a retry waits for its delay', async () => {
   expect(requests).toHaveLength(1)
 })
 
-test('a bug ends the broker', async () => {
+test('an unexpected exception is fatal to the broker', async () => {
   const { clock, answers, failures, proposals } = proposing()
   const { leader, partition } = leaderOf(a)
   proposals.propose(partition, leader, proposal())
@@ -204,7 +204,7 @@ test('a bug ends the broker', async () => {
   expect(failures).toEqual([bug])
 })
 
-test('when it stops nothing is in flight, nothing waits and nothing fails', async () => {
+test('shutdown aborts the in-flight request, leaves no timers and reports no failure', async () => {
   const { clock, requests, failures, proposals } = proposing()
   const { leader, partition } = leaderOf(a)
   proposals.propose(partition, leader, proposal())

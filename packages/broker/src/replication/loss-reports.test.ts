@@ -1,4 +1,4 @@
-// Losses on their way to the controller.
+// How lost replicas are reported to the controller.
 
 import { oneUuid } from '@klamm/base'
 import { silentLogger, TimeoutError } from '@klamm/base/env'
@@ -20,7 +20,7 @@ type Answer = ErrorName | 'no answer' | { readonly partition: ErrorName }
 const a = 'dG9waWMtYS0wMDAwMDAwMA'
 const b = 'dG9waWMtYi0wMDAwMDAwMA'
 
-/** A controller that answers in turn, with NONE at last. */
+/** Sets up a fake controller that returns `answers` in order, and NONE after that. */
 function reporting(...answers: Answer[]) {
   const clock = new TestClock()
   const requests: Request[] = []
@@ -67,7 +67,7 @@ function reporting(...answers: Answer[]) {
   return { broker, requests, failures, reports, report, pass }
 }
 
-test('what is lost is told by topic, as being in the lost directory', async () => {
+test('reports lost replicas grouped by topic, as assigned to the lost directory', async () => {
   const { requests, report } = reporting()
   const state = report([a, 1], [b, 0], [a, 4])
   await settled()
@@ -80,7 +80,7 @@ test('what is lost is told by topic, as being in the lost directory', async () =
   expect(requests).toEqual([{ brokerId: 1, brokerEpoch: 10, directories }])
 })
 
-test('a broker that is not registered yet has nobody to tell', async () => {
+test('delays the report until the broker is registered', async () => {
   const { broker, requests, report, pass } = reporting()
   broker.epoch = -1
   const state = report([a, 0])
@@ -96,7 +96,7 @@ test.each<Answer>([
   'STALE_BROKER_EPOCH',
   'NOT_CONTROLLER',
   { partition: 'NOT_CONTROLLER' },
-])('answered with %o it is told again', async answer => {
+])('retries the report after %o', async answer => {
   const { requests, failures, report, pass } = reporting(answer)
   const state = report([a, 0])
   await settled()
@@ -106,7 +106,7 @@ test.each<Answer>([
 })
 
 test.each<Answer>([{ partition: 'UNKNOWN_TOPIC_ID' }, { partition: 'UNKNOWN_TOPIC_OR_PARTITION' }])(
-  'answered with %o there is nothing to tell any more',
+  'considers the report complete after %o',
   async answer => {
     const { requests, report } = reporting(answer)
     const state = report([a, 0])
@@ -115,7 +115,7 @@ test.each<Answer>([{ partition: 'UNKNOWN_TOPIC_ID' }, { partition: 'UNKNOWN_TOPI
   },
 )
 
-test('a broker that stops tells nobody anything', async () => {
+test('stops retrying at shutdown, and leaves the report incomplete', async () => {
   const { requests, failures, reports, report, pass } = reporting('no answer', 'no answer')
   const state = report([a, 0])
   await settled()
@@ -124,7 +124,7 @@ test('a broker that stops tells nobody anything', async () => {
   expect([state.isKnown, requests.length, failures]).toEqual([false, 1, []])
 })
 
-test('a report does not end before the broker knows which leaderships it has lost', async () => {
+test('a report does not complete until the broker knows which leaderships it has lost', async () => {
   const { report, broker, pass, requests } = reporting()
   broker.isUpToDate = false
   const state = report([a, 0])

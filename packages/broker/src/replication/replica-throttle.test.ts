@@ -7,7 +7,7 @@ import { ReplicaThrottle, type ThrottleRole } from './replica-throttle.ts'
 
 const mib = 1024 * 1024
 
-/** Broker 1 has the partitions of `orders` together with broker 2; 3 is none of their replicas. */
+/** Brokers 1 and 2 are the replicas of the partitions of `orders`. Broker 3 is not a replica. */
 function throttling(role: ThrottleRole) {
   const cluster: TestCluster = clusterOf()
   const assignments = [0, 1].map(partitionIndex => ({ partitionIndex, brokerIds: [1, 2] }))
@@ -40,7 +40,7 @@ function throttling(role: ThrottleRole) {
   return { clock, throttle, set, partition }
 }
 
-test.each(['leader', 'follower'] as const)('a %s holds up who is named and behind', role => {
+test.each(['leader', 'follower'] as const)('a %s throttles only replicas that are listed in the config and out of sync', role => {
   const { clock, throttle, set, partition } = throttling(role)
   const copy = (index: number, replicaId: number) => {
     throttle.recordBytes(partition(index), replicaId, 2 * mib)
@@ -51,7 +51,8 @@ test.each(['leader', 'follower'] as const)('a %s holds up who is named and behin
   set('topic', 'orders', 'replicas', '0:1,1:2')
   expect(copy(1, 3)).toBe(0)
   expect(copy(0, 2)).toBe(0)
-  // One second's worth may be copied at once, the other takes a second.
+  // One second's worth of bytes may be copied immediately, and the rest takes another second.
+  // `waitMs` returns at most 500 ms at a time.
   expect(copy(0, 3)).toBe(500)
   clock.advance(700)
   expect(throttle.waitMs(partition(0), 3)).toBeCloseTo(300)

@@ -1,4 +1,4 @@
-// From frames to answers: unknown APIs and versions, kinds of failure, forwarding.
+// Request dispatch, from frame to response: unknown APIs and versions, errors and forwarding.
 
 import { assert, concatBytes, InvariantError } from '@klamm/base'
 import { silentLogger, TimeoutError } from '@klamm/base/env'
@@ -125,7 +125,7 @@ async function answerOf<S extends ApiSchema>(
   return decodeResponse(schema, version, frame)
 }
 
-test('a request reaches its handler in its version and is answered under its id', async () => {
+test('passes a request and its version to the handler, and echoes the correlation id', async () => {
   const handle = vi.fn(() => heartbeatAnswer)
   const { dispatch } = dispatching([heartbeat(handle)])
   const answer = dispatch.answer(client, beat)
@@ -139,7 +139,7 @@ test('a request reaches its handler in its version and is answered under its id'
   expect(request).toMatchObject({ groupId: 'g' })
 })
 
-test('ApiVersions in a version from the future is answered in version 0', async () => {
+test('responds in version 0 to an ApiVersions request with an unsupported version', async () => {
   const { dispatch } = dispatching([versions, heartbeat(() => heartbeatAnswer), peersOnly])
   const frame = frameOf(ApiVersions, 4, {})
   new DataView(frame.buffer, frame.byteOffset).setInt16(2, 99)
@@ -158,7 +158,7 @@ test.each([
   ['an unknown key', 9_999, 0],
   ['a version that is not served', Heartbeat.key, 5],
   ['a raft message', raftMessageKey, 0],
-])('%s closes the connection of a client', async (_what, key, version) => {
+])('%s closes the client’s connection', async (_what, key, version) => {
   const { dispatch, onBug, onPeerMessage } = dispatching([
     heartbeat(() => heartbeatAnswer),
     peersOnly,
@@ -171,33 +171,33 @@ test.each([
   expect(onPeerMessage).not.toHaveBeenCalled()
 })
 
-test('what only brokers may ask is unknown to clients', async () => {
+test('treats inter-broker APIs as unsupported on client connections', async () => {
   const { dispatch } = dispatching([peersOnly])
   const frame = frameOf(AllocateProducerIds, 0, {})
   await expect(dispatch.answer(client, frame)).rejects.toThrow('is not supported')
 })
 
-test.each([[0], [3], [7]])('the first %i bytes of a request are none', async length => {
+test.each([[0], [3], [7]])('rejects a request that is truncated to %i bytes', async length => {
   const { dispatch, onBug } = dispatching([heartbeat(() => heartbeatAnswer)])
   await expect(dispatch.answer(client, beat.slice(0, length))).rejects.toThrow(DecodeError)
   await expect(dispatch.answer(peer, beat.slice(0, length))).rejects.toThrow(DecodeError)
   expect(onBug).not.toHaveBeenCalled()
 })
 
-test('a body that is cut off closes the connection and is no bug', async () => {
+test('a truncated request body closes the connection and is not reported as a bug', async () => {
   const { dispatch, onBug } = dispatching([heartbeat(() => heartbeatAnswer)])
   await expect(dispatch.answer(client, beat.slice(0, -4))).rejects.toThrow(DecodeError)
   expect(onBug).not.toHaveBeenCalled()
 })
 
-test('raft messages of brokers are passed on and not answered', async () => {
+test('passes on Raft messages from brokers, and sends no response', async () => {
   const { dispatch, onPeerMessage } = dispatching([])
   const frame = Uint8Array.of(raftMessageKey >> 8, raftMessageKey & 0xff, 1)
   await expect(dispatch.answer(peer, frame)).resolves.toBeUndefined()
   expect(onPeerMessage).toHaveBeenCalledExactlyOnceWith(frame)
 })
 
-test('a KafkaError is an answer', async () => {
+test('turns a KafkaError into an error response', async () => {
   const refusing = heartbeat(() => Promise.reject(new KafkaError('NOT_COORDINATOR')))
   const { dispatch, onBug } = dispatching([refusing])
   const { body } = await answerOf(Heartbeat, 4, dispatch.answer(client, beat))
@@ -205,21 +205,21 @@ test('a KafkaError is an answer', async () => {
   expect(onBug).not.toHaveBeenCalled()
 })
 
-test('anything else that is thrown is a bug', async () => {
+test('reports any other exception as a bug', async () => {
   const error = new TypeError('of undefined')
   const { dispatch, onBug } = dispatching([heartbeat(() => Promise.reject(error))])
   await expect(dispatch.answer(client, beat)).rejects.toBe(error)
   expect(onBug).toHaveBeenCalledExactlyOnceWith(error)
 })
 
-test('a handler may have the connection closed, which is no bug', async () => {
+test('a handler may throw CloseConnection, which is not reported as a bug', async () => {
   const error = new CloseConnection('acks=0')
   const { dispatch, onBug } = dispatching([heartbeat(() => Promise.reject(error))])
   await expect(dispatch.answer(client, beat)).rejects.toBe(error)
   expect(onBug).not.toHaveBeenCalled()
 })
 
-test('once the client is gone failures are its consequence, but broken invariants are not', async () => {
+test('after the client disconnects, reports only invariant violations as bugs', async () => {
   const abort = new AbortController()
   abort.abort(new Error('closed'))
   const gone = connectionOf('client', abort)
@@ -232,7 +232,7 @@ test('once the client is gone failures are its consequence, but broken invariant
   expect(broken.onBug).toHaveBeenCalledOnce()
 })
 
-test('what is done to requests on purpose is done to those of clients', async () => {
+test('injected faults apply to requests from clients, but not from brokers', async () => {
   const handle = vi.fn(() => heartbeatAnswer)
   const clock = new TestClock()
   const interceptions: Interception[] = [
@@ -267,12 +267,12 @@ test('what is done to requests on purpose is done to those of clients', async ()
   expect(onBug).not.toHaveBeenCalled()
 })
 
-test('a request without an answer has none', async () => {
+test('sends no response if the handler returns noResponse', async () => {
   const { dispatch } = dispatching([heartbeat(() => noResponse)])
   await expect(dispatch.answer(client, beat)).resolves.toBeUndefined()
 })
 
-test('what belongs to the controller is forwarded as it came, unless it is here', async () => {
+test('forwards controller requests unchanged, unless this broker is the controller', async () => {
   const response = concatBytes(
     encodeResponse(CreateTopics, 7, 42, { throttleTimeMs: 9, topics: [] }),
   )
@@ -289,7 +289,7 @@ test('what belongs to the controller is forwarded as it came, unless it is here'
   expect(forward).toHaveBeenCalledOnce()
 })
 
-test('before a login is done nothing else is answered, and tokens may come without requests', async () => {
+test('rejects other requests until SASL authentication completes, and accepts raw tokens', async () => {
   const steps: [string, unknown][] = []
   const state = { expectsRawToken: false }
   const sasl = {
@@ -313,21 +313,21 @@ test('before a login is done nothing else is answered, and tokens may come witho
   expect(steps).toHaveLength(2)
 })
 
-test('a broker that asks the wrong one is told so: nobody asks in its place', async () => {
+test('returns NOT_CONTROLLER to another broker instead of forwarding its request', async () => {
   const { dispatch } = dispatching([peersOnly], { isController: () => false })
   const frame = frameOf(AllocateProducerIds, 0, {})
   const { body } = await answerOf(AllocateProducerIds, 0, dispatch.answer(peer, frame))
   expect(body).toMatchObject({ errorCode: errorCodes.NOT_CONTROLLER })
 })
 
-test('what is no request is not forwarded', async () => {
+test('does not forward a malformed request', async () => {
   const forward = vi.fn()
   const { dispatch } = dispatching([createTopics], { forward, isController: () => false })
   await expect(dispatch.answer(client, create.slice(0, -3))).rejects.toThrow(DecodeError)
   expect(forward).not.toHaveBeenCalled()
 })
 
-test('a controller that does not answer is a refusal', async () => {
+test('returns REQUEST_TIMED_OUT if the controller does not respond', async () => {
   const forward = () => Promise.reject(new KafkaError('REQUEST_TIMED_OUT'))
   const { dispatch } = dispatching([createTopics], { forward, isController: () => false })
   const { body } = await answerOf(CreateTopics, 7, dispatch.answer(client, create))
@@ -338,12 +338,12 @@ test('a controller that does not answer is a refusal', async () => {
   expect(other.onBug).toHaveBeenCalledOnce()
 })
 
-test('a forwarded request is answered as a whole frame, under the id of the client', async () => {
+test('responds to a forwarded request with a full frame and the client’s correlation id', async () => {
   const { dispatch } = dispatching([createTopics, heartbeat(() => heartbeatAnswer), peersOnly])
   const context = connectionOf('client') as never
   const frame = await dispatch.handleForwarded(create, context)
   expect(decodeResponse(CreateTopics, 7, frame).correlationId).toBe(42)
-  // What a broker asks for itself is not forwarded either.
+  // Non-controller APIs and inter-broker APIs cannot be forwarded.
   for (const other of [beat, frameOf(AllocateProducerIds, 0, {})]) {
     await expect(dispatch.handleForwarded(other, context)).rejects.toMatchObject({
       errorName: 'INVALID_REQUEST',
@@ -351,7 +351,7 @@ test('a forwarded request is answered as a whole frame, under the id of the clie
   }
 })
 
-test('only the active controller answers what was forwarded', async () => {
+test('only the active controller handles forwarded requests', async () => {
   const { dispatch } = dispatching([createTopics], { isController: () => false })
   await expect(dispatch.handleForwarded(create, client as never)).rejects.toMatchObject({
     errorName: 'NOT_CONTROLLER',
@@ -362,7 +362,7 @@ test.each([
   [true, 'NOT_CONTROLLER'],
   [false, 'REQUEST_TIMED_OUT'],
 ] as const)(
-  'a controller that resigned before the commit: repeatable %s, then it says %s',
+  'if the controller resigns before the commit, a request with isIdempotent=%s gets %s',
   async (isIdempotent, errorName) => {
     const handle = () => Promise.reject(new KafkaError('REQUEST_TIMED_OUT'))
     const { dispatch } = dispatching([{ ...createTopics, isIdempotent, handle }])
@@ -370,7 +370,7 @@ test.each([
     expect(body.throttleTimeMs).toBe(errorCodes[errorName])
     const context = connectionOf('client') as never
     const forwarded = dispatch.handleForwarded(create, context)
-    // What may be repeated is asked of the next controller; else the client has its answer.
+    // An idempotent request is retried on the next controller. Otherwise the client gets the error.
     if (isIdempotent) await expect(forwarded).rejects.toMatchObject({ errorName })
     else {
       const told = decodeResponse(CreateTopics, 7, await forwarded).body
@@ -379,7 +379,7 @@ test.each([
   },
 )
 
-test('a broker is refused by itself as by any other', async () => {
+test('a local call returns the same error response as a request from another broker', async () => {
   const { dispatch } = dispatching([peersOnly])
   const { signal } = new AbortController()
   const own = await dispatch.call(AllocateProducerIds, 0, { brokerId: 1, brokerEpoch: 1 }, signal)
@@ -389,14 +389,14 @@ test('a broker is refused by itself as by any other', async () => {
   expect(body).toEqual(own)
 })
 
-test('Produce is advertised from 0, though it is served from 3', () => {
+test('advertises Produce from version 0, although it is supported only from version 3', () => {
   const apiKeys = advertised([
     { schema: { key: 0 }, versions: [3, 13], allowedCallers: 'anyone' },
   ] as never)
   expect(apiKeys).toEqual([{ apiKey: 0, minVersion: 0, maxVersion: 13 }])
 })
 
-test('who has used too much is told at once for how long it is not read', async () => {
+test('a client over its quota gets the throttle time immediately, and is muted that long', async () => {
   const account = new ClientQuotaUsage({
     produced: [],
     fetched: [],
@@ -423,7 +423,7 @@ test('who has used too much is told at once for how long it is not read', async 
   expect(accountOf).toHaveBeenCalledOnce()
 })
 
-test('a client that the controller holds up is not read from, be it here or elsewhere', async () => {
+test('mutes a client that the controller throttles, whether it is local or remote', async () => {
   for (const isController of [true, false]) {
     const connection = connectionOf('client')
     const account = new ClientQuotaUsage({
@@ -448,7 +448,7 @@ test('a client that the controller holds up is not read from, be it here or else
 test.each([
   ['a handler', (): never => assert(false, 'broken') as never],
   ['encoding a response', () => ({ ...heartbeatAnswer, errorCode: 0n as unknown as number })],
-])('a bug in %s is logged as an error with the name of the API, seldom', async (_where, handle) => {
+])('a bug in %s is logged as an error with the API name, at a limited rate', async (_where, handle) => {
   const error = vi.fn()
   const clock = new TestClock()
   const { dispatch } = dispatching([heartbeat(handle)], { clock, log: { ...silentLogger, error } })

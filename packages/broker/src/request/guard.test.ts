@@ -1,4 +1,4 @@
-// What is left of requests and answers for somebody who may only do a part.
+// How requests and responses are filtered for a principal that is only partly authorized.
 
 import { zeroUuid } from '@klamm/base'
 import {
@@ -35,7 +35,7 @@ const ownGroup = aliceMay({ resourceType: 'group', resourceName: 'own' })
 
 type Writable<T> = { -readonly [K in keyof T]: T[K] }
 
-/** Answers what it is told to, and remembers what it was asked. */
+/** A fake handler that returns the given response and records its requests. */
 function answering<S extends ServedSchema>(
   schema: S,
   response: Awaited<ReturnType<Handler<unknown, S>['handle']>>,
@@ -48,7 +48,7 @@ function answering<S extends ServedSchema>(
   return { handle, api: handler<unknown, S>({ schema, versions, handle, refuse }) }
 }
 
-test('nothing is done of a request that is refused as a whole', async () => {
+test('does not call the handler for a request that is denied as a whole', async () => {
   const refuse = (_request: unknown, errorCode: number) => ({ throttleTimeMs: 0, errorCode })
   const { handle, api } = answering(Heartbeat, { throttleTimeMs: 0, errorCode: NONE }, refuse)
   const options = { apiVersion: 4, access: accessOf([ownGroup]) }
@@ -59,7 +59,7 @@ test('nothing is done of a request that is refused as a whole', async () => {
   expect(handle).toHaveBeenCalledOnce()
 })
 
-test('topics are refused one by one, whether they exist or not, and stay in order', async () => {
+test('denies topics individually, whether or not they exist, and preserves their order', async () => {
   const cluster = clusterOf()
   for (const name of ['own', 'theirs']) cluster.createPartition(name, [1])
   const topicNames = ['none', 'own', 'theirs']
@@ -77,7 +77,7 @@ test('topics are refused one by one, whether they exist or not, and stay in orde
   expect(cluster.image.topics.sortedNames()).toEqual(['theirs'])
 })
 
-test('a topic that comes by its id is the one that has the id now', async () => {
+test('authorizes a topic id by the name of the topic that currently has that id', async () => {
   const cluster = clusterOf()
   const ids = ['own', 'theirs'].map(name => cluster.createPartition(name, [1]).topicId)
   const topicNames = new Map([
@@ -98,11 +98,11 @@ test('a topic that comes by its id is the one that has the id now', async () => 
     NONE,
     TOPIC_AUTHORIZATION_FAILED,
   ])
-  // Its name would be news.
+  // The response must not reveal the name of the denied topic.
   expect(responses[2]?.name).toBeNull()
 })
 
-test('who may alter configs does not thereby decide who may do what', async () => {
+test('the AlterConfigs permission alone does not allow changing access control configs', async () => {
   const cluster = aliceMay({ resourceType: 'cluster', resourceName: 'kafka-cluster' })
   const errorsOf = async (
     operations: readonly Acl['operation'][],
@@ -124,11 +124,12 @@ test('who may alter configs does not thereby decide who may do what', async () =
   expect(await errorsOf(['alterConfigs', 'alter'], ...asSuperUser)).toEqual([NONE, NONE])
   const fromAnywhere = ['allowed.connections', '0.0.0.0/0:*', '1'] as const
   expect(await errorsOf(['alterConfigs'], ...fromAnywhere)).toEqual([refused, refused])
-  // Of the older request whatever is not named goes back to its default: super.users as well.
+  // The older AlterConfigs API resets all omitted configs, including super.users, to their
+  // defaults.
   expect(await errorsOf(['alterConfigs'], 'log.retention.ms', '5')).toEqual([NONE, refused])
 })
 
-test('who may change every topic does not thereby hide what he has done', async () => {
+test('permission on all topics does not allow creating, altering or deleting the audit log', async () => {
   const everyTopic = aliceMay({ resourceType: 'topic', resourceName: '*' })
   const creating = aliceMay({ resourceType: 'cluster', resourceName: 'kafka-cluster' })
   const errorsOf = async (name: string, operation: Acl['operation']) => {
@@ -154,7 +155,7 @@ test('who may change every topic does not thereby hide what he has done', async 
   expect(await errorsOf('__audit_log', 'alter')).toEqual([NONE, NONE, NONE, NONE])
 })
 
-test('a commit needs the group, and each of the topics', async () => {
+test('an offset commit requires permission on the group and on each topic', async () => {
   const topics = ['own', 'theirs'].map((name, i) => ({ name, id: `${i}`.repeat(22), leaders: [1] }))
   const commitOffsets = vi.fn(async () => ({
     topics: [{ topic: 'own', partitions: [{ partition: 0, error: 'NONE' as const }] }],
@@ -185,7 +186,7 @@ test('a commit needs the group, and each of the topics', async () => {
   )
 })
 
-test('offsets in topics that are not to be seen are refused, or not told at all', async () => {
+test('OffsetFetch denies unauthorized topics if requested by name, and otherwise omits them', async () => {
   const committed = (name: string) => {
     const partition = { partitionIndex: 0, committedOffset: 7, committedLeaderEpoch: 1 }
     const partitions = [{ ...partition, metadata: 'm', errorCode: NONE }]
@@ -208,7 +209,7 @@ test('offsets in topics that are not to be seen are refused, or not told at all'
   expect(all.groups[0]?.topics.map(({ name }) => name)).toEqual(['own'])
 })
 
-test('groups are listed that may be described, or all to who may describe the cluster', async () => {
+test('lists the groups a client may describe, or all groups if it may describe the cluster', async () => {
   const groups = ['own', 'theirs'].map(groupId => {
     return { groupId, protocolType: 'consumer', groupState: 'Empty', groupType: 'classic' }
   })
@@ -222,7 +223,7 @@ test('groups are listed that may be described, or all to who may describe the cl
   expect(await listed([cluster])).toEqual(['own', 'theirs'])
 })
 
-test('who may create a topic is not told its configs unless it may see them', async () => {
+test('CreateTopics returns a topic’s configs only to a client that may describe them', async () => {
   const created = {
     name: 'own',
     topicId: zeroUuid,
@@ -254,7 +255,7 @@ test('who may create a topic is not told its configs unless it may see them', as
   })
 })
 
-test('the coordinator of a transaction is told to whom the transaction may be described', async () => {
+test('finding a transaction coordinator requires permission on the transactional id', async () => {
   const refuse = (request: RequestOf<typeof FindCoordinator>, errorCode: number) => ({
     ...found([]),
     coordinators: request.coordinatorKeys.map(key => ({ ...coordinator, key, errorCode })),
@@ -280,7 +281,7 @@ test('the coordinator of a transaction is told to whom the transaction may be de
   expect(await errorsOf(1)).toContain(errorCodes.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
 })
 
-test('whoever may write somewhere gets a producer id', async () => {
+test('InitProducerId requires Write on any topic, or IdempotentWrite on the cluster', async () => {
   const producerIds = { next: async () => 5 }
   const transactions = { initProducerId: () => Promise.reject(new Error('not transactional')) }
   const errorOf = async (acls: readonly Acl[]) => {
@@ -297,7 +298,7 @@ function errorsAre(errorOf: (acls: readonly Acl[]) => Promise<number>): Promise<
   return Promise.all([[ownGroup], [ownTopic], [idempotent]].map(errorOf))
 }
 
-test('who may not join any more while it waits learns nothing of the members', async () => {
+test('a client that loses permission while JoinGroup is pending gets no member details', async () => {
   const { acls } = metadataOf([]).image
   const policy = { superUsers: new Set<string>(), allowsWithoutAcl: true }
   const source: Writable<AccessSource> = {
@@ -330,7 +331,7 @@ test('who may not join any more while it waits learns nothing of the members', a
   expect(await answer).toMatchObject({ errorCode: GROUP_AUTHORIZATION_FAILED, memberId: '' })
 })
 
-test('groups that are not to be seen are refused as if nobody knew them', async () => {
+test('DescribeGroups denies unauthorized groups without revealing their state', async () => {
   const describe = vi.fn(async (ids: readonly string[]) => {
     return ids.map(groupId => ({
       groupId,

@@ -1,4 +1,4 @@
-// When whoever had records deleted is told so.
+// When a request to delete records is acknowledged.
 
 import { expect, test } from 'vitest'
 import {
@@ -8,7 +8,7 @@ import {
   partitionImage,
 } from '../partition/testing/replica.ts'
 
-test('while too few are in sync it waits: one that is away may lead again', async () => {
+test('waits while the ISR is below its minimum, since an offline replica may lead again', async () => {
   const replica = await openReplica({ 'min.insync.replicas': '2' })
   const { partition } = replica
   const alone = { brokerEpoch: 10, eligible: new Map([[1, 10]]) }
@@ -18,12 +18,13 @@ test('while too few are in sync it waits: one that is away may lead again', asyn
   expect(answers).toEqual([])
   partition.lead(partitionImage({ isr: [1, 2], partitionEpoch: 2 }), alone)
   expect(answers).toEqual([])
-  // In the ISR it may lead next: it has to say that it has none of them either.
+  // As an ISR member, replica 2 could lead next, so it must confirm that it has deleted the
+  // records.
   await followerFetches(replica, 0)
   expect(answers).toEqual(['NONE'])
 })
 
-test('it is told when no replica that is there has any of them', async () => {
+test('completes when all live replicas have deleted the records', async () => {
   const { partition } = await openReplica()
   partition.lead(partitionImage(), brokers)
   const answers: string[] = []

@@ -1,4 +1,4 @@
-// Old records go by themselves, on the leader's word.
+// The leader periodically deletes expired records.
 
 import { expect, test } from 'vitest'
 import {
@@ -14,7 +14,7 @@ import { Retention } from './retention-task.ts'
 
 const intervalMs = 300_000
 
-/** Led alone, with a batch of two records for each of these ages in ms. */
+/** Sets up a partition with a single replica, and one batch of two records for each age, in ms. */
 async function aged(configs: Readonly<Record<string, string>>, agesMs: readonly number[]) {
   const replica = await openReplica(configs)
   const { clock, partition } = replica
@@ -42,7 +42,7 @@ async function aged(configs: Readonly<Record<string, string>>, agesMs: readonly 
   return { ...replica, retention, failures, pass }
 }
 
-test('what is too old goes at the next check, and the rest when its time has come', async () => {
+test('deletes expired records at the next check, and the others once they expire', async () => {
   const { clock, retention, failures, partition, pass } = await aged(
     { 'retention.ms': '1000000' },
     [2_000_000, 1_000_001, 800_000],
@@ -60,21 +60,21 @@ test.each([
   ['delete', 6],
   ['compact,delete', 6],
   ['compact', 0],
-])('with cleanup.policy %s the log begins at %i', async (policy, offset) => {
+])('with cleanup.policy %s, the log start offset becomes %i', async (policy, offset) => {
   const configs = { 'retention.ms': '1000', 'cleanup.policy': policy }
   const { retention, pass } = await aged(configs, [2_000, 2_000, 2_000])
   expect(await pass(intervalMs)).toBe(offset)
   await retention[Symbol.asyncDispose]()
 })
 
-test('a follower leaves it to its leader', async () => {
+test('a follower does not apply retention itself', async () => {
   const { partition, retention, pass } = await aged({ 'retention.ms': '1' }, [2_000])
   partition.follow(partitionImage({ leader: 2, leaderEpoch: 2 }))
   expect(await pass(intervalMs)).toBe(0)
   await retention[Symbol.asyncDispose]()
 })
 
-test('producers are forgotten when they have been away for as long as the config says then', async () => {
+test('expires idle producers according to the current value of the expiration config', async () => {
   const { partition, clock } = await openReplica()
   appendTo(partition.log, 1, { producerId: 7, producerEpoch: 0, baseSequence: 0 })
   let producerExpirationMs = 10 * intervalMs

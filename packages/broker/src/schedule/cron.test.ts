@@ -35,7 +35,7 @@ test('a local time that occurs twice runs once, from whichever moment it is comp
   }
 })
 
-test('a pattern for every hour keeps its interval through both changes', () => {
+test('a pattern that matches every hour keeps its interval across both DST changes', () => {
   const times = ['00:30:00', '01:00:00', '01:30:00', '02:00:00']
   for (const day of ['03-28', '10-31']) {
     const found = ticks('*/30 * * * *', 'Europe/Berlin', `2027-${day}T00:00Z`, 4)

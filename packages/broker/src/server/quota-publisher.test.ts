@@ -18,7 +18,7 @@ const quota = (type: 'user' | 'client-id' | 'ip', name: string | undefined, valu
     value,
   }) as const satisfies MetadataRecord
 
-test('client ids longer than any that has a quota are not told apart, so they fill no memory', () => {
+test('tracks all overlong client ids as the empty id, so that they cannot fill memory', () => {
   const clock = new TestClock()
   const keeper = new QuotaPublisher(clock, 10, () => layers)
   const position = { ...MetadataImage.empty.position, offset: 1 }
@@ -32,7 +32,7 @@ test('client ids longer than any that has a quota are not told apart, so they fi
   expect(keeper.accountOf('ANONYMOUS', longest)).not.toBe(keeper.accountOf('ANONYMOUS', null))
 })
 
-test('quotas hold from the metadata on that have them, to the ones that end them', () => {
+test('a quota applies from the metadata update that sets it until the one that removes it', () => {
   const clock = new TestClock()
   const keeper = new QuotaPublisher(clock, 10, () => layers)
   let image = MetadataImage.empty
@@ -58,7 +58,7 @@ test('quotas hold from the metadata on that have them, to the ones that end them
   expect(keeper.admits('10.0.0.1', Infinity)).toBe(true)
 })
 
-test('what all clients have together may be limited, with and without quotas of their own', () => {
+test('limits the total ingress and egress of all clients, even without client quotas', () => {
   const clock = new TestClock()
   const set = new Map<string, string>()
   const keeper = new QuotaPublisher(clock, 10, () => ({ ...layers, broker: set }))

@@ -1,4 +1,4 @@
-// What is told of partitions that have fewer replicas in sync than they should.
+// How the broker reports partitions that have too few in-sync replicas.
 
 import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
@@ -32,7 +32,7 @@ function reportOf({ image }: TestCluster, minInSync: number, replica?: Partition
   })
 }
 
-test('a partition is under its minimum only when replicas are missing that it has', () => {
+test('a partition is under min ISR only if some of its assigned replicas are out of sync', () => {
   const cluster = new TestCluster()
   cluster.start([1, 2])
   cluster.createPartition('single', [1])

@@ -13,7 +13,7 @@ test('an empty directory is formatted, with a directory id of its own', async ()
   expect(isUuid(meta.directoryId)).toBe(true)
 })
 
-test('the directory id stays, and may be given when it is formatted', async () => {
+test('the directory id can be specified when formatting, and survives a restart', async () => {
   const engine = new MemoryEngine()
   const first = await open(engine, { directoryId: 'AAAAAAAAAAAAAAAAAAAABQ' })
   await first.close(false)
@@ -21,7 +21,7 @@ test('the directory id stays, and may be given when it is formatted', async () =
   expect(second).toMatchObject({ directoryId: 'AAAAAAAAAAAAAAAAAAAABQ', isNew: false })
 })
 
-test('the directory of another cluster or broker is refused', async () => {
+test('the directory of another cluster or broker is rejected', async () => {
   const engine = new MemoryEngine()
   await (await open(engine)).close(true)
   const foreign = { name: 'StorageError', code: 'foreign' }
@@ -31,13 +31,13 @@ test('the directory of another cluster or broker is refused', async () => {
   expect((await open(engine)).wasCleanlyClosed).toBe(true)
 })
 
-test('data without an identity is not taken for a new directory', async () => {
+test('reports a directory with data but no identity as corrupt instead of formatting it', async () => {
   const engine = new MemoryEngine()
   await engine.open('segment-0000000000').close()
   await expect(open(engine)).rejects.toMatchObject({ name: 'StorageError', code: 'corrupt' })
 })
 
-test('the mark of a clean close is there once, and gone as soon as the directory is used', async () => {
+test('the clean shutdown marker is reported once, and cleared when the directory is opened', async () => {
   const engine = new CrashEngine()
   await (await open(engine)).close(true)
   const second = await open(engine)
@@ -48,7 +48,7 @@ test('the mark of a clean close is there once, and gone as soon as the directory
   expect((await open(engine)).wasCleanlyClosed).toBe(false)
 })
 
-test('facts are kept, under any name', async () => {
+test('persists values under any key, including __proto__', async () => {
   const engine = new MemoryEngine()
   const first = await open(engine)
   expect(first.get('producerIds')).toBeUndefined()
@@ -62,7 +62,7 @@ test('facts are kept, under any name', async () => {
   expect(second.get('constructor')).toBeUndefined()
 })
 
-test('whatever is damaged or missing is noticed', async () => {
+test('detects flipped bits and missing keys', async () => {
   const engine = new CrashEngine()
   await engine.open('raft').close()
   await expect(open(engine)).rejects.toMatchObject({ code: 'corrupt' })

@@ -1,4 +1,4 @@
-// A listener whose requests are numbers, answered when the test says so.
+// A test listener whose requests are numbers. The test decides when each one gets its response.
 
 import { LocalNetwork, silentLogger } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
@@ -53,7 +53,7 @@ export async function listening(
   return { clock, listener, asked, connect: () => RawClient.connect(network, clock, address) }
 }
 
-/** A request as its length and a payload that begins with the number. */
+/** Encodes a request: a length prefix, then a payload that starts with `id`. */
 export function request(id: number, bytes = 4): Uint8Array {
   const payload = new Uint8Array(bytes)
   new DataView(payload.buffer).setInt32(0, id)

@@ -1,4 +1,4 @@
-// A client that writes bytes as it likes and keeps the frames that come back.
+// A test client that writes arbitrary bytes and collects the frames that it receives.
 
 import { concatBytes } from '@klamm/base'
 import type { Address, ByteStream, Network } from '@klamm/base/env'
@@ -38,13 +38,13 @@ export class RawClient {
     return this.frames.map(frame => new DataView(frame.buffer, frame.byteOffset).getInt32(0))
   }
 
-  /** All in one chunk. */
+  /** Writes all the given bytes as a single chunk. */
   send(...chunks: readonly Uint8Array[]): void {
     this.stream.write([concatBytes(chunks)])
   }
 }
 
-/** A length and the payload. */
+/** Prefixes the payload with its length. */
 export function frameOf(payload: Uint8Array): Uint8Array {
   const frame = new Uint8Array(4 + payload.byteLength)
   new DataView(frame.buffer).setInt32(0, payload.byteLength)

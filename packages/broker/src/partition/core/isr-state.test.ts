@@ -14,13 +14,13 @@ function propose(ids: readonly number[], partitionEpoch = 7): IsrProposal {
   return { kind: 'proposeIsr', isr, leaderEpoch: 3, partitionEpoch, delayMs: 0 }
 }
 
-test('both who is there and who was proposed belong to the maximal ISR', () => {
+test('the maximal ISR contains both the current and the proposed members', () => {
   const state = new IsrState(committed)
   state.proposed(propose([1, 3]))
   expect(state.maximal).toEqual([1, 2, 3])
 })
 
-test('retries wait longer and longer, up to a second, and stay the same otherwise', () => {
+test('retries the same proposal with exponential backoff of up to one second', () => {
   const state = new IsrState(committed)
   let proposal = propose([1, 2, 3])
   state.proposed(proposal)
@@ -35,7 +35,7 @@ test('retries wait longer and longer, up to a second, and stay the same otherwis
   expect(delays).toEqual([50, 100, 200, 400, 800, 1000, 1000])
 })
 
-test('an answer to an earlier attempt is not an answer to the present one', () => {
+test('ignores a response to an earlier attempt of the pending proposal', () => {
   const state = new IsrState(committed)
   const first = propose([1, 2, 3])
   state.proposed(first)
@@ -46,7 +46,7 @@ test('an answer to an earlier attempt is not an answer to the present one', () =
   expect(state.maximal).toEqual([1, 2, 3])
 })
 
-test('an answer of another leader epoch, or of an earlier partition epoch, is not adopted', () => {
+test('ignores a response with a different leader epoch or an older partition epoch', () => {
   const state = new IsrState(committed)
   const proposal = propose([1, 2, 3])
   state.proposed(proposal)
@@ -55,7 +55,7 @@ test('an answer of another leader epoch, or of an earlier partition epoch, is no
   expect(state.committed).toBe(committed)
 })
 
-test('newer metadata end a proposal, those of the same partition epoch do not', () => {
+test('metadata clears the pending proposal only if its partition epoch is newer', () => {
   const state = new IsrState(committed)
   const proposal = propose([1, 2, 3])
   state.proposed(proposal)
@@ -66,7 +66,7 @@ test('newer metadata end a proposal, those of the same partition epoch do not', 
   expect(state.pending).toBeUndefined()
 })
 
-test('there is one proposal at a time, made on the committed state', () => {
+test('allows one proposal at a time, which must be based on the committed state', () => {
   const state = new IsrState(committed)
   expect(() => state.proposed(propose([1], 6))).toThrow(InvariantError)
   state.proposed(propose([1]))

@@ -27,7 +27,7 @@ function ask(machine: PartitionFollower) {
   return fetch
 }
 
-test('a tail of an earlier epoch that is not durable is flushed before anything is asked', () => {
+test('does not fetch until the unflushed records of an earlier epoch are durable', () => {
   const machine = new PartitionFollower({
     leaderEpoch: 4,
     offsets: { ...offsets, durableEndOffset: 6 },
@@ -39,7 +39,7 @@ test('a tail of an earlier epoch that is not durable is flushed before anything 
   expect(ask(machine)).toMatchObject({ fetchOffset: 10, lastFetchedEpoch: 1 })
 })
 
-test('an answer that belongs to another question is ignored', () => {
+test('ignores a response that belongs to a different fetch', () => {
   const machine = follower()
   const fetch = ask(machine)
   for (const other of [
@@ -52,7 +52,7 @@ test('an answer that belongs to another question is ignored', () => {
   expect(machine.highWatermark).toBe(2)
 })
 
-test('the same answer twice is worked off once', () => {
+test('applies a duplicate response only once', () => {
   const machine = follower()
   const fetch = ask(machine)
   const batches = [{ baseOffset: 10, lastOffsetDelta: 1, partitionLeaderEpoch: 4 }]
@@ -60,19 +60,19 @@ test('the same answer twice is worked off once', () => {
   expect(machine.fetched(fetch, { ...answer, batches }).kind).toBe('ignored')
 })
 
-test('a leader that says nothing of its high watermark changes nothing', () => {
+test('a response without a high watermark or log start offset has no effect', () => {
   const machine = follower()
   machine.fetched(ask(machine), { ...answer, highWatermark: -1, logStartOffset: -1 })
   expect(machine.takeEffects()).toEqual([])
 })
 
-test('a diverging epoch that would cut nothing is not believed', () => {
+test('retries the fetch if a diverging epoch would truncate nothing', () => {
   const machine = follower()
   const divergingEpoch = { leaderEpoch: 1, endOffset: 10 }
   expect(machine.fetched(ask(machine), { ...answer, divergingEpoch }).kind).toBe('retry')
 })
 
-test('a driver that cuts the log without its epochs is caught', () => {
+test('throws if the driver truncates the log but not the epoch cache', () => {
   const epochs = new EpochCache([
     { epoch: 1, startOffset: 0 },
     { epoch: 3, startOffset: 6 },
@@ -86,14 +86,14 @@ test('a driver that cuts the log without its epochs is caught', () => {
   expect(() => machine.truncated(6)).toThrow('the epoch cache must be truncated with the log')
 })
 
-test('a cut below what is committed is caught, wherever it comes from', () => {
+test('throws if the log is truncated below the high watermark', () => {
   const epochs = new EpochCache([{ epoch: 1, startOffset: 0 }])
   const machine = follower(epochs)
   machine.fetched(ask(machine), { ...answer, divergingEpoch: { leaderEpoch: 1, endOffset: 6 } })
   expect(() => machine.truncated(1)).toThrow(InvariantError)
 })
 
-test('appends and truncations that were not asked for are caught', () => {
+test('throws on appends and truncations that the state machine did not request', () => {
   const machine = follower()
   expect(() => machine.appended(11)).toThrow(InvariantError)
   expect(() => machine.truncated(9)).toThrow(InvariantError)
@@ -105,7 +105,7 @@ test.each([
   ['from before this leader', 4, { kind: 'restart', logStartOffset: 0 }],
   ['fetched from this leader', 10, { kind: 'append', batchCount: 1, restartAt: undefined }],
   ['none', undefined, { kind: 'append', batchCount: 1, restartAt: undefined }],
-])('a gap may have held the marker of an open transaction: %s', (_what, firstOffset, action) => {
+])('handles an offset gap that may hide a transaction marker (open transaction: %s)', (_what, firstOffset, action) => {
   let firstOpenOffset: number | undefined = 4
   const machine = new PartitionFollower({
     leaderEpoch: 4,
@@ -117,7 +117,7 @@ test.each([
   const [next, afterGap] = [10, 20].map(baseOffset => {
     return { baseOffset, lastOffsetDelta: 0, partitionLeaderEpoch: 1 }
   }) as [ReplicatedBatch, ReplicatedBatch]
-  // The batch before the gap may be the marker.
+  // The batch before the gap may be the transaction marker.
   const first = machine.fetched(ask(machine), { ...answer, batches: [next, afterGap] })
   expect(first).toMatchObject({ kind: 'append', batchCount: 1 })
   machine.appended(11)

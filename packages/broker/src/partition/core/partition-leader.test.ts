@@ -50,7 +50,7 @@ function proposalIn(machine: PartitionLeader): IsrProposal {
   return proposal
 }
 
-test('what is not durable on the leader itself is not committed', () => {
+test('does not commit records that are not yet durable on the leader', () => {
   const machine = leader()
   machine.appended(4)
   fetched(machine, 2, 4)
@@ -60,14 +60,14 @@ test('what is not durable on the leader itself is not committed', () => {
   expect(machine.takeEffects()).toEqual([{ kind: 'highWatermarkAdvanced', highWatermark: 3 }])
 })
 
-test('a leader that is alone in its ISR commits what it has as soon as it leads', () => {
+test('a new leader that is the only ISR member commits its whole log immediately', () => {
   const offsets = { logStartOffset: 0, highWatermark: 2, durableEndOffset: 6, logEndOffset: 6 }
   const machine = leader({ isr: [1], offsets })
   expect(machine.takeEffects()).toEqual([{ kind: 'highWatermarkAdvanced', highWatermark: 6 }])
   expect(machine.clientHighWatermark()).toBe(6)
 })
 
-test('a member of the ISR that has not fetched in this epoch holds everything back', () => {
+test('an ISR member that has not fetched in this epoch holds back the high watermark', () => {
   const machine = leader()
   machine.appended(4)
   machine.durable(4)
@@ -75,10 +75,10 @@ test('a member of the ISR that has not fetched in this epoch holds everything ba
   expect(machine.highWatermark).toBe(0)
 })
 
-test('a replica that keeps up but may not join does not hold the high watermark back', () => {
+test('a caught-up replica that may not join the ISR does not hold back the high watermark', () => {
   const machine = leader({ isr: [1, 2] })
   fetched(machine, 3, 0)
-  // Fenced before its proposal was answered.
+  // Broker 3 is fenced before the controller responds to the proposal to add it.
   machine.isrProposalFailed('INELIGIBLE_REPLICA', proposalIn(machine))
   machine.brokersChanged(new Map([[1, 100]]))
   machine.appended(4)
@@ -87,23 +87,23 @@ test('a replica that keeps up but may not join does not hold the high watermark 
   expect(machine.highWatermark).toBe(4)
 })
 
-test('a replica that keeps up is waited for, so that it can join at all', () => {
+test('the high watermark waits for a caught-up replica, so that it can join the ISR', () => {
   const machine = leader({ partition: { ...partition, replicas: [1, 2, 3, 4], isr: [1, 2] } })
   machine.brokersChanged(new Map([3, 4].map(id => [id, id * 100])))
   fetched(machine, 4, 0)
-  // It would be next, but there is a proposal already.
+  // Replica 3 could join next, but a proposal is already pending.
   fetched(machine, 3, 0)
   machine.appended(4)
   machine.durable(4)
   fetched(machine, 2, 4, 2)
   fetched(machine, 4, 4, 2)
   expect(machine.highWatermark).toBe(0)
-  // Not for ever.
+  // The leader stops waiting after the maximum replica lag time.
   machine.tick(40)
   expect(machine.highWatermark).toBe(4)
 })
 
-test('a follower that had last time what was the end then is caught up under constant load', () => {
+test('under load, a follower stays in sync if it reaches the log end of its previous fetch', () => {
   const machine = leader({ isr: [1, 2] })
   for (let ms = 0; ms < 100; ms += 10) {
     machine.appended(ms + 10)
@@ -113,7 +113,7 @@ test('a follower that had last time what was the end then is caught up under con
   expect(machine.takeEffects().filter(effect => effect.kind === 'proposeIsr')).toEqual([])
 })
 
-test('a member that fetches and gets no further leaves the ISR, and cannot come back like that', () => {
+test('a follower that fetches without making progress leaves the ISR and cannot rejoin', () => {
   const machine = leader()
   machine.appended(4)
   machine.durable(4)
@@ -129,7 +129,7 @@ test('a member that fetches and gets no further leaves the ISR, and cannot come 
   expect(machine.takeEffects()).toEqual([{ kind: 'highWatermarkAdvanced', highWatermark: 4 }])
 })
 
-test('members that have not fetched yet are proposed without an incarnation', () => {
+test('proposes ISR members that have not fetched yet with broker epoch -1', () => {
   const machine = leader({ isr: [1, 2] })
   fetched(machine, 3, 0)
   expect(proposalIn(machine).isr).toEqual([
@@ -139,20 +139,21 @@ test('members that have not fetched yet are proposed without an incarnation', ()
   ])
 })
 
-test('a member that was refused does not hold the high watermark back any more', () => {
+test('a replica whose ISR proposal was rejected no longer holds back the high watermark', () => {
   const machine = leader({ isr: [1, 2] })
   fetched(machine, 3, 0, 1)
   const proposal = proposalIn(machine)
   machine.appended(4)
   machine.durable(4)
-  // Too long ago to be waited for as one that is about to join.
+  // Replica 3 last caught up too long ago to count as about to join the ISR, so only the pending
+  // proposal holds back the high watermark.
   fetched(machine, 2, 4, 40)
   expect(machine.highWatermark).toBe(0)
   machine.isrProposalFailed('INELIGIBLE_REPLICA', proposal)
   expect(machine.takeEffects()).toEqual([{ kind: 'highWatermarkAdvanced', highWatermark: 4 }])
 })
 
-test('one proposal at a time, and the next one right after the answer', () => {
+test('sends one ISR proposal at a time, and the next one right after the response', () => {
   const machine = leader({ isr: [1] })
   fetched(machine, 2, 0)
   const first = proposalIn(machine)
@@ -162,7 +163,7 @@ test('one proposal at a time, and the next one right after the answer', () => {
   expect(proposalIn(machine)).toMatchObject({ partitionEpoch: 11 })
 })
 
-test('an answer to a proposal that newer metadata have overtaken changes nothing', () => {
+test('ignores the response to a proposal that newer metadata has superseded', () => {
   const machine = leader({ isr: [1] })
   fetched(machine, 2, 0)
   const first = proposalIn(machine)
@@ -172,13 +173,13 @@ test('an answer to a proposal that newer metadata have overtaken changes nothing
   expect(machine.partition).toMatchObject({ isr: [1, 2], partitionEpoch: 12 })
 })
 
-test('metadata of the past change nothing', () => {
+test('ignores stale metadata', () => {
   const machine = leader()
   machine.controllerUpdate({ ...partition, isr: [1], partitionEpoch: 9 })
   expect(machine.partition.isr).toEqual([1, 2, 3])
 })
 
-test('replicas come and go with the metadata, also when the ISR was known from an answer', () => {
+test('applies replica changes even if an ISR response already had that partition epoch', () => {
   const machine = leader({ isr: [1, 2] })
   fetched(machine, 3, 0)
   const proposal = proposalIn(machine)
@@ -192,7 +193,7 @@ test('a fetch beyond the end of the log is out of range', () => {
   expect(fetched(leader(), 2, 1)).toEqual({ kind: 'error', error: 'OFFSET_OUT_OF_RANGE' })
 })
 
-test('a topic with fewer replicas than min.insync.replicas asks for all of them', () => {
+test('a topic with fewer replicas than min.insync.replicas requires all of them', () => {
   const machine = leader({
     partition: { ...partition, replicas: [1], isr: [1] },
     minInsyncReplicas: 2,
@@ -201,14 +202,14 @@ test('a topic with fewer replicas than min.insync.replicas asks for all of them'
   expect(machine.appendError(-1)).toBe('NONE')
 })
 
-test('a follower is told a new high watermark once', () => {
+test('sends each new high watermark to a follower once', () => {
   const machine = leader({ isr: [1, 2] })
   machine.highWatermarkSent(2, 0)
   expect(machine.followerLacksHighWatermark(2)).toBe(false)
   machine.appended(2)
   machine.durable(2)
   fetched(machine, 2, 2)
-  // Without consumers there it can wait for the next records.
+  // No consumers fetch from this follower, so the high watermark can wait for the next records.
   expect(machine.followerLacksHighWatermark(2)).toBe(false)
   machine.consumersSentTo(2)
   expect(machine.followerLacksHighWatermark(2)).toBe(true)
@@ -217,7 +218,7 @@ test('a follower is told a new high watermark once', () => {
   expect(machine.followerLacksHighWatermark(9)).toBe(false)
 })
 
-test('the low watermark is the lowest log start of those that live or may lead', () => {
+test('the low watermark is the lowest log start offset of the live or in-sync replicas', () => {
   const offsets = { logStartOffset: 5, highWatermark: 8, durableEndOffset: 8, logEndOffset: 8 }
   const machine = leader({ offsets })
   expect(machine.lowWatermark()).toBe(-1)
@@ -237,13 +238,13 @@ test('the low watermark is the lowest log start of those that live or may lead',
   }
   expect(machine.lowWatermark()).toBe(3)
   machine.brokersChanged(new Map([[2, 200]]))
-  // As long as it is in the ISR it may lead next, with all that it has.
+  // While replica 3 is in the ISR, it could become the leader and serve all its records.
   expect(machine.lowWatermark()).toBe(3)
   machine.controllerUpdate({ ...partition, partitionEpoch: 11, isr: [1, 2] })
   expect(machine.lowWatermark()).toBe(5)
 })
 
-test('what an earlier leader deleted goes here too, as far as it is known to be committed', () => {
+test('adopts a follower’s higher log start offset, but only up to the high watermark', () => {
   const offsets = { logStartOffset: 2, highWatermark: 4, durableEndOffset: 8, logEndOffset: 8 }
   const machine = leader({ offsets, isr: [1, 2, 3] })
   const fetch = (replicaId: number, logStartOffset: number) => {
@@ -267,7 +268,7 @@ test('what an earlier leader deleted goes here too, as far as it is known to be 
   expect(machine.logStartOffset).toBe(5)
 })
 
-test('truths about a leader are asserted at its door', () => {
+test('throws on inputs that violate the leader’s invariants', () => {
   const machine = leader()
   expect(() => machine.durable(1)).toThrow(InvariantError)
   expect(() => machine.logStartAdvanced(1)).toThrow(InvariantError)
@@ -278,7 +279,7 @@ test('truths about a leader are asserted at its door', () => {
   expect(() => leader({ epochs })).toThrow('epoch must have no records yet')
 })
 
-/** Random inputs; what must always hold is checked after each. */
+/** Feeds a leader random inputs, and checks the invariants after each one. */
 class RandomLeader {
   readonly #random: Random
   readonly #machine: PartitionLeader
@@ -286,7 +287,7 @@ class RandomLeader {
   #pending: IsrProposal | undefined
   #partitionEpoch = 10
   #nowMs = 0
-  /** What each follower durably has. */
+  /** The durable end offset of each follower. */
   readonly #held = new Map([
     [2, 0],
     [3, 0],
@@ -393,7 +394,7 @@ seededTest('the high watermark is durable on the maximal ISR and never falls', 4
   for (let step = 0; step < 300; step++) machine.step()
 })
 
-test('a follower joins the ISR only after it has deleted what the leader has', () => {
+test('a follower joins the ISR only once its log start offset has reached the leader’s', () => {
   const offsets = { logStartOffset: 4, highWatermark: 6, durableEndOffset: 6, logEndOffset: 6 }
   const machine = leader({ isr: [1, 2], offsets })
   const fetch = {

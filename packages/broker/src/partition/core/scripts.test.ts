@@ -1,5 +1,5 @@
-// Behaviour as text: every file in scripts/ says what the machines do. REWRITE=1 writes down what
-// they do now.
+// Each file in scripts/ lists commands and the output expected from the state machines. REWRITE=1
+// replaces the expected output with the current output.
 
 import { readdirSync } from 'node:fs'
 import { runScript, ScriptError } from '@klamm/base/testing'
@@ -12,7 +12,7 @@ import { newScriptState } from './testing/script-state.ts'
 const folder = new URL('./scripts/', import.meta.url)
 
 for (const name of readdirSync(folder).sort()) {
-  test(`the script ${name} tells what happens`, () => {
+  test(`the script ${name} produces its expected output`, () => {
     const state = newScriptState()
     runScript(new URL(name, folder), command => {
       const output =

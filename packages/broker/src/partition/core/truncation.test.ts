@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { EpochCache, type EpochEnd, epochCacheOf } from '../../log/core/epoch-cache.ts'
 import { divergence, epochEndOnLeader, type LeaderLog, truncationOffset } from './truncation.ts'
 
-/** Epochs of the records, one per offset. */
+/** The leader epoch of each record, indexed by offset. */
 type Log = readonly number[]
 
 const maxEpoch = 3
@@ -19,8 +19,8 @@ function someLog(choices: Choices, maxLength: number): Log {
 }
 
 /**
- * One leader writes in an epoch, so two logs that both have records of it have the same ones
- * before.
+ * Each epoch has only one leader, so two logs that both have records of an epoch are identical up
+ * to the start of that epoch.
  */
 function couldExist(a: Log, b: Log): boolean {
   const common = commonLength(a, b)
@@ -44,7 +44,10 @@ function cacheOf(log: Log, logStartOffset = 0): EpochCache {
   return epochCacheOf(batches.slice(logStartOffset), logStartOffset)
 }
 
-/** The follower cuts until the leader has nothing against it; undefined: it cannot tell. */
+/**
+ * Truncates the follower's log until the leader reports no divergence. Returns undefined if the
+ * leader cannot compare the logs.
+ */
 function settle(leader: LeaderLog, follower: Log): Log | undefined {
   let log = follower
   for (let round = 0; round <= follower.length; round++) {
@@ -58,7 +61,7 @@ function settle(leader: LeaderLog, follower: Log): Log | undefined {
   throw new Error('the follower never settles')
 }
 
-test('a follower ends with what its log has in common with the leader', () => {
+test('a follower truncates its log to the prefix that it shares with the leader', () => {
   let differing = 0
   exhaustive(choices => {
     const leader = someLog(choices, 4)
@@ -66,26 +69,26 @@ test('a follower ends with what its log has in common with the leader', () => {
     if (!couldExist(leader, follower)) return
     const common = commonLength(leader, follower)
     const leaderEpoch = maxEpoch + choices.choose(2)
-    // Records of the leader's own epoch come from it.
+    // Impossible case: records of the leader's own epoch can only come from that leader.
     if (follower.at(-1) === leaderEpoch && common < follower.length) return
     if (common < follower.length) differing += 1
     const log = { epochs: cacheOf(leader), leaderEpoch, logEndOffset: leader.length }
-    // Who cannot be compared begins with an empty log.
+    // A follower whose log cannot be compared restarts with an empty log.
     expect(settle(log, follower) ?? []).toEqual(follower.slice(0, common))
   })
   expect(differing).toBeGreaterThan(100)
 })
 
-test('no agreement where the leader has deleted what it would have to compare with', () => {
+test('never accepts a divergent log after the leader has deleted the records to compare', () => {
   exhaustive(choices => {
     const leader = someLog(choices, 4)
     const follower = someLog(choices, 4)
     const start = choices.choose(leader.length + 1)
-    // Below the start the leader refuses the fetch before it compares anything.
+    // The leader rejects a fetch below its log start offset before it compares epochs.
     if (!couldExist(leader, follower) || follower.length < start) return
     const epochs = cacheOf(leader)
     epochs.truncateFromStart(start, leader.length)
-    // As after a restart, when it is not known any more.
+    // After a restart, the epoch that precedes the log start offset is no longer known.
     const isForgotten = choices.boolean()
     const known = isForgotten ? new EpochCache(epochs.entries) : epochs
     const log = { epochs: known, leaderEpoch: maxEpoch + 1, logEndOffset: leader.length }
@@ -95,7 +98,7 @@ test('no agreement where the leader has deleted what it would have to compare wi
   })
 })
 
-test('a follower that ends where the leader begins is recognized by its last epoch', () => {
+test('checks a follower whose log ends at the leader’s log start offset by its last epoch', () => {
   const epochs = cacheOf([0, 0, 1, 2])
   epochs.truncateFromStart(2, 4)
   const log = { epochs, leaderEpoch: 2, logEndOffset: 4 }
@@ -106,18 +109,18 @@ test('a follower that ends where the leader begins is recognized by its last epo
   expect(divergence({ epochs: empty, leaderEpoch: 5, logEndOffset: 4 }, 1, 4)).toBe('unknown')
 })
 
-test('an empty log agrees with every leader', () => {
+test('an empty log never diverges from the leader', () => {
   const log = { epochs: cacheOf([1]), leaderEpoch: 1, logEndOffset: 1 }
   expect(divergence(log, -1, 0)).toBeUndefined()
 })
 
-test('an epoch of the future is unknown', () => {
+test('an epoch newer than the leader’s is unknown', () => {
   const log = { epochs: cacheOf([1]), leaderEpoch: 2, logEndOffset: 1 }
   expect(epochEndOnLeader(log, 3)).toBeUndefined()
   expect(divergence(log, 3, 1)).toBe('unknown')
 })
 
-test('the epoch of a leader that has written nothing ends where its log does', () => {
+test('the epoch of a leader that has written nothing ends at its log end offset', () => {
   const end: EpochEnd = { leaderEpoch: 7, endOffset: 3 }
   expect(
     epochEndOnLeader({ epochs: cacheOf([0, 1, 1]), leaderEpoch: 7, logEndOffset: 3 }, 7),

@@ -10,7 +10,7 @@ const watermarks = {
   logEndOffset: 5,
 }
 
-test('watermarks in their order pass, also when they are equal', () => {
+test('accepts watermarks that are in order or equal', () => {
   checkWatermarks(watermarks)
   checkWatermarks({
     logStartOffset: 3,
@@ -28,7 +28,7 @@ test.each([
   { lastStableOffset: 4 },
   { highWatermark: 5 },
   { durableEndOffset: 6 },
-])('watermarks out of order are a bug: %j', wrong => {
+])('throws on watermarks that are out of order: %j', wrong => {
   expect(() => checkWatermarks({ ...watermarks, ...wrong })).toThrow(InvariantError)
 })
 

@@ -11,16 +11,16 @@ import { PartitionManager } from '../partition-manager.ts'
 import type { ReplicaId } from '../replica-id.ts'
 
 export interface ManagedOptions {
-  /** Logs that nothing in the metadata knows. */
+  /** Ids of logs that exist in the store but not in the metadata. */
   readonly strays?: readonly string[]
-  /** Of an earlier run of the broker. */
+  /** The storage engine of an earlier run of the broker. */
   readonly engine?: StorageEngine
   readonly cluster?: TestCluster
-  /** Tells the runs of the broker apart. */
+  /** Distinguishes the runs of the broker. */
   readonly incarnation?: number
 }
 
-/** Broker 1 as of this incarnation. */
+/** Creates the partition manager of broker 1, with the given incarnation. */
 export async function managed(options: ManagedOptions = {}) {
   const { strays = [], engine = new MemoryEngine(), incarnation = 99 } = options
   const clock = new TestClock()
@@ -74,13 +74,13 @@ export async function managed(options: ManagedOptions = {}) {
     const topic = cluster.image.topics.byName(name)
     return topic === undefined ? undefined : manager.get(topic.id, 0)
   }
-  /** The controller has answered all reports. */
+  /** Completes all loss reports as if the controller had responded. Returns the new events. */
   const reported = async () => {
     for (const { done } of reports.splice(0)) done()
     await settled()
     return events.splice(0)
   }
-  /** The broker stops, cleanly as far as its store is concerned. */
+  /** Stops the partition manager and closes its store cleanly. */
   const stop = async () => {
     await manager[Symbol.asyncDispose]()
     await store.close()

@@ -1,4 +1,4 @@
-// One replica, on a store in memory unless a test has another, led or followed as the test says.
+// One replica, on an in-memory store by default. The test makes it a leader or a follower.
 
 import { StorageError, silentLogger } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
@@ -15,7 +15,7 @@ import { settled } from '../../testing/turns.ts'
 import { Partition, type PartitionOptions } from '../partition.ts'
 
 export const topicId = 'dG9waWMtb3JkZXJzLTAwMA'
-/** Of the one replica, in its store. */
+/** The id of the replica's log in the store. */
 export const logId = `${topicId}-0`
 
 export interface Replica {
@@ -23,9 +23,9 @@ export interface Replica {
   readonly store: SegmentStore
   readonly partition: Partition
   readonly proposals: Parameters<PartitionOptions['propose']>[2][]
-  /** What was found wrong with the log. */
+  /** The corruption errors that the partition has reported. */
   readonly damages: Error[]
-  /** State that tests change: why nothing may be appended. */
+  /** Tests set `refusal` to the reason for which the disk rejects appends. */
   readonly disk: { refusal: string | undefined }
 }
 
@@ -66,7 +66,7 @@ export async function openReplica(
   return { clock, store, partition, proposals, damages, disk }
 }
 
-/** Broker 1 leads among 1 and 2 unless said otherwise. */
+/** By default, the replicas are brokers 1 and 2, and broker 1 is the leader. */
 export function partitionImage(changes: Partial<PartitionImage> = {}): PartitionImage {
   return {
     replicas: [1, 2],
@@ -94,7 +94,7 @@ export const brokers = {
 export interface TestBatch extends BatchOptions {
   readonly values?: readonly string[]
   readonly key?: string | null
-  /** Of the first record, in ms; each next one is a millisecond later. */
+  /** Timestamp of the first record, in ms. Each further record is one millisecond later. */
   readonly timestamp?: number
 }
 
@@ -111,7 +111,7 @@ export function batchOf({
   return new Uint8Array(builder.build(options))
 }
 
-/** Appends on the leader without any check, as a broker that did not validate records has done. */
+/** Appends on the leader without validation, as a broker with record validation off would. */
 export function storeUnvalidated(partition: Partition, fields: RawBatch): void {
   const { log, leader } = partition
   if (leader === undefined) throw new Error('the replica must be the leader')
@@ -124,7 +124,7 @@ export function storeUnvalidated(partition: Partition, fields: RawBatch): void {
   partition.leaderAppended(leader)
 }
 
-/** Appends as a follower does: the batch has its offset and its epoch. */
+/** Appends as a follower does, with the offset and leader epoch already set in the batch. */
 export function appendTo(log: ReplicaLog, leaderEpoch: number, batch: TestBatch = {}): void {
   const bytes = batchOf({
     ...batch,
@@ -134,7 +134,7 @@ export function appendTo(log: ReplicaLog, leaderEpoch: number, batch: TestBatch 
   log.append(bytes, readBatchHeader(bytes))
 }
 
-/** From now on the log gives something else than was appended. */
+/** Makes every later read of the log fail with a corruption error. */
 export function damage({ partition }: Pick<Replica, 'partition'>): void {
   Object.assign(partition.log, {
     read() {
@@ -143,7 +143,7 @@ export function damage({ partition }: Pick<Replica, 'partition'>): void {
   })
 }
 
-/** Follower 2 fetches from this offset, durably holding what is before it. */
+/** Simulates a fetch by follower 2, which confirms that all earlier offsets are durable there. */
 export async function followerFetches(
   { partition, clock }: Pick<Replica, 'partition' | 'clock'>,
   fetchOffset: number,

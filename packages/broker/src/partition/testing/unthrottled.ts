@@ -1,4 +1,4 @@
-// For tests of followers and their leaders in which nothing is throttled.
+// A replication throttle that never throttles, for tests of followers and leaders.
 
 import type { ReplicationThrottle } from '../../fetch/fetch-reader.ts'
 

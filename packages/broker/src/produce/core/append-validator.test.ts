@@ -56,7 +56,7 @@ test('the records of a batch are validated by default', () => {
   expect(verdict(idempotent).kind).toBe('accepted')
 })
 
-test('a partition of a request has exactly one batch', () => {
+test('requires exactly one batch per partition in a request', () => {
   const context: AppendContext = {
     rules,
     origin: 'client',
@@ -103,18 +103,18 @@ test('a compressed batch may hold more records than bytes', () => {
   expect(verdict(compressed).kind).toBe('accepted')
 })
 
-test('zstd is for clients that know of it', () => {
+test('rejects zstd if the request version does not support it', () => {
   const error = 'UNSUPPORTED_COMPRESSION_TYPE'
   expect(verdict({ attributes: 4 }, {}, { zstdIsAllowed: false })).toMatchObject({ error })
 })
 
-test('max.message.bytes is for clients: a coordinator has to store what they have said', () => {
+test('max.message.bytes applies to clients, but not to appends by a coordinator', () => {
   const change = { sizeInBytes: 1001 }
   expect(verdict(change)).toMatchObject({ error: 'MESSAGE_TOO_LARGE' })
   expect(verdict(change, {}, { origin: 'coordinator' }).kind).toBe('accepted')
 })
 
-test('a coordinator writes control batches, and transactional ones without sequences', () => {
+test('a coordinator may write control batches, and transactional batches without sequences', () => {
   const origin = 'coordinator' as const
   expect(verdict({ attributes: attribute.control }, {}, { origin }).kind).toBe('accepted')
   const offsets = { ...idempotent, baseSequence: -1, attributes: attribute.transactional }
@@ -151,7 +151,7 @@ test.each([
   ['uncompressed', 4, 'none'],
   ['lz4', 4, 'lz4'],
   ['gzip', 0, 'gzip'],
-] as const)('compression.type=%s of a batch with codec %i', (compressionType, codec, wanted) => {
+] as const)('decides whether to recompress for compression.type=%s and a batch with codec %i', (compressionType, codec, wanted) => {
   const result = verdict({ attributes: codec }, { ...trusting, compressionType })
   expect(result).toMatchObject({
     validation: wanted === undefined ? undefined : { recompressTo: wanted },

@@ -26,7 +26,10 @@ function request(machine: FetchPlanner, nowMs = 0): SessionFetchRequest {
   return plan.request
 }
 
-/** The next request: its partitions with their offsets, then the forgotten ones with a minus. */
+/**
+ * Summarizes the next request: each partition with its fetch offset, then each forgotten partition
+ * with a minus sign.
+ */
 function sent(machine: FetchPlanner, nowMs = 0): string[] {
   const { partitions, forgotten } = request(machine, nowMs)
   return [
@@ -40,7 +43,7 @@ function respond(machine: FetchPlanner, included: readonly FollowedPartition[], 
   for (const { key } of included) machine.received(key, nowMs)
 }
 
-test('one request is in flight', () => {
+test('only one request is in flight at a time', () => {
   const machine = planner([a])
   expect(sent(machine)).toEqual(['a0'])
   expect(machine.next(0)).toEqual({ kind: 'wait', untilMs: undefined })
@@ -53,7 +56,7 @@ test('without partitions there is no request and no timer', () => {
   expect(planner([]).next(0)).toEqual({ kind: 'wait', untilMs: undefined })
 })
 
-test('a partition that a response omits stays in the session without being named', () => {
+test('a partition that a response omits stays in the session without being sent again', () => {
   const machine = planner([a, b])
   request(machine)
   respond(machine, [a])
@@ -85,7 +88,7 @@ test('a large session is built in steps, which never postpone a changed fetch of
   expect(request(machine)).toMatchObject({ partitions: [e], hasMore: false })
 })
 
-test('a request waits a moment for a busy partition, and then leaves without it', () => {
+test('a request waits briefly for a busy partition, and then is sent without it', () => {
   const machine = planner([a, b])
   request(machine)
   respond(machine, [a, b], 10)
@@ -110,7 +113,7 @@ test('a partition with an error backs off while the others are fetched', () => {
   expect(sent(machine, 50)).toEqual(['a0', '-b'])
 })
 
-test('a delay ends with the latest call that set it', () => {
+test('the most recent call to delayed() determines when the delay ends', () => {
   const machine = planner([a])
   machine.delayed(a, 0)
   machine.delayed(a, 0, 300)
@@ -154,7 +157,7 @@ test('a removed partition leaves the session, even if its backoff ends later', (
   expect(machine.size).toBe(1)
 })
 
-test('only a request in flight can end', () => {
+test('only a request in flight can complete or fail', () => {
   const machine = planner([a])
   request(machine)
   respond(machine, [])

@@ -1,5 +1,5 @@
-// Whole replica sets by seed (testing/simulation.ts), and the proof that they can fail: each known
-// bug (testing/mutants.ts) must break a rule within a bounded number of seeds.
+// Seeded simulations of a whole replica set (testing/simulation.ts). To prove that they can fail,
+// each known bug (testing/mutants.ts) must violate an invariant within a bounded number of seeds.
 
 import { seeds } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
@@ -7,19 +7,19 @@ import { mutants } from './testing/mutants.ts'
 import { Simulation } from './testing/simulation.ts'
 
 for (const seed of seeds(60)) {
-  test(`what is committed stays and logs agree, whatever fails (SEED=${seed})`, () => {
+  test(`committed records survive and logs converge despite faults (SEED=${seed})`, () => {
     const result = new Simulation(seed).run()
     expect(result.batches).toBeGreaterThan(0)
   })
 }
 
-test('a seed is a run', () => {
+test('the same seed always produces the same run', () => {
   for (const seed of [1, 2, 3]) {
     expect(new Simulation(seed).run()).toEqual(new Simulation(seed).run())
   }
 })
 
-test('what the rules are about does happen', () => {
+test('the simulation exercises truncations, log resets, data loss and leader changes', () => {
   const total = { truncations: 0, restarts: 0, losses: 0, leaderEpochs: 0 }
   for (let seed = 1; seed <= 100; seed++) {
     const result = new Simulation(seed).run()
@@ -34,7 +34,7 @@ test('what the rules are about does happen', () => {
   expect(total.leaderEpochs).toBeGreaterThan(300)
 })
 
-/** The rarest of them is found by one seed in about seventy. */
+/** The rarest bug is found by about one seed in seventy. */
 const maxSeeds = 500
 
 for (const { name, parts } of mutants) {

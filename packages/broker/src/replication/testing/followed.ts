@@ -1,4 +1,4 @@
-// Replicas on broker 1 that follow broker 2, and a leader whose every answer a test writes.
+// Replicas on broker 1 that follow broker 2, and a fake leader whose responses the test supplies.
 
 import { silentLogger } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
@@ -17,7 +17,7 @@ export { topicId }
 type Request = RequestOf<typeof Fetch>
 type PartitionAnswer = FetchResponse['responses'][number]['partitions'][number]
 
-/** The first `count` partitions of `orders`, without a role. */
+/** Opens the first `count` partitions of `orders`, as neither leaders nor followers. */
 export async function openReplicas(count: number) {
   const clock = new TestClock()
   const store = await openSegmentStore(new MemoryEngine(), {
@@ -46,7 +46,7 @@ export async function openReplicas(count: number) {
   return { clock, partitions }
 }
 
-/** Broker 2 leads in this epoch. */
+/** Makes the partition follow broker 2 in this leader epoch. */
 export function follow(partition: Partition, leaderEpoch: number): void {
   partition.follow(partitionImage({ leader: 2, leaderEpoch }))
 }
@@ -62,11 +62,11 @@ interface Asked {
   readonly reject: (error: unknown) => void
 }
 
-/** The channel to broker 2. What was asked waits in `asked` until it is answered. */
+/** A fake channel to broker 2. It records requests in `asked`, and the test responds to them. */
 export class ScriptedLeader {
   readonly asked: Asked[] = []
   readonly brokerId = 2
-  /** Requests that say that the one before is wanted back. */
+  /** The number of empty fetches that the follower sent to end its pending long poll. */
   releases = 0
 
   request(_schema: unknown, _version: number, body: Request, signal: AbortSignal) {
@@ -80,7 +80,7 @@ export class ScriptedLeader {
     return promise
   }
 
-  /** What the last request asks for: `index@offset`, and the leader epoch behind a slash. */
+  /** The partitions of the last request, each as `partition@fetchOffset/leaderEpoch`. */
   get lastAsked(): readonly string[] {
     const { body } = this.#last()
     return body.topics.flatMap(({ partitions }) =>
@@ -95,12 +95,12 @@ export class ScriptedLeader {
     return this.#last().body
   }
 
-  /** Answers the last request. */
+  /** Responds to the last request. */
   answer(partitions: readonly Partial<PartitionAnswer>[], sessionId = 0, errorCode = 0): void {
     this.#last().resolve({ ...response(partitions, sessionId), errorCode })
   }
 
-  /** Answers the last request of a session without any news. */
+  /** Sends an empty response to the last request of the given fetch session. */
   answerIdle(sessionId: number): void {
     const asked = this.asked.findLast(({ body }) => body.sessionId === sessionId)
     asked?.resolve(response([], sessionId))

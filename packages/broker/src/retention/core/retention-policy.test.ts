@@ -1,11 +1,14 @@
-// What may go of a log, by age and by size.
+// Which batches retention may delete, by age and by size.
 
 import { expect, test } from 'vitest'
 import { type AgingBatch, firstRetainedOffset, type RetentionLimits } from './retention-policy.ts'
 
 const noLimits: RetentionLimits = { retentionMs: -1, retentionBytes: -1 }
 
-/** Batches of ten records and 100 bytes each, told by their times. */
+/**
+ * Returns the first retained offset of a log with one batch per timestamp in `times`. Each batch
+ * has ten records and 100 bytes.
+ */
 function from(
   times: readonly number[],
   limits: Partial<RetentionLimits>,
@@ -24,19 +27,19 @@ function from(
   return firstRetainedOffset(log, { ...noLimits, ...limits }, wallMs)
 }
 
-test('without limits everything stays, however old', () => {
+test('without limits, retains all batches however old they are', () => {
   expect(from([0, 0, 0], {})).toBe(0)
 })
 
-test('batches go when their newest record is too old, up to the first that is not', () => {
+test('deletes batches whose newest record has expired, up to the first unexpired batch', () => {
   expect(from([100, 200, 300, 100], { retentionMs: 800 })).toBe(10)
   expect(from([100, 200, 300, 100], { retentionMs: 799 })).toBe(20)
   expect(from([100, 200, 300, 100], { retentionMs: 0 })).toBe(40)
-  // From a clock that is ahead: it keeps what is behind it until that time has come.
+  // A batch with a future timestamp retains all later batches until it expires itself.
   expect(from([5_000, 100], { retentionMs: 10 })).toBe(0)
 })
 
-test('the size that is allowed is never gone below', () => {
+test('never shrinks the log below retention.bytes', () => {
   expect(from([1, 1, 1, 1], { retentionBytes: 400 })).toBe(0)
   expect(from([1, 1, 1, 1], { retentionBytes: 399 })).toBe(0)
   expect(from([1, 1, 1, 1], { retentionBytes: 300 })).toBe(10)
@@ -44,30 +47,30 @@ test('the size that is allowed is never gone below', () => {
   expect(from([1, 1, 1, 1], { retentionBytes: 0 })).toBe(40)
 })
 
-test('whichever limit lets more go decides', () => {
+test('applies whichever limit deletes more', () => {
   expect(from([100, 900, 900, 900], { retentionMs: 500, retentionBytes: 150 })).toBe(20)
   expect(from([100, 100, 100, 900], { retentionMs: 500, retentionBytes: 250 })).toBe(30)
 })
 
-test('what is not stable stays, and so does the batch that reaches into it', () => {
+test('retains every batch that has records at or after the last stable offset', () => {
   const limits = { retentionMs: 0 }
   expect(from([1, 1, 1], limits, { lastStableOffset: 20 })).toBe(20)
   expect(from([1, 1, 1], limits, { lastStableOffset: 19 })).toBe(10)
 })
 
-test('batches without a time wait for one that is too old', () => {
+test('deletes batches without a timestamp when the next batch that has one expires', () => {
   expect(from([-1, -1], { retentionMs: 500 })).toBe(0)
   expect(from([-1, 100, -1], { retentionMs: 500 })).toBe(20)
   expect(from([-1, 900], { retentionMs: 500 })).toBe(0)
   expect(from([-1, -1, -1], { retentionMs: 500, retentionBytes: 150 })).toBe(10)
 })
 
-test('batches without a time also go when the log has been open for the retention time', () => {
+test('also deletes batches without a timestamp once the log has been open for retention.ms', () => {
   expect(from([-1, -1, 900], { retentionMs: 500 }, { openedMs: 500 })).toBe(0)
   expect(from([-1, -1, 900], { retentionMs: 500 }, { openedMs: 499 })).toBe(20)
   expect(from([-1], {}, { openedMs: 0 })).toBe(0)
 })
 
-test('a log that begins inside of its first batch is not moved back', () => {
+test('does not move back a log start offset that is inside the first batch', () => {
   expect(from([900, 900], { retentionMs: 500 }, { logStartOffset: 5 })).toBe(5)
 })

@@ -6,7 +6,9 @@ import { type DueTick, decideTick, maxMissedTicks } from './cron-ticks.ts'
 const intervalMs = 600_000
 const tickAfter = (ms: number): number => (Math.floor(ms / intervalMs) + 1) * intervalMs
 
-/** The ticks from tick 0 on that are enqueued at `wallMs`, and the one that is pending then. */
+/**
+ * Returns the ticks, starting at tick 0, that are enqueued at `wallMs`, and the next pending tick.
+ */
 function catchUp(policy: DueTick['policy'], wallMs: number) {
   const enqueued: number[] = []
   let tick: DueTick | undefined = { tickMs: 0, policy, missedCount: 0 }
@@ -25,11 +27,11 @@ test.each([
   ['skip', 2.5 * intervalMs, [], 3],
   ['once', 2.5 * intervalMs, [0], 3],
   ['all', 2.5 * intervalMs, [0, 1, 2], 3],
-] as const)('%s, %i ms late, enqueues %j', (policy, wallMs, enqueued, pending) => {
+] as const)('with policy %s, a leader that is %i ms late enqueues ticks %j', (policy, wallMs, enqueued, pending) => {
   expect(catchUp(policy, wallMs)).toEqual({ enqueued, pending, missedCount: 0 })
 })
 
-test('the policy all has a limit', () => {
+test('the policy "all" enqueues at most maxMissedTicks ticks', () => {
   const { enqueued, pending } = catchUp('all', 5_000 * intervalMs)
   expect([enqueued.length, pending]).toEqual([maxMissedTicks, 5_001])
 })

@@ -9,7 +9,7 @@ function rowsOf(map: ReadonlyMap<string, string>, from: string, to: string) {
   return [...map].filter(([key]) => key >= from && key < to).sort(([a], [b]) => (a < b ? -1 : 1))
 }
 
-test.for([1])('random operations give the results of a map (seed %i)', seed => {
+test.for([1])('random operations give the same results as a Map (seed %i)', seed => {
   const random = seededRandom(seed)
   const stored = new Map<string, string>()
   const count = { total: 0 }

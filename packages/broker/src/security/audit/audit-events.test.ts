@@ -74,7 +74,7 @@ test.each<[ApiSchema, object, object, readonly string[]]>([
     ['topic prefixed orders User:a * read allow CLUSTER_AUTHORIZATION_FAILED'],
   ],
 ])(
-  '%o is told with what became of each item, and without secrets',
+  'audits %o with the result of each item, and without secrets',
   (schema, asked, answer, told) => {
     expect(isAudited(schema, asked as never)).toBe(true)
     const items = itemsOf(schema, asked as never, answer as never)
@@ -83,7 +83,7 @@ test.each<[ApiSchema, object, object, readonly string[]]>([
   },
 )
 
-test('what is refused as a whole is told with the reason; reads and trials are not told of', () => {
+test('audits a failed request with its error, and skips reads and validate-only requests', () => {
   const request = { topics: [{ name: 'a' }] }
   expect(itemsOf(CreateTopics, request as never, 'REQUEST_TIMED_OUT')).toEqual([
     { what: 'a', error: 'REQUEST_TIMED_OUT' },
@@ -92,7 +92,7 @@ test('what is refused as a whole is told with the reason; reads and trials are n
   expect(isAudited(CreateTopics, { ...request, validateOnly: true } as never)).toBe(false)
 })
 
-test('however much a request is about, all that it has done is told in events of some size', () => {
+test('audits every successful item of a huge request, in events of bounded size', () => {
   const about = { time: 1, broker: 1, api: 'DeleteTopics' }
   const context = { access: accessOf([]), clientId: '\0'.repeat(30_000) }
   const items = Array.from({ length: 5_000 }, (_, i) => {

@@ -1,4 +1,4 @@
-// The audit log waits for its topic, keeps the order, and loses nothing without saying so.
+// The audit log waits for its topic, preserves the order of events, and drops none silently.
 
 import { present, seededRandom } from '@klamm/base'
 import { NetworkError, silentLogger } from '@klamm/base/env'
@@ -64,7 +64,7 @@ function timesIn({ topicData }: RequestOf<typeof Produce>): number[] {
   })
 }
 
-test('events are stored in order, once their topic is there and its leader answers', async () => {
+test('events are stored in order, once the topic exists and its leader responds', async () => {
   const { log, state, stored, ensured, told, pass } = logging()
   state.image = nothing
   log.add(event(1))
@@ -88,7 +88,7 @@ test('events are stored in order, once their topic is there and its leader answe
   expect(told).toEqual([])
 })
 
-test('what does not fit, and what waits when the broker stops, is in its own log', async () => {
+test('events that overflow the queue or are pending at shutdown go to the broker’s log file', async () => {
   const { log, state, stored, told, pass } = logging()
   state.isCutOff = true
   const client = 'c'.repeat(100_000)
@@ -97,7 +97,7 @@ test('what does not fit, and what waits when the broker stops, is in its own log
   await pass(0)
   state.isCutOff = false
   await pass(5_000)
-  // Not all in one batch: no topic would take that.
+  // The events are split into several batches, because one batch would be too large for a topic.
   expect(stored).toEqual(Array.from({ length: 79 }, (_, time) => time))
   state.isCutOff = true
   log.add(event(90))
@@ -105,7 +105,7 @@ test('what does not fit, and what waits when the broker stops, is in its own log
   expect(told).toHaveLength(12)
 })
 
-test('whoever may do nothing does not fill the disks by trying', async () => {
+test('rate-limits events for denied requests, so that they cannot fill the disks', async () => {
   const { log, stored, told, pass } = logging()
   const items = [{ what: 'orders', error: 'TOPIC_AUTHORIZATION_FAILED' }] as const
   for (let time = 0; time < 1_000; time++) log.add(event(time, { items }))

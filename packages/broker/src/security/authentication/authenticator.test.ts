@@ -1,4 +1,4 @@
-// Logins as clients try them: with users that there are and that there are not.
+// SASL authentication from the client's side, with existing and unknown users.
 
 import { seededRandom } from '@klamm/base'
 import { type Secrets, silentLogger } from '@klamm/base/env'
@@ -61,7 +61,7 @@ async function byScram(session: SaslSession, mechanism: ScramMechanism, user: st
 }
 
 test.each(['SCRAM-SHA-256', 'SCRAM-SHA-512'] as const)(
-  '%s lets in who has the password',
+  '%s authenticates a user with the correct password',
   async m => {
     const session = login()
     const { answer } = await byScram(session, m, 'alice')
@@ -71,7 +71,7 @@ test.each(['SCRAM-SHA-256', 'SCRAM-SHA-512'] as const)(
   },
 )
 
-test('who does not exist looks like anybody else, always the same, and is not let in', async () => {
+test('an unknown user gets a stable, realistic challenge, and fails like a wrong password', async () => {
   const known = await byScram(login(), 'SCRAM-SHA-512', 'alice')
   const session = login()
   const made = await byScram(session, 'SCRAM-SHA-512', 'mallory')
@@ -88,7 +88,7 @@ test('who does not exist looks like anybody else, always the same, and is not le
   expect(session.hasFailed).toBe(true)
 })
 
-test('neither the iterations nor the time of a login tell who exists', async () => {
+test('neither iteration counts nor hashing time reveal whether a user exists', async () => {
   const credential = { iterations: 0, salt: 'c2FsdA==', storedKey: 'a2V5', serverKey: 'a2V5' }
   const existing = Array.from({ length: 40 }, (_, i): UserCredential[] => {
     const user = `user-${i}`
@@ -127,7 +127,7 @@ test('neither the iterations nor the time of a login tell who exists', async () 
   expect(await looks('nobody')).toEqual(await looks('user'))
 })
 
-test('PLAIN lets in the same users', async () => {
+test('PLAIN authenticates the same users as SCRAM', async () => {
   for (const [user, password, errorCode] of [
     ['alice', 'right', errorCodes.NONE],
     ['alice', 'wrong', errorCodes.SASL_AUTHENTICATION_FAILED],
@@ -140,7 +140,7 @@ test('PLAIN lets in the same users', async () => {
   }
 })
 
-test('a listener has its own mechanisms, and tells them', () => {
+test('a listener can have its own mechanisms, and lists them in the handshake response', () => {
   const session = login({ 'listener.name.external.sasl.enabled.mechanisms': 'SCRAM-SHA-512' })
   expect(session.handshake('PLAIN')).toEqual({
     errorCode: errorCodes.UNSUPPORTED_SASL_MECHANISM,
@@ -149,7 +149,7 @@ test('a listener has its own mechanisms, and tells them', () => {
   expect(session.hasFailed).toBe(true)
 })
 
-test('nonsense is refused as a wrong password is, after a while', async () => {
+test('rejects a malformed message like a wrong password, after the failure delay', async () => {
   const clock = new TestClock()
   const session = login({ 'connection.failed.authentication.delay.ms': '100' }, clock)
   session.handshake('SCRAM-SHA-256')
@@ -159,7 +159,7 @@ test('nonsense is refused as a wrong password is, after a while', async () => {
   expect((await answer).errorCode).toBe(errorCodes.SASL_AUTHENTICATION_FAILED)
 })
 
-test('a token ends when its issuer says, be that between two milliseconds or never', async () => {
+test('takes the session lifetime from the token’s expiry, even a fractional or huge one', async () => {
   for (const [validMs, sessionLifetimeMs] of [
     [1_500.75, 1_500],
     [1e300, 0],
@@ -175,7 +175,7 @@ test('a token ends when its issuer says, be that between two milliseconds or nev
   }
 })
 
-test('clients are told when to log in anew', async () => {
+test('returns the session lifetime, so that clients know when to reauthenticate', async () => {
   const session = login({ 'connections.max.reauth.ms': '60000' })
   const { answer } = await byScram(session, 'SCRAM-SHA-256', 'alice')
   expect((await session.authenticate(answer, signal)).sessionLifetimeMs).toBe(60_000)

@@ -1,4 +1,4 @@
-// Rules as Kafka's documentation writes them (KIP-371).
+// Principal mapping rules, in the syntax of Kafka's documentation (KIP-371).
 
 import { expect, test } from 'vitest'
 import { PrincipalRules } from './principal-rules.ts'
@@ -21,11 +21,11 @@ test.each([
   ['CN=adminUser,OU=Admin,O=Unknown,L=Unknown,ST=Unknown,C=Unknown', 'adminuser@admin'],
   ['CN=Other.User,O=X', 'other.user'],
   ['O=X', 'O=X'],
-])('%s is %s', (certificateName, name) => {
+])('maps %s to %s', (certificateName, name) => {
   expect(nameOf(documented, certificateName)).toBe(name)
 })
 
-test('a pattern has to fit the whole name: nobody is somebody else for a part of it', () => {
+test('a pattern must match the whole name, so a partial match cannot impersonate a user', () => {
   expect(nameOf('RULE:CN=(admin)/$1/', 'CN=admin')).toBe('admin')
   expect(nameOf('RULE:CN=(admin)/$1/', 'CN=admin2')).toBeUndefined()
   expect(nameOf('RULE:CN=(admin)/$1/', 'O=CN=admin')).toBeUndefined()
@@ -44,7 +44,7 @@ test.each([
   ['RULE:emailAddress=(.*),.*/$1/,RULE:.*/guest/', { name: 'a@b' }],
   ['RULE:.*CN=(.*)/team\\/$1/', { name: 'team/al', alias: 'team\\/al' }],
   ['RULE:O=(.*)/$1/', undefined],
-])('`%s` maps a subject with two forms', (rules, user) => {
+])('`%s` maps a certificate subject that has both a name and an alias', (rules, user) => {
   expect((PrincipalRules.parse(rules) as PrincipalRules).userOf(bothForms)).toEqual(user)
 })
 
@@ -52,7 +52,7 @@ test.each([
   ['CN=bob,OU=cn\\=admin', 'CN=bob,OU=cn=admin'],
   ['CN=bob,O=x\\,CN\\=admin', 'CN=bob,O=x\\,CN=admin'],
   ['CN=bob,1.2.840.113549.1.9.1=#160a636e3d61646d696e4078', 'CN=bob,emailAddress=cn=admin@x'],
-])('text in a value of %s is not taken for another attribute', (name, alias) => {
+])('text in a value of %s is not mistaken for another attribute', (name, alias) => {
   const userOf = (rules: string) =>
     (PrincipalRules.parse(rules) as PrincipalRules).userOf({ name, alias })
   expect(userOf(documented)).toEqual({ name: 'bob' })
@@ -69,11 +69,11 @@ test('a backslash escapes the next character of a replacement', () => {
   expect(nameOf('RULE:CN=(.*)/\\$1\\/$1/', 'CN=a')).toBe('$1/a')
 })
 
-test('a name made to be slow is as fast as any', () => {
-  // With backtracking this would never end.
+test('quickly evaluates a name crafted to cause catastrophic backtracking', () => {
+  // A backtracking regex engine would never finish this match.
   expect(nameOf('RULE:CN=(a+)+b/$1/', `CN=${'a'.repeat(50_000)}`)).toBeUndefined()
 })
 
-test.each(['RULE:a/b', 'CN', 'RULE:(/b/', 'DEFAULT x'])('`%s` is refused in words', rules => {
+test.each(['RULE:a/b', 'CN', 'RULE:(/b/', 'DEFAULT x'])('`%s` is rejected with an error message', rules => {
   expect(typeof PrincipalRules.parse(rules)).toBe('string')
 })

@@ -1,4 +1,4 @@
-// Every sequence of requests of some length, judged by what was proved so far.
+// Runs all request sequences of a fixed length, and checks that only authentication grants access.
 
 import { expect, test } from 'vitest'
 import { anonymous } from '../principal.ts'
@@ -24,7 +24,7 @@ const events: readonly Event[] = [
   ['authenticate', 'refused'],
 ]
 
-/** Each ends in 1000 ms; `nowMs` is when the events happen. */
+/** Runs the events at time `nowMs`. Each successful authentication is valid for 1000 ms. */
 function after(sequence: readonly Event[], nowMs = 0): { machine: SaslMachine; isClosed: boolean } {
   const machine = new SaslMachine()
   for (const [request, what] of sequence) {
@@ -42,7 +42,7 @@ function* sequences(length: number): Generator<readonly Event[]> {
   else for (const rest of sequences(length - 1)) for (const event of events) yield [...rest, event]
 }
 
-test('whatever is sent in whatever order, nothing has an effect without a proof', () => {
+test('no sequence of requests grants access without successful authentication', () => {
   let openings = 0
   for (const sequence of sequences(5)) {
     const { machine, isClosed } = after(sequence)
@@ -52,7 +52,7 @@ test('whatever is sent in whatever order, nothing has an effect without a proof'
     const chosen = sequence.filter(([request]) => request === 'handshake')
     if (machine.allows(keys.metadata, 0)) {
       openings += 1
-      // Each login was asked for, and all were by the same one in the same way.
+      // Each authentication had its own handshake, and all used the same user and mechanism.
       expect(proofs.length).toBe(chosen.length)
       expect(new Set(proofs.map(([, what]) => what)).size).toBe(1)
       expect(new Set(chosen.map(([, what]) => what)).size).toBe(1)
@@ -66,7 +66,7 @@ test('whatever is sent in whatever order, nothing has an effect without a proof'
   expect(openings).toBeGreaterThan(100)
 })
 
-test('a proof that has expired lets nothing pass but the next one', () => {
+test('an expired session allows only reauthentication', () => {
   const login: Event[] = [
     ['handshake', 'PLAIN'],
     ['authenticate', alice],

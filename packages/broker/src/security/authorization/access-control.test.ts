@@ -1,4 +1,4 @@
-// From when on, and for whom, ACLs hold.
+// When ACLs are enforced, and for which principals.
 
 import { expect, test } from 'vitest'
 import {
@@ -52,7 +52,7 @@ function config(name: string, value: string | undefined): MetadataRecord {
   return { kind: 'config', resourceType: 'broker', resourceName: '', name, value }
 }
 
-test('a cluster is open until there is a user', () => {
+test('allows all access until the first user is created', () => {
   const { change, may } = controlled()
   expect([may(anonymous), may(alice)]).toEqual([true, true])
   change(newUser)
@@ -61,17 +61,17 @@ test('a cluster is open until there is a user', () => {
   expect([may(anonymous), may(alice)]).toEqual([false, true])
   change({ ...reading, kind: 'removeAcl' })
   expect(may(alice)).toBe(false)
-  // And it does not open again with the last one.
+  // Deleting the last user does not turn authorization off again.
   change({ kind: 'decoyKey', key: 'k' }, { ...newUser, credential: undefined })
   expect(may(anonymous)).toBe(false)
 })
 
-test('the authorizer and its configs are changed while brokers run', () => {
+test('the authorizer and its configs can be changed at runtime', () => {
   const { change, may } = controlled({ 'super.users': 'User:root; User:alice' })
   change(config('authorizer.class.name', authorizer))
   expect([may(anonymous), may(alice)]).toEqual([false, true])
   change(config('super.users', 'User:ANONYMOUS'))
-  // Who was one at the start stays one.
+  // A super user from the static config remains a super user.
   expect([may(anonymous), may(alice)]).toEqual([true, true])
   change(config('super.users', undefined), config('allow.everyone.if.no.acl.found', 'true'))
   expect(may(anonymous)).toBe(true)
@@ -81,7 +81,7 @@ test('the authorizer and its configs are changed while brokers run', () => {
   expect(may(anonymous)).toBe(true)
 })
 
-test('one user from one address is one asker, whatever the connection', () => {
+test('connections of the same user from the same host share one Access object', () => {
   const { control } = controlled()
   const first = control.of({ principal: alice, remoteAddress: '10.0.0.1:1' })
   expect(control.of({ principal: alice, remoteAddress: '10.0.0.1:2' })).toBe(first)

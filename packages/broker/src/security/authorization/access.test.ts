@@ -1,4 +1,4 @@
-// What is remembered of clients that make up names.
+// The authorization cache stays bounded when clients send arbitrary resource names.
 
 import { expect, test } from 'vitest'
 import { clusterLayers, MetadataImage } from '../../metadata/index.ts'
@@ -9,7 +9,7 @@ const asker = { principal: 'User:alice', host: '10.0.0.1' }
 const policy = { superUsers: new Set<string>(), allowsWithoutAcl: true }
 const rules = { acls: MetadataImage.empty.acls, policy }
 
-test('each decision is remembered once, and none about a name that no topic could have', () => {
+test('caches each decision once, and none for names longer than a valid topic name', () => {
   let count = 0
   const onCached = () => {
     count += 1
@@ -21,7 +21,7 @@ test('each decision is remembered once, and none about a name that no topic coul
   expect(count).toBe(2)
 })
 
-test('many clients that make up many names are forgotten, and allowed what they were', () => {
+test('evicts the cache when many clients send many names, without changing decisions', () => {
   const name = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'
   const config = new Map([['authorizer.class.name', name]])
   const control = new AccessControl({

@@ -38,7 +38,7 @@ function ask(acls: readonly Partial<Acl>[], question: Question = {}, rules = pol
   return isAllowed(imageOf(acls), rules, { principal, host }, operation, type, name)
 }
 
-test('what no rule allows is refused, also where there are rules for others', () => {
+test('denies access unless an ACL matches the principal, operation and resource', () => {
   expect(ask([])).toBe(false)
   expect(ask([{}])).toBe(true)
   expect(ask([{}], { principal: 'User:bob' })).toBe(false)
@@ -47,7 +47,7 @@ test('what no rule allows is refused, also where there are rules for others', ()
   expect(ask([{}], { name: 'orders-eu' })).toBe(false)
 })
 
-test('a deny goes before every allow, however the resource is named', () => {
+test('a deny ACL overrides every allow ACL, whatever its resource pattern', () => {
   const deny = { permission: 'deny' } as const
   expect(ask([{}, deny])).toBe(false)
   expect(ask([{}, { ...deny, resourceName: '*' }])).toBe(false)
@@ -57,18 +57,18 @@ test('a deny goes before every allow, however the resource is named', () => {
   expect(ask([{}, { ...deny, operation: 'write' }])).toBe(true)
 })
 
-test('a prefix covers what begins with it, a star everything, and neither more', () => {
+test('a prefix matches only names that start with it, and a literal * matches all names', () => {
   const prefix = { resourceName: 'ord', patternType: 'prefixed' } as const
   expect(ask([prefix])).toBe(true)
   expect(ask([prefix], { name: 'ord' })).toBe(true)
   expect(ask([prefix], { name: 'or' })).toBe(false)
   expect(ask([prefix], { name: 'border' })).toBe(false)
   expect(ask([{ resourceName: '*' }], { name: 'x' })).toBe(true)
-  // As a prefix a star is a letter like others.
+  // In a prefixed pattern, `*` is an ordinary character.
   expect(ask([{ resourceName: '*', patternType: 'prefixed' }])).toBe(false)
 })
 
-test('who may read may describe, and who must not read may all the same', () => {
+test('allowing Read implies Describe, but denying Read does not deny Describe', () => {
   const describe = { operation: 'describe' } as const
   expect(ask([{}], describe)).toBe(true)
   expect(ask([{ operation: 'alterConfigs' }], { operation: 'describeConfigs' })).toBe(true)
@@ -79,7 +79,7 @@ test('who may read may describe, and who must not read may all the same', () => 
   expect(ask([write, { permission: 'deny' }], describe)).toBe(true)
 })
 
-test('hosts are addresses, or blocks of them', () => {
+test('an ACL’s host can be an IP address or a CIDR block', () => {
   const from = (host: string, client: string) => ask([{ host }], { host: client })
   expect(from('10.1.2.3', '10.1.2.3')).toBe(true)
   expect(from('10.1.2.3', '10.1.2.4')).toBe(false)
@@ -93,12 +93,12 @@ test('hosts are addresses, or blocks of them', () => {
   expect(from('*', 'not an address')).toBe(true)
 })
 
-test('super users need no rule, and none holds them', () => {
+test('super users need no ACL, and deny ACLs do not apply to them', () => {
   expect(ask([], { principal: 'User:root' })).toBe(true)
   expect(ask([{ principal: 'User:*', permission: 'deny' }], { principal: 'User:root' })).toBe(true)
 })
 
-test('what no ACL is about can be open to everybody', () => {
+test('a resource without any ACL can be configured to allow all principals', () => {
   const open = { ...policy, allowsWithoutAcl: true }
   expect(ask([], {}, open)).toBe(true)
   expect(ask([{ principal: 'User:bob' }], {}, open)).toBe(false)
@@ -117,10 +117,10 @@ test.each<[boolean, readonly Partial<Acl>[]]>([
   [false, [{}, { permission: 'deny' }]],
   [false, [{}, { permission: 'deny', resourceName: '*' }]],
   [false, [{}, { permission: 'deny', resourceName: 'ord', patternType: 'prefixed' }]],
-  // Some other name with this prefix is open.
+  // Other names with this prefix are still allowed.
   [true, [{ patternType: 'prefixed' }, { permission: 'deny' }]],
   [true, [{ resourceName: '*' }, { permission: 'deny' }]],
-])('whether anything may be read: %s with %j', (expected, acls) => {
+])('isAnyAllowed() returns %s for reading topics with the ACLs %j', (expected, acls) => {
   const asker = { principal: 'User:alice', host: '10.1.2.3' }
   expect(isAnyAllowed(imageOf(acls), policy, asker, 'read', 'topic')).toBe(expected)
 })

@@ -18,7 +18,7 @@ test('a lease is valid once its write has succeeded, and counts from the start o
   expect(leaseWaitMs(leaseMs)).toBeGreaterThan(leaseMs)
 })
 
-test('slow writes double the duration until it outlasts them, and a fast write resets it', () => {
+test('slow writes double the lease duration until it outlasts them, and a fast write resets it', () => {
   const lease = new DeliveryLease()
   const durations = [0, 1, 2, 3].map(i => write(lease, i * 1_500, 1_500))
   expect(durations).toEqual([250, 500, 1_000, 2_000])
@@ -26,13 +26,13 @@ test('slow writes double the duration until it outlasts them, and a fast write r
   expect([write(lease, 6_000, 5), write(lease, 6_005, 5)]).toEqual([4_000, 250])
 })
 
-test('the duration has an upper limit', () => {
+test('the lease duration has an upper limit', () => {
   const lease = new DeliveryLease()
   const durations = Array.from({ length: 20 }, (_, i) => write(lease, i * 60_000, 60_000))
   expect(Math.max(...durations)).toBe(16_000)
 })
 
-test('a write with a shorter duration shortens the lease before it succeeds', () => {
+test('a write with a shorter duration shortens the lease as soon as the write starts', () => {
   const lease = new DeliveryLease()
   write(lease, 0, 1_000)
   expect(write(lease, 1_000, 5)).toBe(500)

@@ -18,7 +18,7 @@ seededTest('no period of one window has more deliveries than the limit', 5, rand
   expect(times.length).toBeGreaterThanOrEqual(19 * rate.max)
 })
 
-test('a broker gets the part of the rate that it leads, over a longer window if that is below 1', () => {
+test('divides the rate by partitions led, and lengthens the window if a share is below 1', () => {
   const rate = { max: 10, windowMs: 1_000 }
   expect(shareOfRate(rate, 3, 3)).toEqual(rate)
   expect(shareOfRate(rate, 1, 3)).toEqual({ max: 3, windowMs: 1_000 })

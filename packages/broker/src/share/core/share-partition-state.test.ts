@@ -23,7 +23,7 @@ interface ModelRecord {
   readonly count: number
   readonly member?: string
   readonly dueMs: number
-  /** Changes that are not stored yet have a number above `Model.storedVersion`. */
+  /** Greater than `Model.storedVersion` if the record's last change is not stored yet. */
   readonly version: number
 }
 
@@ -34,7 +34,7 @@ class Model {
   readonly rules: ShareRules
   readonly #random: Random
   readonly #batches: LogBatch[] = []
-  /** Only offsets with a record to deliver. */
+  /** The records by offset. Contains only offsets that have a record to deliver. */
   #records = new Map<number, ModelRecord>()
   #state: SharePartitionState
   #durable = {

@@ -58,7 +58,7 @@ function watching() {
   return { clock, watch, disk, said, wait }
 }
 
-test('when the disk runs full clients read how much is missing, until there is room', async () => {
+test('rejects clients with the free and reserved sizes until the full disk has space again', async () => {
   const { watch, disk, said, wait } = watching()
   watch.start()
   expect([watch.isFull, watch.rejection('client')]).toEqual([false, undefined])
@@ -82,14 +82,14 @@ test('when the disk runs full clients read how much is missing, until there is r
   ])
 })
 
-test('it is full when it starts full, and what waits to be written counts as written', async () => {
+test('detects a full disk at startup, and counts queued bytes as written', async () => {
   const { watch, disk } = watching()
   disk.queuedBytes = 501 * mebibyte
   watch.start()
   expect(watch.isFull).toBe(true)
 })
 
-test('a disk that is filled faster than the clock moves is noticed by the bytes', () => {
+test('checks the disk before the next timer once enough bytes have been appended', () => {
   const { watch, disk } = watching()
   watch.start()
   disk.freeMiB = 300
@@ -99,7 +99,7 @@ test('a disk that is filled faster than the clock moves is noticed by the bytes'
   expect(watch.rejection('client')).toMatch(/^the disk of the broker is full: 300 MiB free/)
 })
 
-test('clients are held back while the disk is slower than they are, others are not', () => {
+test('rejects clients, but not coordinators, while the disk cannot keep up', () => {
   const { watch, disk } = watching()
   watch.start()
   disk.queuedBytes = maxBytesWaitingForDisk
@@ -107,7 +107,7 @@ test('clients are held back while the disk is slower than they are, others are n
   expect(watch.rejection('coordinator')).toBeUndefined()
 })
 
-test('every look lets waiting commits go on, and none comes after the end', async () => {
+test('each check resumes waiting commits, and no check runs after disposal', async () => {
   const { clock, watch, disk, wait } = watching()
   watch.start()
   await wait(250)
@@ -116,7 +116,7 @@ test('every look lets waiting commits go on, and none comes after the end', asyn
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('a volume that is smaller than its disk is full when the files of the broker fill it', async () => {
+test('a volume that is smaller than its disk is full when the broker’s files fill it', async () => {
   const { watch, disk, wait } = watching()
   Object.assign(disk, { usedMiB: 350, volumeMiB: 400 })
   watch.start()
@@ -130,18 +130,18 @@ test('a volume that is smaller than its disk is full when the files of the broke
   disk.volumeMiB = 500
   await wait(250)
   expect(watch.rejection('client')).toBeUndefined()
-  // What others have taken of the disk is not there either.
+  // Disk space that other programs use is not available to the volume either.
   disk.freeMiB = 20
   await wait(5_000)
   expect(watch.usage().freeBytes).toBe(20 * mebibyte)
   expect(watch.isFull).toBe(true)
 })
 
-test('it counts how often its volume became larger', async () => {
+test('counts volume expansions', async () => {
   const { watch, disk, wait } = watching()
   watch.start()
   const counts = []
-  // Until the metadata say how large it is, it is the whole disk.
+  // Until the metadata specifies its size, the volume is the whole disk.
   for (const volumeMiB of [600, 600, 800, 700, 900]) {
     disk.volumeMiB = volumeMiB
     await wait(1_000)

@@ -3,7 +3,7 @@ import { DiskSpace, nextCheckMs } from './disk-space.ts'
 
 const mebibyte = 1024 * 1024
 
-test('clients are refused first and let in last, and not at the same point', () => {
+test('rejects clients first and readmits them last, with hysteresis', () => {
   const room = new DiskSpace()
   const refusedAt = (freeMiB: number) => {
     room.update(freeMiB * mebibyte, 400 * mebibyte)
@@ -22,13 +22,13 @@ test('clients are refused first and let in last, and not at the same point', () 
   expect(refusedAt(400)).toEqual([])
 })
 
-test('it is told whether a look has changed anything', () => {
+test('update() returns whether the set of rejected writers changed', () => {
   const room = new DiskSpace()
   const looks = [600, 300, 300, 700].map(free => room.update(free * mebibyte, 500 * mebibyte))
   expect(looks).toEqual([false, true, false, true])
 })
 
-test('without a reserve the last mebibytes are kept all the same', () => {
+test('keeps the last few MiB free even without a configured reserve', () => {
   const room = new DiskSpace()
   room.update(17 * mebibyte, 0)
   expect(room.refused).toEqual([])
@@ -36,7 +36,7 @@ test('without a reserve the last mebibytes are kept all the same', () => {
   expect(room.refused).toEqual(['client', 'follower', 'coordinator'])
 })
 
-test('of a small volume on a large disk coordinators have some when clients have none', () => {
+test('on a small volume of a large disk, coordinators can write after clients are rejected', () => {
   const room = new DiskSpace()
   const refusedAt = (freeMiB: number) => {
     room.update(freeMiB * mebibyte, 8 * mebibyte, 1_000 * mebibyte)
@@ -49,7 +49,7 @@ test('of a small volume on a large disk coordinators have some when clients have
   expect(room.refused).toEqual(['client', 'follower', 'coordinator'])
 })
 
-test('the less room there is, the sooner it looks again', () => {
+test('checks more often as free space decreases', () => {
   const reserve = 500 * mebibyte
   const waits = [Infinity, 100_000, 3_000, 400].map(free => nextCheckMs(free * mebibyte, reserve))
   expect(waits).toEqual([5_000, 5_000, 1_250, 250])

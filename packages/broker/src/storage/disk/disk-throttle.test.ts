@@ -1,4 +1,4 @@
-// A disk that is slower than the real one.
+// `DiskThrottle` simulates a disk that is slower than the real one.
 
 import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
@@ -24,7 +24,7 @@ function paced() {
   return { pace, commit, after }
 }
 
-test('commits are written one after the other, each in its time', async () => {
+test('completes commits one after another, at the configured rate', async () => {
   const { pace, commit, after } = paced()
   pace.rate = () => mebibyte
   commit('one', mebibyte)
@@ -33,14 +33,14 @@ test('commits are written one after the other, each in its time', async () => {
   expect(await after(1)).toEqual(['one'])
   expect(await after(1_999)).toEqual(['one'])
   expect(await after(1)).toEqual(['one', 'two'])
-  // A disk that had nothing to do has nothing saved up.
+  // An idle disk does not accumulate credit for later commits.
   await after(10_000)
   commit('three', mebibyte)
   expect(await after(999)).toEqual(['one', 'two'])
   expect(await after(1)).toEqual(['one', 'two', 'three'])
 })
 
-test('without a rate a commit takes as long as it takes, but never passes one before it', async () => {
+test('without a rate, a commit is not delayed, but never overtakes an earlier one', async () => {
   const { pace, commit, after } = paced()
   commit('free', mebibyte)
   expect(await after(0)).toEqual(['free'])
@@ -52,7 +52,7 @@ test('without a rate a commit takes as long as it takes, but never passes one be
   expect(await after(1)).toEqual(['free', 'slow', 'next'])
 })
 
-test('one that fails does so at once', async () => {
+test('a failed commit rejects immediately', async () => {
   const { pace, commit, after } = paced()
   pace.rate = () => 1
   commit('broken', mebibyte, Promise.reject(new Error('the disk')))

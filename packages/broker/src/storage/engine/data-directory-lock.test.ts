@@ -1,4 +1,4 @@
-// A data directory is held by a thread, and free again when that thread is gone, however it went.
+// A thread holds the lock on a data directory. The lock is released however that thread exits.
 
 import { once } from 'node:events'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -30,7 +30,7 @@ const source = `
   })
 `
 
-/** A thread that holds the directory until it ends. */
+/** Starts a thread that holds the lock on the directory until the thread exits. */
 async function holder(path: string): Promise<Worker> {
   const module = new URL('./data-directory.ts', import.meta.url).href
   const worker = new Worker(source, { eval: true, workerData: { module, path } })
@@ -39,7 +39,7 @@ async function holder(path: string): Promise<Worker> {
   return worker
 }
 
-test('a directory that another thread holds is refused, and left as it was', async () => {
+test('fails to open a directory that another thread holds, and leaves the lock intact', async () => {
   const path = temporary()
   const worker = await holder(path)
   for (let attempt = 0; attempt < 2; attempt++) {
@@ -48,7 +48,7 @@ test('a directory that another thread holds is refused, and left as it was', asy
   await worker.terminate()
 })
 
-test('a thread that was killed does not keep its directory', async () => {
+test('releases the lock of a thread that was terminated', async () => {
   const path = temporary()
   const worker = await holder(path)
   await worker.terminate()
@@ -58,7 +58,7 @@ test('a thread that was killed does not keep its directory', async () => {
 })
 
 test.runIf(process.platform === 'linux')(
-  'an owner that holds no kernel lock, as Klamm 0.1.0, keeps the directory while it runs',
+  'respects a running owner that holds no kernel lock, such as Klamm 0.1.0',
   async () => {
     const path = temporary()
     const worker = await holder(path)

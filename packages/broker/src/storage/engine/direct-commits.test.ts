@@ -1,4 +1,5 @@
-// The event loop commits what is small, and less often the longer that takes.
+// Small commits run directly on the event loop. The longer they take, the less often that is
+// allowed.
 
 import type { Put } from '@klamm/base/env'
 import { expect, test } from 'vitest'
@@ -10,7 +11,7 @@ const small: Put[] = [{ key, value: new Uint8Array(1_000) }]
 function setUp() {
   const clock = { nowMs: 0, monotonicMs: () => clock.nowMs }
   const direct = new DirectCommits(clock)
-  /** Whether it was made, having taken so long then. */
+  /** Attempts a direct commit that takes `takesMs`. Returns whether the commit ran. */
   const attempt = (puts: readonly Put[], takesMs = 0): boolean => {
     let isMade = false
     const said = direct.attempt(puts, () => {
@@ -23,7 +24,7 @@ function setUp() {
   return { clock, direct, attempt }
 }
 
-test('all puts count, with their keys and all parts of their values', () => {
+test('the size limit counts all puts, including their keys and all parts of their values', () => {
   const { attempt } = setUp()
   const half = new Uint8Array(8 * 1024 - 4)
   expect(attempt([{ key, value: [half, half] }])).toBe(true)
@@ -37,7 +38,7 @@ test.each([
   [4, 16],
   [100, 10_000],
   [30_000, 60_000],
-])('after one of %d ms there is none for %d ms', (tookMs, pauseMs) => {
+])('after a direct commit of %d ms, pauses direct commits for %d ms', (tookMs, pauseMs) => {
   const { clock, attempt } = setUp()
   expect(attempt(small, tookMs)).toBe(true)
   clock.nowMs += pauseMs - 0.125
@@ -49,7 +50,7 @@ test.each([
 test.each([
   [50, 0],
   [51, 204],
-])('there is none while other work takes %d ms, nor for %d ms after', async (tookMs, pauseMs) => {
+])('pauses direct commits during other work of %d ms, and for %d ms afterwards', async (tookMs, pauseMs) => {
   const { clock, direct, attempt } = setUp()
   const work = Promise.withResolvers<void>()
   direct.suspendUntil(work.promise)
@@ -62,7 +63,7 @@ test.each([
   expect(attempt(small)).toBe(true)
 })
 
-test('there is none after work that has failed', async () => {
+test('stops direct commits permanently after other work has failed', async () => {
   const { clock, direct, attempt } = setUp()
   const work = Promise.reject(new Error('not durable'))
   direct.suspendUntil(work)

@@ -1,5 +1,5 @@
-// What LMDB does when flushes are slow or fail, with a shim between it and the system. Where there
-// is no compiler these tests are left out: what they pin changes only with the version of lmdb-js.
+// How LMDB behaves when flushes are slow or fail, tested with a shim around its system calls. The
+// tests are skipped without a C compiler: the behaviour changes only with the version of lmdb-js.
 
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -12,8 +12,8 @@ const directory = mkdtempSync(join(tmpdir(), 'klamm-flush-'))
 const shim = join(directory, 'shim.so')
 const control = join(directory, 'control')
 
-// While the control file is there, fdatasync waits so many ms, or fails when it holds a negative
-// number. With -2 writes fail.
+// While the control file exists, fdatasync waits for the number of ms in that file, or fails if the
+// number is negative. With -2, writes fail too.
 const source = `
   #define _GNU_SOURCE
   #include <dlfcn.h>
@@ -53,7 +53,7 @@ const canCompile = compile()
 
 afterAll(() => rmSync(directory, { recursive: true }))
 
-describe.runIf(canCompile)('with a shim under LMDB', () => {
+describe.runIf(canCompile)('with a shim around LMDB’s system calls', () => {
   test('a commit resolves only after its flush', () => {
     const seen = inChild(`
       const environment = engine.open('a')
@@ -66,7 +66,7 @@ describe.runIf(canCompile)('with a shim under LMDB', () => {
     expect(seen.durableMs).toBeGreaterThanOrEqual(300)
   })
 
-  test('a failed flush is final: nothing is read or written any more, and it is said once', () => {
+  test('a failed flush fails all later reads and writes, without unhandled rejections', () => {
     const seen = inChild(`
       const unhandled = []
       process.on('unhandledRejection', error => unhandled.push(String(error)))
@@ -92,7 +92,7 @@ describe.runIf(canCompile)('with a shim under LMDB', () => {
     expect(seen).toEqual({ unhandled: [], codes: ['io', 'io', 'io', 'io', 'io', 'io'] })
   })
 
-  test('so is a failed write of the event loop', () => {
+  test('a failed direct commit on the event loop also fails all later reads and writes', () => {
     const seen = inChild(
       `
       const environment = engine.open('a', { appendOnly: true })
@@ -132,7 +132,7 @@ describe.runIf(canCompile)('with a shim under LMDB', () => {
     expect(seen).toEqual({ code: 'io', hasMarker: true })
   })
 
-  test('a store on it stops, and acknowledges nothing of what failed', () => {
+  test('a segment store stops after a failed flush, and does not acknowledge the write', () => {
     const seen = inChild(`
       const failures = []
       const onFailure = error => failures.push(error.code)
@@ -163,7 +163,7 @@ function compile(): boolean {
   return status === 0
 }
 
-/** Runs code under the shim; gives the last thing it said. */
+/** Runs code in a child process with the shim. Returns the last JSON value that it printed. */
 function inChild(code: string, durability = 'fsync'): Record<string, unknown> {
   const data = mkdtempSync(join(directory, 'data-'))
   const here = (file: string): string => new URL(file, import.meta.url).href

@@ -17,7 +17,7 @@ afterEach(async () => {
   for (const directory of directories.splice(0)) await rm(directory, { recursive: true })
 })
 
-test('LMDB is opened with the flags that are safe, and with no other', async () => {
+test('opens LMDB with the safe flags, and with none of the harmful ones', async () => {
   for (const durability of ['fsync', 'os'] as const) {
     const engine = open(await temporary(), { durability })
     engine.open('flags', { appendOnly: true })
@@ -35,7 +35,7 @@ test.each([
   ['os', true, true],
   ['os', false, false],
   ['fsync', true, false],
-] as const)('with %s, append-only %s: made at once is %s', async (durability, appendOnly, is) => {
+] as const)('with durability %s and appendOnly=%s, small commits are synchronous: %s', async (durability, appendOnly, is) => {
   const engine = open(await temporary(), { durability, clock: { monotonicMs: () => 0 } })
   const environment = engine.open('a', { appendOnly })
   const commit = (key: number, bytes: number) => {
@@ -55,7 +55,7 @@ test.each([
   expect(valuesIn(engine, 'a')).toHaveLength(5)
 })
 
-test('lmdb-js keeps nothing of an environment that was closed', async () => {
+test('lmdb-js holds no reference to a closed environment', async () => {
   const engine = open(await temporary())
   const before = databases().size
   const environment = engine.open('segment-1')
@@ -64,7 +64,7 @@ test('lmdb-js keeps nothing of an environment that was closed', async () => {
   expect(databases().size).toBe(before)
 })
 
-test('who breaks off a visit keeps no page from being used again', async () => {
+test('stopping a visit() early does not prevent pages from being reused', async () => {
   const engine = open(await temporary())
   const environment = engine.open('changing')
   const usedAfterChanges = async (): Promise<number> => {
@@ -76,14 +76,14 @@ test('who breaks off a visit keeps no page from being used again', async () => {
   const before = await usedAfterChanges()
   environment.visit(undefined, undefined, () => false)
   expect(await usedAfterChanges()).toBe(before)
-  // What an iterator does that is left in the middle: nothing that it may come to is written over.
+  // In contrast, an abandoned iterator prevents the reuse of every page that it could still reach.
   const left = databases().get('changing')?.getRange({})[Symbol.iterator]()
   left?.next()
   expect(await usedAfterChanges()).toBeGreaterThan(2 * before)
   left?.return?.()
 })
 
-test('what is being removed is not there any more, whoever looks meanwhile', async () => {
+test('list() and usage() omit an environment while it is still being dropped', async () => {
   const engine = open(await temporary())
   for (const name of ['going', 'staying']) {
     const environment = engine.open(name)
@@ -98,12 +98,12 @@ test('what is being removed is not there any more, whoever looks meanwhile', asy
   expect(engine.list()).toEqual(['staying'])
 })
 
-test("with durability 'os', what is not append-only is flushed with each commit", async () => {
+test("with durability 'os', an environment that is not append-only flushes each commit", async () => {
   open(await temporary(), { durability: 'os' }).open('state')
   expect(flagsOf('state') & flag.noSync).toBe(0)
 })
 
-test('one engine at a time has a directory open', async () => {
+test('only one engine at a time can open a directory', async () => {
   const directory = await temporary()
   const engine = open(directory)
   expect(() => open(directory)).toThrow(expect.objectContaining({ code: 'inUse' }))
@@ -111,7 +111,7 @@ test('one engine at a time has a directory open', async () => {
   open(directory)
 })
 
-test('another process is refused the directory, and gets it once its owner is dead', async () => {
+test('another process can open the directory only after its owner has closed it or died', async () => {
   const directory = await temporary()
   const engine = open(directory)
   expect(inChild(`openLmdbEngine({ directory, durability: 'fsync' })`, directory)).toContain(
@@ -127,7 +127,7 @@ test('another process is refused the directory, and gets it once its owner is de
 })
 
 test.each(['os', 'fsync'] as const)(
-  'the files of an environment that was dropped become those of a new one, which is empty (%s)',
+  'reuses the files of a dropped environment for a new, empty one (%s)',
   async durability => {
     const directory = await temporary()
     let engine = open(directory, { durability })
@@ -137,7 +137,7 @@ test.each(['os', 'fsync'] as const)(
     expect(engine.list()).toEqual([])
     expect(engine.usage().usedBytes).toBe(0)
     await fill(engine, 'b', 2, 3)
-    // What the file held before is not counted.
+    // The file's previous contents do not count as used space.
     expect(engine.usage().usedBytes).toBeLessThan(0.8 * file.size)
     expect(statSync(join(directory, 'b', 'data.mdb'))).toMatchObject({
       ino: file.ino,
@@ -150,7 +150,7 @@ test.each(['os', 'fsync'] as const)(
   },
 )
 
-test('a file is kept for a new environment only if nothing of it is ever deleted', async () => {
+test('keeps a file for reuse only if its environment was append-only', async () => {
   const directory = await temporary()
   const engine = open(directory)
   const environment = engine.open('changing')
@@ -160,18 +160,18 @@ test('a file is kept for a new environment only if nothing of it is ever deleted
   expect(await readdir(directory)).toEqual(['.klamm.lock', '.lock'])
 })
 
-test('what was made of an old file, and never became durable, is removed', async () => {
+test('removes an environment on a reused file if its creation never became durable', async () => {
   const directory = await temporary()
   const engine = open(directory)
   for (const name of ['a', 'b']) await fill(engine, name, 1)
   await engine.close()
-  // A power cut may bring back what the file held before: it looks as good as any.
+  // A power cut may restore the file's previous contents, which would look valid.
   await rename(join(directory, 'b', 'born'), join(directory, 'b', 'spare'))
   expect(open(directory).list()).toEqual(['a'])
   expect(existsSync(join(directory, 'b'))).toBe(false)
 })
 
-test('a spare file outlives its engine, unless a crash has left only parts of it', async () => {
+test('a spare file survives a restart, unless a crash has left it incomplete', async () => {
   const directory = await temporary()
   const engine = open(directory)
   for (const name of ['a', 'b']) await fill(engine, name, 1)
@@ -181,14 +181,15 @@ test('a spare file outlives its engine, unless a crash has left only parts of it
   await rm(join(directory, spares(directory)[0] ?? '', 'data.mdb'))
   const again = open(directory)
   expect(spares(directory)).toHaveLength(1)
-  // What an empty file looks like is known once there was one.
+  // Spare files are reused only after the engine has created one new file and seen its empty
+  // contents.
   await fill(again, 'd', 2)
   await fill(again, 'e', 3)
   expect(spares(directory)).toEqual([])
   expect(valuesIn(again, 'e')).toEqual([3, 3, 3, 3, 3])
 })
 
-test('an engine that is told to keep no spare files removes them, and keeps no more', async () => {
+test('keepSpareFiles(false) removes the spare files, and no new ones are kept', async () => {
   const directory = await temporary()
   const engine = open(directory)
   for (const name of ['a', 'b']) await fill(engine, name, 1)
@@ -199,7 +200,7 @@ test('an engine that is told to keep no spare files removes them, and keeps no m
   expect(spares(directory)).toEqual([])
 })
 
-test('what a crash left of a removed environment is removed at the next start', async () => {
+test('at startup, removes the remains of an environment whose drop was cut short by a crash', async () => {
   const directory = await temporary()
   const engine = open(directory)
   await engine.open('a').commit([{ key, value: key }])
@@ -212,7 +213,7 @@ test('what a crash left of a removed environment is removed at the next start', 
 test.each([
   ['lacks its first pages', () => new Uint8Array(20_000)],
   ['ends within its second page', (whole: Buffer) => whole.subarray(0, 7_680)],
-])('a file that %s is removed if nothing ever counted in it', async (_what, left) => {
+])('a file that %s is removed if its creation never became durable', async (_what, left) => {
   const directory = await temporary()
   const engine = open(directory)
   for (const name of ['old', 'new']) await engine.open(name).commit([{ key, value: key }])
@@ -229,7 +230,7 @@ test.each([
   after.open('new')
 })
 
-test('a file that LMDB would meet with a signal is corrupt instead', async () => {
+test('reports a file as corrupt if opening it would crash LMDB with a signal', async () => {
   const directory = await temporary()
   const engine = open(directory)
   const environment = engine.open('a')
@@ -264,7 +265,7 @@ test('a file that LMDB would meet with a signal is corrupt instead', async () =>
 
 const key = new TextEncoder().encode('key')
 
-/** Appends values of one byte, repeated. */
+/** Appends `count` values, each filled with `byte`. */
 async function fill(engine: StorageEngine, name: string, byte: number, count = 5): Promise<void> {
   const environment = engine.open(name, { appendOnly: true })
   for (let i = 0; i < count; i++) {
@@ -273,7 +274,7 @@ async function fill(engine: StorageEngine, name: string, byte: number, count = 5
   await environment.close()
 }
 
-/** The first byte of each. */
+/** Returns the byte that each value is filled with, or undefined for a value with mixed bytes. */
 function valuesIn(engine: StorageEngine, name: string): readonly (number | undefined)[] {
   const found: (number | undefined)[] = []
   engine.open(name, { appendOnly: true }).visit(undefined, undefined, (_key, value) => {
@@ -307,7 +308,7 @@ function databases(): Map<string, OpenDatabase> {
   return Reflect.get(lmdb, 'allDbs')
 }
 
-test.each(['fsync', 'os'] as const)('with %s, few segment files are open', async durability => {
+test.each(['fsync', 'os'] as const)('with durability %s, closes idle segment files beyond maxOpenFiles', async durability => {
   const directory = await temporary()
   const engine = open(directory, { durability, maxOpenFiles: 2 })
   const key = Uint8Array.of(1)
@@ -351,7 +352,9 @@ async function temporary(): Promise<string> {
   return directory
 }
 
-/** Runs code with the engine at hand in another process. Gives what it said. */
+/**
+ * Runs code in a child process, with `openLmdbEngine` and `directory` in scope. Returns its output.
+ */
 function inChild(code: string, directory: string): string {
   const module = new URL('./lmdb-engine.ts', import.meta.url).href
   const source = `import { openLmdbEngine } from '${module}'

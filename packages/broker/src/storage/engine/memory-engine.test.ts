@@ -4,7 +4,7 @@ import { seededRandom } from '@klamm/base'
 import { expect, test } from 'vitest'
 import { MemoryEngine } from './memory-engine.ts'
 
-test('a large commit has the effect of its puts in their order', async () => {
+test('a large commit has the same effect as applying its puts in order', async () => {
   const random = seededRandom(1)
   const engine = new MemoryEngine()
   const environment = engine.open('index')

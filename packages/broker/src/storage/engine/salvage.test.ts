@@ -1,5 +1,5 @@
 // A data directory that was written with durability 'os', and is opened after a reboot. Arbitrary
-// torn states are explored in test/power-cuts; these are the named ones.
+// torn states are explored in test/power-cuts; this file covers specific cases.
 
 import {
   cpSync,
@@ -67,7 +67,7 @@ async function running(segmentBytes = 10_000_000) {
   cleanUp.defer(() => store.close())
   const log = store.log('log')
   return {
-    /** One commit for each record. */
+    /** Appends `count` records, each in its own commit. */
     async append(count: number): Promise<void> {
       for (let i = 0; i < count; i++) {
         const { bytes, header } = batchAt(log.logEndOffset)
@@ -80,7 +80,10 @@ async function running(segmentBytes = 10_000_000) {
       const isFlushed = () => expect(readMarker(directory)?.flushed?.edge.length).toBeGreaterThan(0)
       await vi.waitFor(isFlushed, 30_000)
     },
-    /** What a kill leaves, if the page cache reaches the disk. `marker` replaces `.unsynced`. */
+    /**
+     * Returns a copy of the directory as a killed process would leave it, provided that the page
+     * cache reaches the disk. `marker` replaces the contents of `.unsynced`.
+     */
     killed(marker?: string): string {
       const copy = temporary()
       cpSync(directory, copy, { recursive: true, filter: path => !/\.(lock|new)$/.test(path) })
@@ -90,7 +93,9 @@ async function running(segmentBytes = 10_000_000) {
   }
 }
 
-/** The end of the log, after checking every batch and that the store can be written to. */
+/**
+ * Returns the recovered log end offset, after verifying every batch and that appends still work.
+ */
 async function recoveredEnd(directory: string, durability: 'os' | 'fsync' = 'os'): Promise<number> {
   const engine = openLmdbEngine({ directory, durability, bootId: 'after' })
   await using stack = new AsyncDisposableStack()
@@ -115,7 +120,7 @@ function change(file: string, how: (bytes: Buffer) => void): void {
   writeFileSync(file, bytes)
 }
 
-/** Tears every copy of these bytes. */
+/** Simulates a torn write by zeroing every occurrence of these bytes in the file. */
 function tear(file: string, torn: Uint8Array): void {
   const part = Buffer.from(torn)
   change(file, bytes => {
@@ -140,7 +145,7 @@ test.each([
   ['0.1.0 after it refused to start', 'fsync', JSON.stringify({ suspects: ['facts'] })],
   ['an unreadable kind', 'os', '{'],
 ] as const)(
-  'nothing is lost by a reboot alone (marker of %s, then %s)',
+  'a reboot alone loses nothing (marker of %s, reopened with durability %s)',
   async (_, next, marker) => {
     const writer = await running()
     await writer.append(200)
@@ -179,7 +184,7 @@ test('the log ends before the first torn batch', async () => {
   expect(await recoveredEnd(directory)).toBe(70)
 })
 
-test('commits are found though no tree leads to them', async () => {
+test('recovers commits even if the B-tree root pages are lost', async () => {
   const writer = await running()
   await writer.append(100)
   const directory = writer.killed(markerOf010)
@@ -191,7 +196,7 @@ test('commits are found though no tree leads to them', async () => {
   expect(await recoveredEnd(directory)).toBe(100)
 })
 
-test('a file that is cut short gives a prefix, and a longer file no shorter one', async () => {
+test('recovers a prefix from a truncated file, and never less from a longer file', async () => {
   const writer = await running()
   await writer.append(100)
   const { length } = readFileSync(dataFile(writer.killed()))
@@ -205,7 +210,7 @@ test('a file that is cut short gives a prefix, and a longer file no shorter one'
   expect([ends[0], (ends[3] ?? 0) > 10, ends[5]]).toEqual([0, true, 100])
 })
 
-test('segments after a torn one belong to the lost tail, also for a reader', async () => {
+test('segments after a torn one belong to the lost tail, also in read-only inspection', async () => {
   const writer = await running(50_000)
   await writer.append(100)
   const directory = writer.killed(markerOf010)
@@ -246,7 +251,7 @@ test('a recovery that fails removes its partial copies, and the next one loses n
   expect(await recoveredEnd(directory)).toBe(100)
 })
 
-test('state that 0.1.0 did not flush is its newest complete version, or is set aside', async () => {
+test('restores state that 0.1.0 did not flush to its last intact version, or sets it aside', async () => {
   const writer = await running()
   const tornBy = (facts: readonly string[]): string => {
     const directory = writer.killed(markerOf010)

@@ -1,4 +1,4 @@
-// How many files are kept, and how much room they may take.
+// How many files are kept for reuse, and how much disk space they may use.
 
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -30,7 +30,9 @@ function dropped(name: string): string {
   return path
 }
 
-/** Has seen what an empty file looks like. */
+/**
+ * Returns a `SpareFiles` that has seen the contents of an empty LMDB file, so it can reuse files.
+ */
 function knowing(): SpareFiles {
   const spares = open()
   mkdirSync(join(directory, 'empty'))
@@ -39,7 +41,7 @@ function knowing(): SpareFiles {
   return spares
 }
 
-test('a file that is used again begins as an empty one does, and has its mark', async () => {
+test('a reused file starts with the pages of an empty file, and has the spare marker', async () => {
   const spares = knowing()
   expect(await spares.keep(dropped('.dropped-a-1'))).toBe(true)
   expect(spares.take(join(directory, 'b'))).toBe(true)
@@ -50,7 +52,7 @@ test('a file that is used again begins as an empty one does, and has its mark', 
   expect(spares.take(join(directory, 'c'))).toBe(false)
 })
 
-test('four are kept, also over a restart, and another when one is used', async () => {
+test('keeps at most four files, also across a restart, and another once one is reused', async () => {
   const before = open()
   for (const name of ['a', 'b', 'c', 'd']) expect(await before.keep(dropped(name))).toBe(true)
   const spares = knowing()
@@ -59,7 +61,7 @@ test('four are kept, also over a restart, and another when one is used', async (
   expect(await spares.keep(join(directory, 'e'))).toBe(true)
 })
 
-test('they go when the disk has other use for their room', async () => {
+test('when disk space is low, keeps no further files and can remove all spares', async () => {
   const spares = open()
   await spares.keep(dropped('a'))
   await spares.keep(dropped('b'))
@@ -72,7 +74,7 @@ test('they go when the disk has other use for their room', async () => {
   expect(spares.isSpaceLow).toBe(false)
 })
 
-test('what was never known to be whole, or lacks a part, is of no use', async () => {
+test('does not reuse a file whose creation was not durable, or that lacks its marker', async () => {
   const spares = open()
   const unborn = dropped('a')
   await rm(join(unborn, 'born'))

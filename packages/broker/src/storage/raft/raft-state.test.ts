@@ -1,4 +1,5 @@
-// As which replica of the metadata a broker takes part, whatever became of its directory.
+// The identity with which a broker joins the metadata quorum, depending on the state of its data
+// directory.
 
 import { seededRandom } from '@klamm/base'
 import { type StorageEngine, silentLogger } from '@klamm/base/env'
@@ -16,7 +17,7 @@ interface Options {
   readonly voters?: typeof voters
 }
 
-/** Opens the state of broker 1, and closes it again. */
+/** Opens the Raft state of broker 1, and closes it again. */
 async function opened(storage: StorageEngine, seed: number, options: Options = {}) {
   const random = seededRandom(seed)
   const meta = await openMetaStore(storage, {
@@ -42,7 +43,7 @@ async function opened(storage: StorageEngine, seed: number, options: Options = {
   }
 }
 
-test('the first directory is the voter that the others know', async () => {
+test('the originally formatted directory has the voter identity that other nodes know', async () => {
   const engine = new CrashEngine()
   for (let start = 0; start < 2; start++) {
     const { id, voters: known } = await opened(engine, start)
@@ -50,7 +51,7 @@ test('the first directory is the voter that the others know', async () => {
   }
 })
 
-test('a directory that was emptied is another replica, which knows of no voters', async () => {
+test('a wiped directory gets a new replica identity and an empty voter set', async () => {
   const engine = new CrashEngine()
   const first = await opened(engine, 1, { mayFormat: false })
   expect(first.id).toEqual({ nodeId: 1, directoryId: first.directoryId })
@@ -62,7 +63,7 @@ test('a directory that was emptied is another replica, which knows of no voters'
 test.each([
   ['damaged', flipBit],
   ['missing', dropKey],
-] as const)('a state that is %s makes it another replica, once', async (_what, damage) => {
+] as const)('if the Raft state is %s, the broker gets a new replica identity, only once', async (_what, damage) => {
   for (let seed = 0; seed < 5; seed++) {
     const engine = new CrashEngine()
     await opened(engine, seed)
@@ -71,20 +72,20 @@ test.each([
     expect(again.id.directoryId).not.toBe(directoryId)
     expect(again.directoryId).toBe(directoryId)
     expect(again.voters).toEqual([])
-    // What is damaged stays where it is.
+    // The corrupt state is left on disk.
     expect(engine.list()).toEqual(['meta', 'raft', 'raft-1'])
     expect(await opened(engine, seed + 200)).toEqual(again)
   }
 })
 
-test('a file that cannot be opened is a state that is lost', async () => {
+test('treats a Raft state file that cannot be opened as lost', async () => {
   const engine = new CrashEngine()
   await opened(engine, 1)
   engine.refuse('raft')
   expect((await opened(engine, 2)).id.directoryId).not.toBe(directoryId)
 })
 
-test('a state that is lost after a crash in the middle of the first start is missed, too', async () => {
+test('detects a lost Raft state even after a crash during the first start', async () => {
   const engine = new CrashEngine()
   await opened(engine, 1)
   const meta = await openMetaStore(engine, { clusterId, brokerId: 1, random: seededRandom(2) })
@@ -95,7 +96,7 @@ test('a state that is lost after a crash in the middle of the first start is mis
   expect((await opened(engine, 4)).id.directoryId).not.toBe(directoryId)
 })
 
-test('what is lost twice is lost twice', async () => {
+test('gets a new identity each time the Raft state is lost', async () => {
   const engine = new CrashEngine()
   const ids = new Set<string>()
   for (const [seed, name] of ['raft', 'raft-1', 'raft-2'].entries()) {
@@ -105,7 +106,7 @@ test('what is lost twice is lost twice', async () => {
   expect(ids.size).toBe(3)
 })
 
-test('the only voter has nobody to ask, and is refused before anything is changed', async () => {
+test('a sole voter that lost its Raft state fails to start, and changes nothing on disk', async () => {
   const corrupt = { name: 'StorageError', code: 'corrupt' }
   const alone = { voters: voters.slice(0, 1) }
   const engine = new CrashEngine()
@@ -120,7 +121,7 @@ test('the only voter has nobody to ask, and is refused before anything is change
   await expect(emptied).rejects.toMatchObject(corrupt)
 })
 
-/** The engine with nothing else in it that could be damaged. */
+/** A view of the engine that lists only the Raft state, so that nothing else gets corrupted. */
 function onlyRaft(engine: CrashEngine): StorageEngine {
   return {
     durability: engine.durability,

@@ -11,13 +11,13 @@ const voter = { nodeId: 1, directoryId: 'AAAAAAAAAAAAAAAAAAAAAA' }
 const configuration = { voters: [voter, { nodeId: 2, directoryId: 'AAAAAAAAAAAAAAAAAAAAAQ' }] }
 const corrupt = expect.objectContaining({ name: 'StorageError', code: 'corrupt' })
 
-test('a store that nothing was written to says so', async () => {
+test('load() returns undefined for an empty store', async () => {
   const store = openRaftStore(new MemoryEngine(), 'raft')
   expect(store.load()).toBeUndefined()
   await store.close()
 })
 
-test('what was written is loaded, of every kind', async () => {
+test('loads the hard state and entries of every kind as they were written', async () => {
   const engine = new MemoryEngine()
   const entries: Entry[] = [
     { kind: 'noop', term: 1, index: 1 },
@@ -30,7 +30,7 @@ test('what was written is loaded, of every kind', async () => {
   expect(load(engine)).toEqual({ ...bootstrapState(configuration), entries, hardState })
 })
 
-test('entries are cut off and replaced in one step', async () => {
+test('truncates and replaces entries in one write', async () => {
   const engine = new MemoryEngine()
   const first = { ...nothing, entries: normals(1, 1, 5) }
   const second = { ...nothing, truncateFrom: 3, entries: normals(2, 3, 1) }
@@ -38,7 +38,7 @@ test('entries are cut off and replaced in one step', async () => {
   expect(load(engine)?.entries).toEqual([...normals(1, 1, 2), ...normals(2, 3, 1)])
 })
 
-test('entries before the log start go, the snapshot is replaced', async () => {
+test('compaction deletes the entries up to the log start, and replaces the snapshot', async () => {
   const engine = new MemoryEngine()
   const snapshot = { term: 1, index: 4, configuration, data: Uint8Array.of(9) }
   const logStart = { term: 1, index: 3 }
@@ -51,7 +51,7 @@ test('entries before the log start go, the snapshot is replaced', async () => {
   expect(state?.entries).toEqual(normals(1, 4, 3))
 })
 
-test('a snapshot from the leader takes the place of the whole log', async () => {
+test('a snapshot from the leader replaces the whole log', async () => {
   const engine = new MemoryEngine()
   const logStart = { term: 5, index: 100 }
   const snapshot = { ...logStart, configuration, data: new Uint8Array(100_000).fill(3) }
@@ -62,7 +62,7 @@ test('a snapshot from the leader takes the place of the whole log', async () => 
   expect(load(engine)).toMatchObject({ snapshot, logStart, entries: normals(5, 101, 2) })
 })
 
-test('writes take effect in call order, and the vote stays when a write has none', async () => {
+test('writes take effect in call order, and a write without hard state preserves it', async () => {
   const engine = new MemoryEngine()
   const store = openRaftStore(engine, 'raft')
   store.load()
@@ -80,7 +80,7 @@ test('writes take effect in call order, and the vote stays when a write has none
   })
 })
 
-test('whatever is damaged or missing is noticed', async () => {
+test('detects flipped bits and missing keys', async () => {
   const engine = new CrashEngine()
   await written(engine, [
     { ...nothing, entries: normals(1, 1, 30), hardState: { term: 1, votedFor: voter } },
@@ -94,7 +94,7 @@ test('whatever is damaged or missing is noticed', async () => {
   }
 })
 
-test('after any crash the state is one that was written, and none that was promised is lost', async () => {
+test('after a crash, loads a state that was written, including every acknowledged write', async () => {
   for (let seed = 0; seed < 50; seed++) {
     const random = seededRandom(`raft ${seed}`)
     let engine = new CrashEngine()

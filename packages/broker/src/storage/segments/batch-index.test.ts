@@ -8,7 +8,7 @@ import { LogState } from './log-state.ts'
 import { Appended } from './queue-entries.ts'
 import type { StoredBatchHeader } from './store-api.ts'
 
-test('rows are found over several chunks, and the front can go', () => {
+test('finds rows across several chunks, and can remove rows from the start', () => {
   const index = filled(5000)
   expect([index.first, index.last, index.size]).toEqual([0, 4999, 5000])
   for (const n of [0, 15, 16, 127, 128, 1023, 1024, 4999]) expect(index.baseOffset(n)).toBe(n * 2)
@@ -22,21 +22,21 @@ test('rows are found over several chunks, and the front can go', () => {
   expect(index.baseOffset(index.first)).toBe(10_000)
 })
 
-test('the end can go, and its place is used again', () => {
+test('can remove rows from the end, and reuses their positions', () => {
   const index = filled(3000)
   const gone = index.appended(2500)
   index.removeFrom(2047)
   expect(index.last).toBe(2046)
   for (let n = 2047; n < 2600; n++) add(index, n, { maxTimestamp: 7 })
   expect(index.info(2500).maxTimestamp).toBe(7)
-  // What was there before leaves memory without taking along what is there now.
+  // Evicting the removed batch from memory must not evict the batch that now has its position.
   gone?.chunk.detachBatch(gone.row, gone)
   expect(index.appended(2500)).toBeDefined()
   index.removeFrom(0)
   expect(index.end).toBe(0)
 })
 
-test('rows can be gone through in both directions, over gaps between chunks', () => {
+test('iterates over rows in both directions, across gaps between chunks', () => {
   const index = filled(3000)
   index.replace(1000, 2100, filled(3, 1000))
   const forward = [index.first]
@@ -47,7 +47,7 @@ test('rows can be gone through in both directions, over gaps between chunks', ()
   expect(forward).toHaveLength(1000 + 3 + 900)
 })
 
-test('whatever is replaced by whatever, the index is as a plain list is', () => {
+test('behaves like a plain list under random replacements', () => {
   const random = seededRandom('replace')
   for (let round = 0; round < 50; round++) {
     const count = random.pick([0, 5, 1500, 4000])
@@ -73,7 +73,7 @@ test('whatever is replaced by whatever, the index is as a plain list is', () => 
   }
 })
 
-test('what is queued is found where it was after rows before it were replaced', () => {
+test('a queued batch still refers to its row after earlier rows are replaced', () => {
   const index = filled(100)
   makeDurable(index)
   const queued = add(index, 100)
@@ -86,7 +86,7 @@ test('what is queued is found where it was after rows before it were replaced', 
   expect(index.appended(last)).toBe(queued)
 })
 
-test('the sum of fingerprints tells any two sets of batches apart', () => {
+test('the sum of fingerprints differs for each batch that is removed from the set', () => {
   const index = filled(2000)
   const whole = index.fingerprint(0, index.end)
   const sums = new Set([whole])
@@ -95,11 +95,11 @@ test('the sum of fingerprints tells any two sets of batches apart', () => {
   }
   expect(sums.size).toBe(2001)
   expect(addFingerprints(subtractFingerprints(1, whole), whole)).toBe(1)
-  // Nothing of them is on the disk.
+  // None of these batches is on disk.
   expect(index.fingerprint(0, index.end, true)).toBe(0)
 })
 
-test('the batch that holds an offset is found at both of its ends', () => {
+test('finds a batch by its first offset and by its last offset', () => {
   const index = filled(3000)
   for (const n of [0, 1, 1023, 1024, 2999]) {
     expect(index.findPosition(n * 2)).toBe(n)
@@ -110,7 +110,7 @@ test('the batch that holds an offset is found at both of its ends', () => {
   expect(index.baseOffset(index.findPosition(0))).toBe(3000)
 })
 
-test('the first batch with a timestamp is found past chunks that are all older', () => {
+test('finds the first batch at or after a timestamp, skipping chunks of older batches', () => {
   const index = new BatchIndex()
   for (let n = 0; n < 4000; n++) add(index, n, { maxTimestamp: n === 3500 ? 10_000 : n % 100 })
   expect(index.firstAtOrAfterTimestamp(0, 99)).toBe(99)
@@ -121,7 +121,7 @@ test('the first batch with a timestamp is found past chunks that are all older',
   expect(index.firstAtOrAfterTimestamp(0, 100)).toBe(index.end)
 })
 
-test('the greatest timestamp is found as by looking at every batch', () => {
+test('finds the same maximum timestamp as a scan of all batches', () => {
   const random = seededRandom('timestamps')
   for (let round = 0; round < 20; round++) {
     const index = new BatchIndex()
@@ -134,8 +134,7 @@ test('the greatest timestamp is found as by looking at every batch', () => {
   }
 })
 
-/** Batches of two offsets each, beginning with number `first`. */
-test('V8 does not give up its code again and again when offsets are beyond 2^31', () => {
+test('offsets above 2^31 do not cause repeated V8 deoptimizations', () => {
   const program = fileURLToPath(new URL('../testing/large-offsets.ts', import.meta.url))
   const options = { encoding: 'utf8', maxBuffer: 2 ** 26 } as const
   const said = execFileSync(process.execPath, ['--trace-deopt', program], options)
@@ -143,6 +142,7 @@ test('V8 does not give up its code again and again when offsets are beyond 2^31'
   expect(ofIndex.length).toBeLessThan(50)
 })
 
+/** Builds an index of `count` batches with two offsets each, starting with batch number `first`. */
 function filled(count: number, first = 0): BatchIndex {
   const index = new BatchIndex()
   for (let n = first; n < first + count; n++) add(index, n)

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { makeBatch } from '../testing/batches.ts'
 import { checkedPart, verifyBatch } from './batch-row.ts'
 
-test('bytes that begin as the batch does and have another length are not that batch', () => {
+test('rejects bytes that start like the expected batch but have a different length', () => {
   const { bytes, header } = makeBatch({ baseOffset: 7, sizeBytes: 100 })
   const expected = { baseOffset: 7, leaderEpoch: 0, size: 100, crc: header.crc }
   expect(checkedPart(Uint8Array.of(0, ...bytes, 0), 1, expected, 'a log')).toEqual(

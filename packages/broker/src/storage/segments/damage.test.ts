@@ -1,4 +1,5 @@
-// What a store does about damage on its disk: it opens, names what it cannot vouch for, goes on.
+// How the segment store handles corruption on disk: it opens, reports the logs that it cannot
+// verify, and keeps working.
 
 import { type Random, seededRandom } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
@@ -21,7 +22,7 @@ import { sequenceOfKey } from './segments.ts'
 
 const corrupt = expect.objectContaining({ name: 'StorageError', code: 'corrupt' })
 
-test('a segment that is lost as a whole makes the logs that need it corrupt, and only those', async () => {
+test('a missing segment corrupts only the logs that have data in it', async () => {
   const engine = new CrashEngine()
   const store = await open(engine, { segmentBytes: 5_000 })
   const early = store.log('early-0')
@@ -44,7 +45,7 @@ test('a segment that is lost as a whole makes the logs that need it corrupt, and
   expect(third.log('log-0').logEndOffset).toBe(2)
 })
 
-test('the last batches of a log are missed when a later segment is there', async () => {
+test('detects the loss of a log’s last batches if a later segment exists', async () => {
   const engine = new CrashEngine()
   const store = await open(engine, { segmentBytes: 5_000 })
   const filler = store.log('filler-0')
@@ -75,7 +76,7 @@ test('a flipped bit is reported when the store opens or the batch is read, never
     const outcome = await readAll(image, before)
     outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1)
   }
-  // Batches that no log wants any more are not looked at.
+  // Batches that no longer belong to any log are not verified, so some runs stay intact.
   const kinds = ['intact', 'logs corrupt', 'refused at read', 'tail lost']
   expect([...outcomes.keys()].sort()).toEqual(kinds)
   expect(outcomes.get('refused at read')).toBeGreaterThan(30)
@@ -96,7 +97,7 @@ test('a lost key is reported when the store opens or the batch is read', async (
   expect([...outcomes].sort()).toEqual(['intact', 'logs corrupt', 'refused at read', 'tail lost'])
 })
 
-test('a record that is lost before others is noticed, though nothing else is known', async () => {
+test('detects a lost index record that later ones follow, even without minEndSequence', async () => {
   const engine = new CrashEngine()
   const store = await open(engine)
   const log = store.log('a-0')
@@ -117,14 +118,14 @@ test('a record that is lost before others is noticed, though nothing else is kno
     const found = await open(image)
     if (!isRecord) expect(() => read(found.log('a-0'), log.logEndOffset)).toThrow(corrupt)
     else {
-      // The logs are what they were before that commit.
+      // The logs are rolled back to their state before that commit.
       expect(found.lostTail).toEqual(corrupt)
       expect(found.find('a-0')?.logEndOffset ?? 0).toBe(sequenceOfKey(key) / 2)
     }
   }
 })
 
-test('after a lost end the store goes on, and the next start finds nothing missing', async () => {
+test('keeps working after losing its tail, and the next start finds nothing missing', async () => {
   const engine = new CrashEngine()
   const store = await open(engine)
   const log = store.log('a-0')
@@ -149,7 +150,7 @@ test('after a lost end the store goes on, and the next start finds nothing missi
   expect(third.logIds().map(id => third.log(id).logEndOffset)).toEqual([7, 2])
 })
 
-test('an end that was given up does not come back when it can be read again', async () => {
+test('a discarded tail does not reappear when it becomes readable again', async () => {
   const engine = new CrashEngine()
   const store = await open(engine)
   const log = store.log('a-0')
@@ -176,7 +177,7 @@ test('an end that was given up does not come back when it can be read again', as
   await contents(third)
 })
 
-test('a log whose number was that of a lost one is not taken for it', async () => {
+test('a log that reuses the number of a lost log is not mistaken for that log', async () => {
   const engine = new CrashEngine()
   const store = await open(engine)
   const log = store.log('a-0')
@@ -204,7 +205,7 @@ test('a log whose number was that of a lost one is not taken for it', async () =
   expect(third.log('other-0').logEndOffset).toBe(0)
 })
 
-test('an end is found to be lost as often as the store opens, until it is written to', async () => {
+test('reports a lost tail at every start until the store is written to', async () => {
   const engine = new CrashEngine()
   const store = await open(engine)
   fill(store.log('a-0'), 3)
@@ -217,7 +218,7 @@ test('an end is found to be lost as often as the store opens, until it is writte
   }
 })
 
-test('damage inside an old segment costs the logs that had something behind it', async () => {
+test('corruption in an old segment affects only logs with data later in that segment', async () => {
   const engine = new CrashEngine()
   const store = await open(engine, { segmentBytes: 5_000 })
   const early = store.log('early-0')
@@ -242,7 +243,7 @@ test('damage inside an old segment costs the logs that had something behind it',
   expect(await contents(third)).toEqual(await contents(await open(await crashed(engine))))
 })
 
-test('a log is not served as it was before it was compacted', async () => {
+test('never serves a compacted log in its state before compaction', async () => {
   const engine = new CrashEngine()
   const store = await open(engine, { segmentBytes: 3_000 })
   const [compacted, moved] = [store.log('compacted-0'), store.log('moved-0')]
@@ -255,15 +256,15 @@ test('a log is not served as it was before it was compacted', async () => {
   await keepOnly(moved, 0, 5, [0, 1, 2, 3, 4])
   await fillSegments(store, [filler], 20)
   await store.close()
-  // The segment with what they are now.
+  // Make the segment that holds the rewritten batches unreadable.
   engine.refuse(engine.list()[before - 1] ?? '')
   const again = await open(engine)
   expect([...again.corruptLogs.keys()].sort()).toEqual(['compacted-0', 'filler-0'])
-  // The same batches lie where they were before.
+  // Compaction removed nothing from this log, so the old copies of its batches are still valid.
   expect(read(again.log('moved-0'), 5)).toBeUndefined()
 })
 
-test('a segment that the engine refuses stays until every log is whole without it', async () => {
+test('keeps an unreadable segment until every log is complete without it', async () => {
   const engine = new CrashEngine()
   const store = await open(engine, { segmentBytes: 5_000 })
   const log = store.log('log-0')
@@ -284,7 +285,7 @@ test('a segment that the engine refuses stays until every log is whole without i
   expect(third.log('log-0').logEndOffset).toBe(15)
 })
 
-test('when all segments are refused the store is empty, says so, and can be used', async () => {
+test('if no segment can be opened, the store is empty, reports the loss, and is usable', async () => {
   const engine = new CrashEngine()
   const store = await open(engine, { segmentBytes: 5_000 })
   await fillSegments(store, [store.log('log-0')], 10)
@@ -300,7 +301,7 @@ test('when all segments are refused the store is empty, says so, and can be used
   expect(third.log('log-0').logEndOffset).toBe(6)
 })
 
-test('a log that was marked corrupt stays so over restarts and segments, until it is deleted', async () => {
+test('a log stays marked as corrupt across restarts and segment rolls until it is deleted', async () => {
   const engine = new CrashEngine()
   const store = await open(engine, { segmentBytes: 5_000 })
   const [bad, good] = [store.log('bad-0'), store.log('good-0')]
@@ -321,7 +322,7 @@ test('a log that was marked corrupt stays so over restarts and segments, until i
   expect((await open(engine)).corruptLogs.size).toBe(0)
 })
 
-test('a log is still known to be damaged when the segment that said so is gone', async () => {
+test('a log stays marked as corrupt after the segment that recorded the mark is deleted', async () => {
   const engine = new CrashEngine()
   const store = await open(engine, { segmentBytes: 3_000 })
   const [bad, filler] = [store.log('bad-0'), store.log('filler-0')]
@@ -337,7 +338,7 @@ test('a log is still known to be damaged when the segment that said so is gone',
   expect([...(await open(engine)).corruptLogs.keys()]).toEqual(['bad-0'])
 })
 
-test('the loss of the newest record is noticed by whoever knows where the store ended', async () => {
+test('detects the loss of the newest index record only if minEndSequence is given', async () => {
   const engine = new CrashEngine()
   const store = await open(engine)
   store.log('a-0')
@@ -400,7 +401,7 @@ async function readAll(
   return outcome
 }
 
-/** What is left of logs that were never cut off are their first batches. */
+/** Checks that each log that was never truncated still holds a prefix of its original batches. */
 function expectOnceTrue(store: SegmentStore, before: Contents): void {
   for (const [id, { start, batches }] of before) {
     const log = store.corruptLogs.has(id) ? undefined : store.find(id)

@@ -1,4 +1,4 @@
-// What the segment store does on a disk that is full: it waits, and it makes room.
+// How the segment store handles a full disk: commits wait, and the store reclaims space.
 
 import { silentLogger } from '@klamm/base/env'
 import { crc32c } from '@klamm/protocol'
@@ -9,7 +9,7 @@ import { openSegmentStore, type SegmentStore } from './segment-store.ts'
 
 const mebibyte = 1024 * 1024
 
-test('commits wait for room, reads do not, and nothing is lost when there is some', async () => {
+test('commits wait for disk space, reads do not, and nothing is lost once space is free', async () => {
   const engine = new CrashEngine()
   const store = await open(engine)
   const log = store.log('a-0')
@@ -29,7 +29,7 @@ test('commits wait for room, reads do not, and nothing is lost when there is som
   expect(again.log('a-0').logEndOffset).toBe(3)
 })
 
-test('a store that is closed does not wait until somebody makes room', async () => {
+test('close() does not wait for disk space to become free', async () => {
   const engine = new CrashEngine()
   const failures: unknown[] = []
   const onFailure = (error: unknown) => failures.push(error)
@@ -42,13 +42,13 @@ test('a store that is closed does not wait until somebody makes room', async () 
   const lost = expect(log.whenDurable(2)).rejects.toMatchObject({ code: 'full' })
   await store.close()
   await lost
-  // It has not stopped cleanly: it lacks what it may have shown to others.
+  // This is not a clean shutdown: the disk lacks records that readers may already have seen.
   expect(failures).toEqual([expect.objectContaining({ code: 'full' })])
   engine.setFreeBytes(mebibyte * 10)
   expect((await open(await crashed(engine))).log('a-0').logEndOffset).toBe(1)
 })
 
-test('what waited is written by the store itself when it is closed and there is room again', async () => {
+test('close() writes the waiting commits if there is disk space again', async () => {
   const engine = new CrashEngine()
   const store = await open(engine)
   const log = store.log('a-0')
@@ -61,7 +61,9 @@ test('what waited is written by the store itself when it is closed and there is 
   expect((await open(await crashed(engine))).log('a-0').logEndOffset).toBe(2)
 })
 
-/** Five logs that took turns: each has its part of every segment. */
+/**
+ * Opens a store with five logs whose appends are interleaved, so every segment has data of each.
+ */
 async function mixed(engine: CrashEngine): Promise<SegmentStore> {
   const store = await open(engine, { segmentBytes: 25 * mebibyte })
   for (let round = 0; round < 6; round++) {
@@ -80,7 +82,7 @@ async function reclaimAll(store: SegmentStore, availableBytes?: number): Promise
   return steps
 }
 
-/** Of all that the logs hold. */
+/** The checksums of all batches, by log. */
 async function checksums(store: SegmentStore): Promise<Map<string, number[]>> {
   const logs = await contents(store)
   return new Map([...logs].map(([id, { batches }]) => [id, batches.map(batch => crc32c(batch))]))
@@ -90,7 +92,7 @@ function storedBytes(engine: CrashEngine): number {
   return engine.usage().usedBytes
 }
 
-test('a fifth of the data that is deleted makes room for as much when the disk is full', async () => {
+test('on a full disk, deleting a fifth of the data frees about that much space', async () => {
   const engine = new CrashEngine()
   const store = await mixed(engine)
   expect(storedBytes(engine)).toBeGreaterThan(30_000_000)
@@ -104,7 +106,7 @@ test('a fifth of the data that is deleted makes room for as much when the disk i
   expect(await reclaimAll(store, 30 * mebibyte)).toBe(0)
 })
 
-test('the segment that is written to is given up when what it holds is not wanted', async () => {
+test('on a full disk, reclaims the active segment if most of its data has been deleted', async () => {
   const engine = new CrashEngine()
   const store = await open(engine)
   fill(store.log('kept-0'), 1)
@@ -120,7 +122,7 @@ test('the segment that is written to is given up when what it holds is not wante
   expect((await open(await crashed(engine))).log('kept-0').logEndOffset).toBe(2)
 })
 
-test('what has to move is not more than there is room for', async () => {
+test('reclaiming moves no more data than the available space allows', async () => {
   const engine = new CrashEngine()
   const store = await mixed(engine)
   await store.deleteLog('log-2')

@@ -48,14 +48,14 @@ async function change(engine: CrashEngine, key: Uint8Array, isDeleted: boolean):
   await environment.close()
 }
 
-test('a start opens no sealed segment and loads no page; a read does', async () => {
+test('opens sealed segments and loads index pages on reads, not at startup', async () => {
   const { engine, before } = await filled()
   const [opens, loads] = [vi.spyOn(engine, 'open'), vi.spyOn(IndexFile.prototype, 'readPage')]
   const { store, reasons } = await reopened(engine)
   const openedIds = () => segmentIds(opens.mock.calls.map(([name]) => name))
   const ids = segmentIds(engine.list())
   expect(ids.length).toBeGreaterThan(4)
-  // The active segment, and perhaps the next one.
+  // Only the active segment, and perhaps the next one, have been opened.
   expect(Math.min(...openedIds())).toBeGreaterThanOrEqual(ids.length - 2)
   expect([reasons, loads.mock.calls.length]).toEqual([[], 0])
   expect(await contents(store)).toEqual(before)
@@ -96,7 +96,7 @@ test('a log that gets one batch per checkpoint has few pages', async () => {
     await log.whenDurable(log.logEndOffset)
   }
   await store.close()
-  // The header, the log, and two keys per page.
+  // One key for the header, one for the log, and two per page.
   expect((await keysOf(engine, indexName)).length).toBeLessThanOrEqual(2 + 2 * 4)
 })
 
@@ -149,7 +149,7 @@ test('after a failed write to the index, the next start rebuilds it', async () =
   expect(await contents(again.store)).toEqual(before)
 })
 
-test('a checkpoint waits for one flush, though further flushes keep following', async () => {
+test('a checkpoint waits for only one flush, even if further flushes keep starting', async () => {
   const environment = new CrashEngine().open('segment')
   const flusher = new SegmentFlusher({ clock: undefined, onFlushed() {}, onFailure() {} })
   const commit = () => flusher.committed(environment, { segmentId: 0, item: 0 }, true)

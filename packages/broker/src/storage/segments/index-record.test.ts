@@ -39,7 +39,7 @@ test('a record is read back as it was written', () => {
   expect(record.valueSequence(row('batch'))).toBe(2 ** 50 + 1 + 2)
 })
 
-test('a record at an odd address is read as well', () => {
+test('reads a record from an unaligned memory address', () => {
   const bytes = written()
   const shifted = new Uint8Array(bytes.length + 3).subarray(3)
   shifted.set(bytes)
@@ -54,7 +54,7 @@ test('no bit of a record can change unnoticed', () => {
   }
 })
 
-test('a record that is cut off is refused', () => {
+test('rejects a truncated record', () => {
   const bytes = written()
   for (let length = 0; length < bytes.length; length++) {
     const cut = bytes.slice(0, length)
@@ -78,7 +78,7 @@ test('no bit of a batch can change unnoticed', () => {
   expect(() => verifyBatch(bytes.subarray(0, 299), expected, 'a test')).toThrow(StorageError)
 })
 
-test('another batch in the place of one is refused, its own checksum notwithstanding', () => {
+test('rejects a different batch than the expected one, even if its own CRC is valid', () => {
   const expected = { baseOffset: 5, leaderEpoch: 0, size: 100, crc: crcOf({ seed: 1 }) }
   verifyBatch(makeBatch({ baseOffset: 5, seed: 1 }).bytes, expected, 'a test')
   const other = makeBatch({ baseOffset: 5, seed: 2 }).bytes

@@ -1,8 +1,8 @@
-// Script commands about a follower.
+// Script commands that drive a follower.
 //
 //   follower epoch=6 end=12 [hw= durable= start= epochs= before=] [loss]
-//   next                                   what it asks
-//   answer [hw= start=] [diverging=5@10] [error=] [batches=(12-13/6,14-14/6)]  to the last question
+//   next                                   prints the next fetch
+//   answer [hw= start=] [diverging=5@10] [error=] [batches=(12-13/6,14-14/6)]  for the last fetch
 //   appended end=14    durable end=14    truncated end=10    restarted at=20    follower?
 
 import { assert } from '@klamm/base'
@@ -15,7 +15,7 @@ import {
 import { describeFollower, describeFollowerAction, describeFollowerEffect } from './describe.ts'
 import { type Command, epochsOf, needed, pairs, type ScriptState } from './script-state.ts'
 
-/** Undefined: not a command about followers. */
+/** Returns undefined if the command is not a follower command. */
 export function followerCommand(line: Command, state: ScriptState): readonly string[] | undefined {
   if (line.name === 'follower') {
     state.follower = newFollower(line, state)
@@ -103,7 +103,7 @@ function answerOf(line: Command): FetchedPartition {
   }
 }
 
-/** `12-13/6`: first and last offset, leader epoch. */
+/** Parses a batch such as `12-13/6`: first offset, last offset and leader epoch. */
 function batchOf(text: string): ReplicatedBatch {
   const match = /^(\d+)-(\d+)\/(\d+)$/.exec(text)
   assert(match !== null, 'a batch is first-last/epoch', () => text)

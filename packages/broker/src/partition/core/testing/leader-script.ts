@@ -1,10 +1,10 @@
-// Script commands about a leader.
+// Script commands that drive a leader.
 //
 //   leader id=1 epoch=5 replicas=(1,2,3) isr=(1,2) end=10 [hw= durable= start= min= lag= epochs=]
-//   brokers are=(2@7,3@9)      who may be in sync, with which broker epoch
+//   brokers are=(2@7,3@9)      brokers eligible for the ISR, with their broker epochs
 //   append end=12    flush [end=12]    start offset=4    min size=2    tick at=40
 //   fetch replica=2 offset=10 at=1 [last=4] [broker=7] [epoch=5] [start=0] [room=0]
-//   committed isr=(1,2,3) partition-epoch=1    refused error=E    answers to the last proposal
+//   committed isr=(1,2,3) partition-epoch=1    refused error=E    responses to the last proposal
 //   update partition-epoch=2 [isr=] [replicas=]
 //   ends epoch=3    may-append acks=-1    result end=12    leader?
 
@@ -13,7 +13,7 @@ import { PartitionLeader } from '../partition-leader.ts'
 import { describeFetchResult, describeLeader, describeLeaderEffect } from './describe.ts'
 import { type Command, epochsOf, needed, pairs, type ScriptState } from './script-state.ts'
 
-/** Undefined: not a command about leaders. */
+/** Returns undefined if the command is not a leader command. */
 export function leaderCommand(line: Command, state: ScriptState): readonly string[] | undefined {
   if (line.name === 'leader') {
     const leader = newLeader(line, state)

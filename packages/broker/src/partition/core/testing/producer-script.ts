@@ -2,7 +2,7 @@
 //
 //   producers [expiration=1000]
 //   check id=1 epoch=0 seq=0-4 [txn] [unverified]
-//   log id=1 epoch=0 seq=0-4 at=10 [time=5] [txn]     it is in the log, from offset 10 on
+//   log id=1 epoch=0 seq=0-4 at=10 [time=5] [txn]     the batch was appended at offset 10
 //   check-marker id=1 epoch=0 coordinator=1 version=2    marker id=1 epoch=0 commit|abort at=15
 //   expire time=2000    cut to=10    producers?
 
@@ -10,7 +10,7 @@ import { ProducerStates } from '../../../log/core/producer-state.ts'
 import { describeProducers, describeVerdict } from './describe.ts'
 import { type Command, needed, type ScriptState } from './script-state.ts'
 
-/** Undefined: not a command about producers. */
+/** Returns undefined if the command is not a producer command. */
 export function producerCommand(line: Command, state: ScriptState): readonly string[] | undefined {
   if (line.name === 'producers') {
     state.producers = new ProducerStates()
@@ -51,7 +51,7 @@ const inputs: Readonly<Record<string, Input | undefined>> = {
 
 function batchOf(line: Command) {
   const [first = 0, last = first] = line.string('seq').split('-').map(Number)
-  // Sequences start again at 0 after the greatest one.
+  // Sequence numbers wrap around to 0 after the maximum value.
   const count = last >= first ? last - first : last + 0x80000000 - first
   return {
     producerId: line.number('id'),

@@ -1,5 +1,5 @@
-// What the scripts of this folder's machines share: the arguments of a command, and the machines
-// that the commands are about.
+// Shared by the test scripts of the partition state machines: the arguments of a command, and the
+// state machines that the commands drive.
 
 import { EpochCache } from '../../../log/core/epoch-cache.ts'
 import type { ProducerStates } from '../../../log/core/producer-state.ts'
@@ -7,7 +7,7 @@ import type { IsrProposal } from '../isr-state.ts'
 import type { FollowerFetch, PartitionFollower } from '../partition-follower.ts'
 import type { PartitionLeader } from '../partition-leader.ts'
 
-/** One command of a script, as the script runner of the base package hands it over. */
+/** One command of a script, as parsed by the script runner of the base package. */
 export interface Command {
   readonly name: string
   has(key: string): boolean
@@ -21,11 +21,11 @@ export interface ScriptState {
   leader: PartitionLeader | undefined
   follower: PartitionFollower | undefined
   producers: ProducerStates | undefined
-  /** Of the log that the leader or follower has. */
+  /** The leader epoch cache of the leader's or follower's log. */
   epochs: EpochCache
-  /** The last one that was handed out. */
+  /** The leader's most recent ISR proposal. */
   proposal: IsrProposal | undefined
-  /** What the follower asked last. */
+  /** The follower's most recent fetch. */
   fetch: FollowerFetch | undefined
 }
 
@@ -40,7 +40,7 @@ export function newScriptState(): ScriptState {
   }
 }
 
-/** `key=(5@10,6@12)`. */
+/** Parses an argument such as `key=(5@10,6@12)` into pairs of numbers. */
 export function pairs(command: Command, key: string): readonly (readonly [number, number])[] {
   return command.list(key, []).map(text => {
     const [first = Number.NaN, second = Number.NaN] = text.split('@').map(Number)
@@ -48,7 +48,10 @@ export function pairs(command: Command, key: string): readonly (readonly [number
   })
 }
 
-/** `epochs=(0@0,4@8) before=0`: where leader epochs begin, and the one before the log does. */
+/**
+ * Parses `epochs=(0@0,4@8) before=0`: the start offset of each leader epoch, and the epoch of the
+ * record just before the log start offset.
+ */
 export function epochsOf(command: Command): EpochCache {
   const entries = pairs(command, 'epochs').map(([epoch, startOffset]) => ({ epoch, startOffset }))
   return new EpochCache(entries, command.has('before') ? command.number('before') : undefined)

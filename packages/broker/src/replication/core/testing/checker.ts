@@ -1,13 +1,14 @@
-// What must hold in every moment of a simulated replica set, by the ids of the reliability rules:
-// REP-1 no acknowledged loss, REP-2 and REP-3 logs agree on what is committed for ever, REP-4 high
-// watermarks, REP-5 epochs, REP-8 who may be elected has everything, REP-11 truncation, IDEM-1 and
-// IDEM-2 each batch once and in order. It keeps its own record of what was committed.
+// Checks the invariants of a simulated replica set against its own record of committed batches.
+// They are named after the reliability rules: REP-1 (no acknowledged batch is lost), REP-2 and
+// REP-3 (logs always agree on committed batches), REP-4 (high watermarks), REP-5 (leader epochs),
+// REP-8 (electable replicas hold all committed batches), REP-11 (truncation), and IDEM-1 and IDEM-2
+// (each batch is stored once and in order).
 
 import type { ToyBroker } from './toy-broker.ts'
 import type { ToyController } from './toy-controller.ts'
 import type { ToyBatch } from './toy-log.ts'
 
-/** A broken rule; the message begins with its id. */
+/** An invariant violation. The message starts with the id of the rule. */
 export class Violation extends Error {
   override readonly name = 'Violation'
 }
@@ -20,14 +21,14 @@ interface Exposed {
 export class Checker {
   readonly #controller: ToyController
   brokers: readonly ToyBroker[] = []
-  /** By index: what was below a high watermark that anybody could see. */
+  /** The batches that have been below any broker's high watermark, by batch index. */
   readonly #committed: ToyBatch[] = []
   readonly #leaderOf = new Map<number, string>()
-  /** High watermarks told to clients, by leader epoch. */
+  /** High watermarks returned to clients, by leader epoch. */
   readonly #exposed = new Map<number, Exposed>()
-  /** Base offset by batch id, as told to its producer. */
+  /** The base offset that was returned to the producer, by batch id. */
   readonly #acknowledged = new Map<number, number>()
-  /** Lost durable records and has not registered since. */
+  /** Brokers that lost durable records and have not registered since. */
   readonly #lossy = new Set<ToyBroker>()
   #checkedAt = ''
   truncations = 0
@@ -49,7 +50,7 @@ export class Checker {
     this.#lossy.delete(broker)
   }
 
-  /** REP-5: one leader per epoch, in one incarnation. */
+  /** REP-5: in each leader epoch, only one incarnation of one broker leads. */
   led(broker: ToyBroker): void {
     const { leaderEpoch } = broker
     const who = `${broker.name}, incarnation ${broker.incarnation}`
@@ -59,7 +60,7 @@ export class Checker {
     this.#expose(broker)
   }
 
-  /** IDEM-1: sequences of a producer have no gaps, and no batch is there twice. */
+  /** IDEM-1: a producer's sequence numbers have no gaps, and no batch is appended twice. */
   leaderAppended({ log, name }: ToyBroker): void {
     const batch = log.batches.at(-1) as ToyBatch
     const { producerId, producerEpoch, baseSequence, id } = batch
@@ -78,7 +79,9 @@ export class Checker {
     )
   }
 
-  /** REP-2, REP-3: what is below anybody's high watermark is the same everywhere and for ever. */
+  /**
+   * REP-2, REP-3: a batch below any high watermark is the same on all brokers and never changes.
+   */
   highWatermarkAdvanced(broker: ToyBroker): void {
     const { log, highWatermark, name } = broker
     check(highWatermark <= log.logEndOffset, 'REP-4', `the mark of ${name} is beyond its log`)
@@ -94,7 +97,7 @@ export class Checker {
     if (broker.leader !== undefined) this.#expose(broker)
   }
 
-  /** IDEM-2: an answer tells where the batch is committed, every time the same. */
+  /** REP-1: the leader acknowledges a batch only if the batch is committed. */
   acknowledged(broker: ToyBroker, baseOffset: number): void {
     const batch = broker.log.batches.find(each => each.baseOffset === baseOffset)
     if (batch === undefined) return
@@ -102,7 +105,10 @@ export class Checker {
     check(isCommitted, 'REP-1', `${describe(batch)} is acknowledged and not committed`)
   }
 
-  /** The producer has got the answer. */
+  /**
+   * IDEM-2: every response that the producer receives has the offset at which its batch is
+   * committed.
+   */
   told(id: number, baseOffset: number): void {
     const before = this.#acknowledged.get(id) ?? baseOffset
     check(before === baseOffset, 'IDEM-2', `batch ${id} is at ${before} and at ${baseOffset}`)
@@ -112,7 +118,10 @@ export class Checker {
     check(isThere, 'IDEM-2', `batch ${id}, told ${baseOffset}, is at ${places.map(describe)}`)
   }
 
-  /** A producer is told that it has lost its place, which only it can have caused. */
+  /**
+   * IDEM-3: a producer received a fatal sequence or epoch error. Only a misbehaving producer should
+   * ever receive one.
+   */
   fatal(producerId: number, error: string): void {
     check(false, 'IDEM-3', `producer ${producerId} is told ${error} for its oldest batch`)
   }
@@ -123,7 +132,10 @@ export class Checker {
     check(toOffset >= highWatermark, 'REP-11', `${name} cuts at ${toOffset} below ${highWatermark}`)
   }
 
-  /** A follower begins with an empty log, because the leader's begins after its end. */
+  /**
+   * Called when a follower resets its log, because the leader's log starts after the follower's
+   * ends.
+   */
   restarting({ highWatermark, name }: ToyBroker, logStartOffset: number): void {
     this.restarts += 1
     check(logStartOffset >= highWatermark, 'REP-11', `${name} restarts at ${logStartOffset}`)
@@ -133,7 +145,7 @@ export class Checker {
     check(false, 'REP-1', `${name} cannot follow: ${reason}`)
   }
 
-  /** REP-8: who may be elected durably holds everything committed. */
+  /** REP-8: every replica that may be elected durably holds all committed batches. */
   afterEvent(): void {
     const { images, image } = this.#controller
     const state = `${images.length} ${this.#committed.length} ${this.#versions()}`
@@ -145,7 +157,10 @@ export class Checker {
     }
   }
 
-  /** After everything has healed: all logs are the same, and what is derived from them is right. */
+  /**
+   * After all faults have healed, checks that all logs are equal and that their epoch caches and
+   * producer states are correct.
+   */
   final(): void {
     for (const { log, name } of this.brokers) {
       const isWhole = log.nextIndex === this.#committed.length
@@ -179,7 +194,7 @@ export class Checker {
     check(start === log.logStartOffset, 'REP-8', `${name} has lost its beginning`)
   }
 
-  /** REP-4: what clients are told never falls, from one leader to the next. */
+  /** REP-4: the high watermark that clients see never decreases, even when the leader changes. */
   #expose(broker: ToyBroker): void {
     const { leader, leaderEpoch: epoch } = broker
     const told = leader?.clientHighWatermark()

@@ -1,5 +1,5 @@
-// Known bugs of re-implementations, each in one part of a simulated broker. A simulation that does
-// not find all of them proves nothing about the machines it passes.
+// Known bugs of Kafka re-implementations, each injected into one part of a simulated broker. Unless
+// the simulation finds them all, passing it proves nothing about the real state machines.
 
 import { EpochCache, type EpochEnd } from '../../../log/core/epoch-cache.ts'
 import {
@@ -21,19 +21,21 @@ export interface Mutant {
   readonly parts: Parts
 }
 
-/** KIP-101: a restarted replica cuts its log at the high watermark that it had noted. */
+/** KIP-101: a restarted replica truncates its log to its checkpointed high watermark. */
 const truncatesToHighWatermark: Partial<Parts> = {
   opened: (log, highWatermark) => log.truncate(highWatermark),
 }
 
-/** KIP-101: what the follower holds beyond the leader's epoch is never compared. */
+/**
+ * KIP-101: the leader never checks the follower's last fetched epoch, so it misses a divergent log.
+ */
 class TrustingLeader extends PartitionLeader {
   override followerFetched(fetch: ReplicaFetch): ReplicaFetchResult {
     return super.followerFetched({ ...fetch, lastFetchedEpoch: -1 })
   }
 }
 
-/** KIP-279: an epoch that the leader does not know is taken for one that goes on to its end. */
+/** KIP-279: an epoch that the leader does not know is assumed to extend to the leader's log end. */
 class ForgetfulEpochs extends EpochCache {
   override endOffsetFor(epoch: number, logEndOffset: number): EpochEnd | undefined {
     const isKnown = this.entries.some(entry => entry.epoch === epoch)
@@ -42,7 +44,7 @@ class ForgetfulEpochs extends EpochCache {
   }
 }
 
-/** KAFKA-14704: the leader's high watermark is adopted before the diverging tail is cut. */
+/** KAFKA-14704: the leader's high watermark is adopted before the diverging tail is truncated. */
 class EagerFollower extends PartitionFollower {
   #eager = 0
 
@@ -56,14 +58,17 @@ class EagerFollower extends PartitionFollower {
   }
 }
 
-/** KIP-207: a new leader tells clients its own high watermark, which lags behind. */
+/** KIP-207: a new leader returns its own high watermark to clients while it is still stale. */
 class HastyLeader extends PartitionLeader {
   override clientHighWatermark(): number {
     return this.highWatermark
   }
 }
 
-/** KIP-966: members that are to be dropped do not count any more before the controller agrees. */
+/**
+ * KIP-966: the leader stops waiting for members that it proposes to remove from the ISR, before the
+ * controller has committed the change.
+ */
 const shrinksTooEarly: Partial<Parts> = {
   proposing(leader, proposal) {
     const { isr, partitionEpoch } = leader.partition
@@ -74,7 +79,9 @@ const shrinksTooEarly: Partial<Parts> = {
   },
 }
 
-/** KIP-497: members that were proposed do not count until the answer is there. */
+/**
+ * KIP-497: the leader does not wait for proposed ISR members until the controller has responded.
+ */
 const growsTooLate: Partial<Parts> = {
   proposing(leader, proposal) {
     if (proposal.isr.length > leader.partition.isr.length) {
@@ -83,19 +90,22 @@ const growsTooLate: Partial<Parts> = {
   },
 }
 
-/** Who has everything below the new leader's lagging mark may join, whatever was committed. */
+/**
+ * A follower may join the ISR once it reaches a new leader's stale high watermark, even if it lacks
+ * committed records.
+ */
 class CarelessLeader extends PartitionLeader {
   override get leaderEpochStartOffset(): number {
     return 0
   }
 }
 
-/** KIP-966: the high watermark rises, and acks=all is answered, with too small an ISR. */
+/** KIP-966: the high watermark advances, and acks=all succeeds, while the ISR is too small. */
 const ignoresMinIsr: Partial<Parts> = {
   newLeader: options => new PartitionLeader({ ...options, minInsyncReplicas: 1 }),
 }
 
-/** KAFKA-9144: a new leader does not know what the producers have sent to the one before. */
+/** KAFKA-9144: a new leader loses the producer state that the previous leader had. */
 const forgetsProducers: Partial<Parts> = {
   leading(log) {
     log.producers = new ProducerStates()

@@ -1,5 +1,5 @@
-// What a simulated broker is made of. A mutant replaces one of these by something that has a known
-// bug; the simulation must then find a broken invariant.
+// The replaceable parts of a simulated broker. A mutant replaces one of them with a version that
+// has a known bug, and the simulation must then find an invariant violation.
 
 import { EpochCache } from '../../../log/core/epoch-cache.ts'
 import { ProducerStates } from '../../../log/core/producer-state.ts'
@@ -17,20 +17,22 @@ export interface Parts {
   newFollower(options: FollowerOptions): PartitionFollower
   newEpochs(): EpochCache
   newProducers(): ProducerStates
-  /** A broker opens its log; `highWatermark` is the one it had noted some time ago. */
+  /**
+   * Called when a broker opens its log. `highWatermark` is its last checkpoint, which may be stale.
+   */
   opened(log: ToyLog, highWatermark: number): void
-  /** A leader has handed out a proposal that is about to be sent. */
+  /** Called just before a leader's ISR proposal is sent. */
   proposing(leader: PartitionLeader, proposal: IsrProposal): void
-  /** A broker begins to lead with this log. */
+  /** Called when a broker becomes the leader with this log. */
   leading(log: ToyLog): void
-  /** Whether what was appended counts before it is flushed. */
+  /** Whether appended records are treated as durable before they are flushed. */
   readonly isVisibleDurable: boolean
-  /** Whether a broker may lead on after a restart, in the epoch that it led before. */
+  /** Whether a restarted broker may resume leading in the same leader epoch. */
   readonly leadsAgain: boolean
   readonly controllerChecksBrokerEpochs: boolean
 }
 
-/** As the real drivers use the machines. */
+/** The correct parts, which use the state machines as the real drivers do. */
 export const honest: Parts = {
   newLeader: options => new PartitionLeader(options),
   newFollower: options => new PartitionFollower(options),

@@ -1,6 +1,6 @@
-// A replica set in virtual time: the machines of this folder on toy logs, a controller whose news
-// arrive late, producers, and faults by seed. Rules are checked after every event; then everything
-// heals and must come together.
+// Simulates a replica set in virtual time: the real state machines on toy logs, a controller whose
+// metadata arrives late, producers, and seeded faults. Invariants are checked after every event. At
+// the end, all faults heal and the replicas must converge.
 
 import { type Random, seededRandom } from '@klamm/base'
 import { Checker, Violation } from './checker.ts'
@@ -21,7 +21,9 @@ export interface SimulationResult {
   readonly restarts: number
 }
 
-/** What this seed is about: every run leaves some faults out and has much of others. */
+/**
+ * The configuration that a seed selects. Each run omits some faults and injects many of the others.
+ */
 interface Swarm {
   readonly replicaCount: number
   readonly minInsyncReplicas: number
@@ -34,7 +36,7 @@ interface Swarm {
   readonly fencing: boolean
   readonly retention: boolean
   readonly slowNews: boolean
-  /** Whether proposals take long to the controller. */
+  /** Whether ISR proposals are slow to reach the controller. */
   readonly slowProposals: boolean
   readonly faultEveryMs: number
 }
@@ -49,7 +51,7 @@ function swarmOf(random: Random): Swarm {
     producerCount: random.pick([1, 2, 3]),
     maxInFlight: random.pick([1, 3, 5]),
     crashes: random.chance(0.8),
-    // One copy may be lost at a time, which two in-sync replicas survive.
+    // Only one replica at a time may lose data, which a minimum ISR size of two can survive.
     losses: minInsyncReplicas > 1 && replicaCount > 2 && !retention && random.chance(0.8),
     partitions: random.chance(0.5),
     elections: random.chance(0.6),
@@ -74,7 +76,7 @@ export class Simulation {
   readonly #checker: Checker
   readonly #brokers: readonly ToyBroker[]
   readonly #producers: readonly ToyProducer[]
-  /** Lost records and has not been in the ISR since it came back. */
+  /** The broker, if any, that lost records and has not rejoined the ISR since its restart. */
   #recovering: ToyBroker | undefined
   #hasComeBack = false
   #crashes = 0
@@ -115,7 +117,7 @@ export class Simulation {
     this.#world.afterEvent = () => this.#checker.afterEvent()
   }
 
-  /** Throws the first broken rule. */
+  /** Runs the simulation, and throws on the first invariant violation. */
   run(): SimulationResult {
     const world = this.#world
     this.#publish()
@@ -157,7 +159,7 @@ export class Simulation {
     })
   }
 
-  /** News of a change reach everybody some time later, in order. */
+  /** Delivers a metadata change to all brokers and producers, in order and after a random delay. */
   #publish(): void {
     const world = this.#world
     const { images, image } = this.#controller
@@ -198,7 +200,10 @@ export class Simulation {
     }
   }
 
-  /** Often somebody who is just being proposed for the ISR: a delicate moment to lose records. */
+  /**
+   * Crashes a broker. Prefers one that is being proposed for the ISR, because that is a risky
+   * moment to lose records.
+   */
   #crashSomebody(anybody: ToyBroker): void {
     const { random } = this.#world
     const joining = random.chance(0.7) ? this.#joining() : undefined
@@ -226,7 +231,7 @@ export class Simulation {
     this.#crashes += 1
     const { brokerEpoch } = broker
     broker.crash(isLossy)
-    // Who is back before anybody has noticed is the more dangerous.
+    // A broker that restarts before its crash is detected is the more dangerous case.
     const isBrief = random.chance(isLossy ? 0.8 : 0.5)
     const downMs = isBrief ? 5 + random.below(20) : random.below(500)
     world.after(sessionTimeoutMs, () => this.#controller.fence(broker.id, brokerEpoch))
@@ -253,7 +258,7 @@ export class Simulation {
     })
   }
 
-  /** Its heartbeats were late. */
+  /** Fences a running broker, as if its heartbeats had been late. */
   #fenceAlive(broker: ToyBroker): void {
     this.#controller.fence(broker.id, broker.brokerEpoch)
     this.#unfenceLater(broker)
@@ -271,7 +276,7 @@ export class Simulation {
   #retain(): void {
     const { random } = this.#world
     const leader = this.#brokers.find(broker => broker.id === this.#controller.image.leader)
-    // Not beyond what everybody has, so that nobody has to start with an empty log.
+    // Delete only records that all replicas have, so that no follower has to reset its log.
     const common = Math.min(...this.#brokers.map(broker => broker.log.durableEndOffset))
     const starts = leader?.log.batches.map(batch => batch.baseOffset) ?? []
     const possible = starts.filter(start => start <= common)

@@ -1,5 +1,5 @@
-// A broker with one replica of one partition: drives the machines over a toy log as the real
-// drivers do, but in virtual time. It decides nothing that the machines decide.
+// A broker with one replica of one partition. It drives the state machines over a toy log as the
+// real drivers do, but in virtual time, and duplicates none of their decisions.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { CommittedIsr, IsrProposal } from '../../../partition/core/isr-state.ts'
@@ -24,7 +24,7 @@ export interface ToyBrokerOptions {
   readonly minInsyncReplicas: number
   readonly replicaLagTimeMaxMs: number
   readonly flushMs: number
-  /** Longest time that a proposal needs to the controller, beyond that of other messages. */
+  /** Maximum delay of a proposal on its way to the controller, on top of the network delay. */
   readonly proposalMs: number
 }
 
@@ -52,10 +52,10 @@ export class ToyBroker implements Endpoint {
   peers: readonly ToyBroker[] = []
   #image: ToyImage | undefined
   #appliedImages = 0
-  /** Images before this one are of the past, when this broker was another incarnation. */
+  /** Metadata images before this index apply to an earlier incarnation of this broker. */
   #firstImage = 0
   #highWatermark = 0
-  /** What a checkpoint of the high watermark would have: some time old. */
+  /** Simulates the high watermark checkpoint, which lags behind the current value. */
   #checkpoint = 0
   #waiters: Waiter[] = []
   #isFlushing = false
@@ -69,7 +69,7 @@ export class ToyBroker implements Endpoint {
     this.brokerEpoch = options.controller.brokerEpoch(options.id)
   }
 
-  /** What readers on this broker may see. */
+  /** The offset up to which consumers may read on this broker. */
   get highWatermark(): number {
     const machine = this.leader ?? this.follower
     return machine === undefined ? this.#highWatermark : machine.highWatermark
@@ -109,7 +109,7 @@ export class ToyBroker implements Endpoint {
     checker.started(this)
   }
 
-  /** The metadata up to the image before `count` have arrived here. */
+  /** Applies the first `count` metadata images, skipping those that are already applied. */
   applyMetadata(count: number): void {
     if (!this.isUp) return
     while (this.#appliedImages < count) {
@@ -126,7 +126,7 @@ export class ToyBroker implements Endpoint {
     this.#checkpoint = this.highWatermark
   }
 
-  /** Retention, on the leader. */
+  /** Simulates retention on the leader by advancing the log start offset. */
   advanceStart(offset: number): void {
     if (this.leader === undefined || offset > this.leader.highWatermark) return
     this.log.advanceStart(offset)
@@ -225,7 +225,7 @@ export class ToyBroker implements Endpoint {
     return { logStartOffset, highWatermark: this.#highWatermark, durableEndOffset, logEndOffset }
   }
 
-  /** Group commit: one flush at a time takes everything that is there when it begins. */
+  /** Group commit: one flush runs at a time, and covers everything appended before it started. */
   #flush(): void {
     const { world, flushMs } = this.#options
     if (this.#isFlushing || this.log.isDurable) return
@@ -297,7 +297,7 @@ export class ToyBroker implements Endpoint {
         this,
         controllerEndpoint,
         proposalTimeoutMs,
-        // Late, twice, after its retry: whatever a network and broken connections can do.
+        // The request may arrive late, twice or after its own retry, as on a real network.
         reply => reply(controller.alterPartition(this.id, brokerEpoch, proposal)),
         answer => {
           if (this.incarnation !== incarnation) return

@@ -1,6 +1,6 @@
-// The controller of one partition, as far as replication needs one: registrations with epochs,
-// fencing, ISR changes, elections from ISR and ELR (KIP-497, KIP-903, KIP-966). It commits in one
-// instant; everybody else hears of it later.
+// A minimal controller for one partition: broker registrations with epochs, fencing, ISR changes,
+// and elections from the ISR and ELR (KIP-497, KIP-903, KIP-966). It commits changes instantly, and
+// the brokers and producers receive them later.
 
 import { assert, type Random } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -10,9 +10,9 @@ import type {
   PartitionState,
 } from '../../../partition/core/isr-state.ts'
 
-/** What the metadata say after one change. */
+/** The metadata after one change. */
 export interface ToyImage extends PartitionState {
-  /** -1: none. */
+  /** The leader's broker id, or -1 if there is no leader. */
   readonly leader: number
   readonly elr: readonly number[]
   /** Unfenced brokers with their epochs. */
@@ -22,7 +22,9 @@ export interface ToyImage extends PartitionState {
 export interface ToyControllerOptions {
   readonly replicas: readonly number[]
   readonly minInsyncReplicas: number
-  /** False in a mutant (KIP-903). */
+  /**
+   * Whether ISR proposals are checked for stale broker epochs (KIP-903). False only in a mutant.
+   */
   readonly checksBrokerEpochs: boolean
 }
 
@@ -67,7 +69,10 @@ export class ToyController {
     return this.#broker(id).isFenced
   }
 
-  /** A broker comes back, fenced. One that cannot prove that its log is whole is in no set. */
+  /**
+   * Registers a restarted broker as fenced. Unless its log is known to be intact, the broker is
+   * removed from the ELR as well as from the ISR.
+   */
   register(id: number, isLogWhole: boolean): number {
     const brokerEpoch = this.#nextBrokerEpoch++
     this.#brokers.set(id, { brokerEpoch, isFenced: true })
@@ -108,7 +113,7 @@ export class ToyController {
     if (proposal.partitionEpoch !== image.partitionEpoch) return 'INVALID_UPDATE_VERSION'
     for (const member of proposal.isr) {
       if (this.#mayBeMember(member.brokerId, member.brokerEpoch)) continue
-      // Another copy of the proposal must not be accepted later.
+      // Bump the partition epoch, so that a duplicate of this proposal cannot be accepted later.
       this.#commit({ isr: image.isr })
       return 'INELIGIBLE_REPLICA'
     }
@@ -126,8 +131,8 @@ export class ToyController {
   }
 
   /**
-   * Who leaves a set that is too small to accept writes holds everything committed, and stays
-   * eligible, if its log is whole.
+   * Removes a broker from the ISR. If the ISR is then too small to accept writes, the broker holds
+   * all committed records, so it joins the ELR, provided that its log is intact.
    */
   #leaveIsr(id: number, isLogWhole: boolean): void {
     const { leader, isr, elr } = this.image

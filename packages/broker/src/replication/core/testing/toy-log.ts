@@ -1,5 +1,5 @@
-// A partition log in memory with two layers, visible and durable, for the simulation of a whole
-// replica set. Batches are shared objects: two logs agree where they hold the same ones.
+// An in-memory partition log for the replica set simulation, which distinguishes visible from
+// durable records. Batches are shared objects, so two logs agree where they hold the same objects.
 
 import { assert, type Random } from '@klamm/base'
 import { type EpochCache, epochCacheOf } from '../../../log/core/epoch-cache.ts'
@@ -7,7 +7,7 @@ import type { ProducerSnapshot, ProducerStates } from '../../../log/core/produce
 import type { Parts } from './parts.ts'
 
 export interface ToyBatch {
-  /** What the client sent; the same in every attempt to append it. */
+  /** Identifies the batch that the client sent. Retries have the same id. */
   readonly id: number
   readonly baseOffset: number
   readonly lastOffset: number
@@ -18,15 +18,15 @@ export interface ToyBatch {
   readonly baseSequence: number
   readonly maxTimestamp: number
   readonly isTransactional: false
-  /** How many batches came before it in the log that it was appended to. */
+  /** The number of batches that preceded this one in the log to which it was first appended. */
   readonly index: number
 }
 
-/** What a log without records stands for. */
+/** The state of a log at its log start offset. */
 export interface LogBeginning {
   readonly logStartOffset: number
   readonly firstIndex: number
-  /** What the deleted records have left behind. */
+  /** The producer state built from the deleted records. */
   readonly producers: ProducerSnapshot
 }
 
@@ -34,16 +34,16 @@ export class ToyLog {
   readonly #parts: Parts
   readonly epochs: EpochCache
   producers: ProducerStates
-  /** Producers as of the log start: what retention may not take away. */
+  /** The producer state at the log start offset, which retention must preserve. */
   #producersAtStart: ProducerSnapshot = { offset: 0, producers: [] }
   #batches: ToyBatch[] = []
   /** Index of the first batch, or of the next one when there is none. */
   #firstIndex = 0
   #logStartOffset = 0
   #durableEndOffset = 0
-  /** What a crash brings back, while the deletion at the start is not flushed. */
+  /** The deleted batches that a crash would restore, until their deletion is flushed. */
   #deleted: { readonly beginning: LogBeginning; readonly batches: ToyBatch[] } | undefined
-  /** Changes with everything but growth. */
+  /** Counts the changes other than appends and flushes. */
   #cuts = 0
   #version = 0
 
@@ -74,7 +74,7 @@ export class ToyLog {
     return this.#deleted === undefined && this.#durableEndOffset === this.logEndOffset
   }
 
-  /** Changes with every change of the batches or of what is durable. */
+  /** Increases whenever the batches or the durable end offset change. */
   get version(): number {
     return this.#version
   }
@@ -100,7 +100,10 @@ export class ToyLog {
     return this.#batches.filter(batch => batch.lastOffset >= fromOffset).slice(0, maxBatches)
   }
 
-  /** Begins a flush; what it returns ends it, and tells whether it still counts. */
+  /**
+   * Starts a flush. The returned function completes it, or returns false if batches have been
+   * removed from the log in the meantime.
+   */
   flush(): () => boolean {
     const cuts = this.#cuts
     const endOffset = this.logEndOffset
@@ -113,7 +116,7 @@ export class ToyLog {
     }
   }
 
-  /** Durably; the batch that goes on beyond `toOffset` goes as a whole. */
+  /** Truncates durably. A batch that spans `toOffset` is removed entirely. */
   truncate(toOffset: number): void {
     this.#batches = this.#batches.filter(batch => batch.lastOffset < toOffset)
     const endOffset = this.logEndOffset
@@ -129,7 +132,7 @@ export class ToyLog {
     return { logStartOffset: this.#logStartOffset, firstIndex: this.#firstIndex, producers }
   }
 
-  /** Durably empty, with the beginning of another log. */
+  /** Durably empties the log, and adopts the start state of another log. */
   restart(beginning: LogBeginning): void {
     this.#batches = []
     this.#begin(beginning)
@@ -140,7 +143,7 @@ export class ToyLog {
     this.#changed()
   }
 
-  /** Retention: whole batches before `offset` go. */
+  /** Simulates retention: deletes the batches that lie entirely before `offset`. */
   advanceStart(offset: number): void {
     this.#deleted ??= { beginning: this.beginning, batches: [] }
     const states = this.#parts.newProducers()
@@ -158,14 +161,16 @@ export class ToyLog {
     this.#changed()
   }
 
-  /** Loses what was not flushed but a prefix of it. */
+  /** Loses the unflushed batches, except for a random prefix of them. */
   crash(random: Random): void {
     const undurable = this.#batches.filter(batch => batch.baseOffset >= this.#durableEndOffset)
     const kept = undurable[random.below(undurable.length + 1)]
     this.#cutTo(kept?.baseOffset ?? this.logEndOffset)
   }
 
-  /** Loses also some of what was flushed: a lying disk, or a flush that was never asked for. */
+  /**
+   * May also lose flushed batches, as if the disk had ignored a flush or none had been requested.
+   */
   lose(random: Random): void {
     const lost = this.#batches[random.below(this.#batches.length + 1)]
     this.#cutTo(lost?.baseOffset ?? this.logEndOffset)

@@ -1,11 +1,11 @@
-// What simulated brokers and producers say to each other.
+// The messages that simulated brokers and producers exchange.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { ProducedBatch } from '../../../log/core/producer-state.ts'
 import type { FetchedPartition } from '../../../partition/core/partition-follower.ts'
 import type { LogBeginning, ToyBatch } from './toy-log.ts'
 
-/** What a client sends: one batch and who it is. */
+/** A produce request: one batch and the identity of its producer. */
 export interface ToyProduce extends ProducedBatch {
   readonly id: number
   readonly isTransactional: false
@@ -13,12 +13,15 @@ export interface ToyProduce extends ProducedBatch {
 
 export interface ToyProduceAnswer {
   readonly error: ErrorName
-  /** -1 with an error. */
+  /** -1 if the request failed. */
   readonly baseOffset: number
 }
 
 export interface FetchAnswer extends Omit<FetchedPartition, 'batches'> {
   readonly batches: readonly ToyBatch[]
-  /** A broker that has to start again would copy a snapshot of the producers. */
+  /**
+   * The leader's state at its log start offset. A follower that resets its log copies the producer
+   * snapshot from here.
+   */
   readonly beginning: LogBeginning
 }

@@ -1,5 +1,5 @@
-// An idempotent producer with several batches in flight, which retries until it is answered: the
-// client's side of IDEM-1 to IDEM-3.
+// An idempotent producer with several batches in flight, which retries until each is acknowledged.
+// It is the client side of the rules IDEM-1 to IDEM-3.
 
 import type { Checker } from './checker.ts'
 import type { ToyBroker } from './toy-broker.ts'
@@ -20,14 +20,19 @@ export interface ToyProducerOptions {
   readonly checker: Checker
   readonly brokers: readonly ToyBroker[]
   readonly maxInFlight: number
-  /** Otherwise the log may not be empty, and its second batch could overtake its first. */
+  /**
+   * If false, the log may already hold records, so the broker could accept this producer's second
+   * batch before its first. The first batch is then sent alone.
+   */
   readonly isOnlyProducer: boolean
 }
 
 const timeoutMs = 150
 const backoffMs = 40
 
-/** Told for the oldest batch that is not acknowledged, a client can only give up. */
+/**
+ * Errors from which a client cannot recover if it gets them for its oldest unacknowledged batch.
+ */
 const fatalErrors = new Set(['OUT_OF_ORDER_SEQUENCE_NUMBER', 'INVALID_PRODUCER_EPOCH'])
 
 export class ToyProducer implements Endpoint {
@@ -51,7 +56,7 @@ export class ToyProducer implements Endpoint {
     return this.#pending.length === 0
   }
 
-  /** What was learnt about the leader never goes back (KIP-320). */
+  /** Updates the known leader, ignoring metadata without a newer leader epoch (KIP-320). */
   learn({ leader, leaderEpoch }: ToyImage): void {
     if (leaderEpoch <= this.#leaderEpoch) return
     this.#leaderEpoch = leaderEpoch
@@ -61,7 +66,7 @@ export class ToyProducer implements Endpoint {
   produce(): void {
     const { world, isOnlyProducer } = this.#options
     const maxInFlight = isOnlyProducer || this.#isKnown ? this.#options.maxInFlight : 1
-    // Counted from the oldest, as answers on a connection come in order.
+    // Count from the oldest pending batch, because responses on a connection arrive in order.
     const oldest = this.#pending[0]?.id ?? this.#nextId
     if (this.#nextId - oldest >= maxInFlight) return
     const count = 1 + world.random.below(3)

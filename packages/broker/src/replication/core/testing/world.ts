@@ -1,5 +1,5 @@
-// Time, chance and the network of a simulation: events in the order of virtual time, messages that
-// are delayed, lost, sent twice, or stopped by a partition.
+// The clock, randomness and network of a simulation. Events run in the order of virtual time.
+// Messages can be delayed, lost, duplicated, or blocked by a network partition.
 
 import { Heap, type Random } from '@klamm/base'
 
@@ -15,7 +15,7 @@ export interface NetworkOptions {
   readonly delayMs: number
 }
 
-/** Who is at an end of a link; `incarnation` changes with a restart, which ends its connections. */
+/** A network participant. A restart changes `incarnation`, which closes its connections. */
 export interface Endpoint {
   readonly name: string
   readonly incarnation: number
@@ -68,7 +68,7 @@ export class World {
     return 1 + this.random.below(isSlow ? delayMs * 10 : delayMs)
   }
 
-  /** One way. Nothing arrives at an incarnation that the sender did not mean. */
+  /** Sends a one-way message. The message is dropped if the receiver restarts before it arrives. */
   send(from: Endpoint, to: Endpoint, deliver: () => void): void {
     const { lossProbability, duplicateProbability } = this.#network
     const { incarnation } = to
@@ -85,8 +85,8 @@ export class World {
   }
 
   /**
-   * Asks and waits for the answer; `answered` gets undefined when none has come in time. Late and
-   * repeated answers go nowhere, but a request may be served twice.
+   * Sends a request and passes the response to `answered`, or undefined on timeout. Late and
+   * duplicate responses are ignored, but a request may be served twice.
    */
   request<T>(
     from: Endpoint,

@@ -1,10 +1,10 @@
-// What somebody may do by a list of ACLs, for tests of whatever asks.
+// Builds an `Access` object from a list of ACLs, for tests of code that checks authorization.
 
 import { type Acl, imageFromSnapshot } from '../../../metadata/index.ts'
 import { Access } from '../access.ts'
 import type { AclPolicy } from '../authorizer.ts'
 
-/** An ACL of Alice, which lets her do everything unless said otherwise. */
+/** An ACL for Alice. By default it allows all operations. */
 export function aliceMay(acl: Partial<Acl> & Pick<Acl, 'resourceType' | 'resourceName'>): Acl {
   return {
     patternType: 'literal',
