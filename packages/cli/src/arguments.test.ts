@@ -1,4 +1,4 @@
-// What people write, and what is told of what cannot be read.
+// Tests the parsing of command-line arguments, and the errors for invalid ones.
 
 import { expect, test, vi } from 'vitest'
 import {
@@ -18,11 +18,11 @@ test.each([
   ['7d', nowMs - 604_800_000],
   ['1769860800000', 1_769_860_800_000],
   ['2026-01-31T12:00Z', nowMs],
-])('%s is a time', (text, expected) => {
+])('parses %s as a time', (text, expected) => {
   expect(time(text, nowMs)).toBe(expected)
 })
 
-test('what is no time, number or pair is refused with what is wanted', () => {
+test('rejects an invalid time, number or pair and names the expected format', () => {
   expect(() => time('soon', nowMs)).toThrow('must be a time')
   for (const text of ['', '-1', '1.5', 'x'])
     expect(() => nonNegativeInteger(text)).toThrow('non-negative integer')
@@ -31,7 +31,7 @@ test('what is no time, number or pair is refused with what is wanted', () => {
   for (const text of ['a', '=1']) expect(() => parseNameValue(text)).toThrow('name=value')
 })
 
-test('pairs are gathered; a value may have an equals sign, or be nothing', () => {
+test('collects name=value pairs; a value may contain an equals sign or be empty', () => {
   expect(parseNameValue('c=', parseNameValue('b=x=y', parseNameValue('a=1')))).toEqual({
     a: '1',
     b: 'x=y',
@@ -51,6 +51,6 @@ test.each([
   expect(write.mock.calls).toEqual(notice === undefined ? [] : [[expect.stringContaining(notice)]])
 })
 
-test.each(['-5', 'offset 5', 'constructor'])('%s is not a place', text => {
+test.each(['-5', 'offset 5', 'constructor'])('rejects %s as an offset specification', text => {
   expect(() => parseOffsetSpec(text, nowMs)).toThrow(`got '${text}'`)
 })

@@ -1,4 +1,4 @@
-// Files for --command-config as Kafka's tools, librdkafka and Windows editors have them.
+// Tests --command-config files as written for Kafka's tools or librdkafka, or by Windows editors.
 
 import { X509Certificate } from 'node:crypto'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -44,7 +44,7 @@ test.each<[string, string | Uint8Array, string]>([
   ['UTF-16', Buffer.from(`\ufeff${plainKeys}gehéim\r\n`, 'utf16le'), 'gehéim'],
   ["librdkafka's plural", `${plainKeys}x`.replace('mechanism', 'mechanisms'), 'x'],
   ['a reference without its provider', `${plainKeys}\${env:X}`, `\${env:X}`],
-])('a login with %s', (_what, content, password) => {
+])('reads SASL credentials from a file with %s', (_what, content, password) => {
   expect(read(content)).toEqual({
     sasl: { mechanism: 'scram-sha-512', username: 'alice', password },
   })
@@ -108,7 +108,7 @@ test.each([
     `ssl.ca.location=${stores}/team-ca.crt\nssl.certificate.location=${stores}/server.crt\n` +
       `ssl.key.location=${stores}/server-encrypted.key\nssl.key.password=key-secret`,
   ],
-])('stores in %s give one identity, and trust only the trust store', (_format, lines) => {
+])('loads the client identity and trusts only the trust store, given %s', (_format, lines) => {
   const ssl = read(`security.protocol=ssl\n${lines}`).ssl as TlsConnectOptions
   const subjectOf = (pem: unknown): string => new X509Certificate(`${pem}`).subject
   expect([ssl.ca].flat().map(subjectOf)).toEqual(['CN=team-ca'])

@@ -1,4 +1,4 @@
-// What people see of names that somebody has made to be seen.
+// Tests how the CLI prints names that were crafted to manipulate the terminal.
 
 import { expect, test, vi } from 'vitest'
 import { printJson, printRows, printStatus } from './output.ts'
@@ -17,8 +17,9 @@ function printed(print: () => void): string {
   return chunks.join('')
 }
 
-test('no name does anything to the terminal, nor looks like another line', () => {
-  // Sets the title of the window, in two ways; then goes up and writes over it.
+test('escapes names so that they cannot control the terminal or forge a table row', () => {
+  // Sets the window title in two ways, then starts a new line with a carriage return and a line
+  // feed.
   const name = 'a\x1b]0;root\x07\x9d0;root\x9c\r\nb'
   const shown = 'a\\u001b]0;root\\u0007\\u009d0;root\\u009c\\u000d'
   const columns = [{ title: 'GROUP', cell: (row: string) => row }]

@@ -1,11 +1,11 @@
-// What is left when a command that waits for the cluster is ended.
+// Tests interrupting a command that is waiting for the cluster.
 
 import { afterEach, expect, test, vi } from 'vitest'
 import { progressOf, reassignmentsContinueNotice } from './progress.ts'
 
 afterEach(() => vi.restoreAllMocks())
 
-test('Ctrl-C ends the wait, says what goes on, and does not pass for success', () => {
+test('Ctrl-C stops waiting, prints that the operation continues, and exits with code 130', () => {
   const exit = vi.spyOn(process, 'exit').mockImplementation(() => undefined as never)
   const said = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
   const before = process.listenerCount('SIGINT')

@@ -10,7 +10,7 @@ test.each([
   ['payments', ''],
   ['b', ''],
   ['orders', ''],
-])('%s gets %j', (topic, expected) => {
+])('the suggestion for %s is %j', (topic, expected) => {
   expect(suggestion(topic, ['orders', 'log', 'a'])).toBe(expected)
   expect(suggestion(topic, [])).toBe('')
 })

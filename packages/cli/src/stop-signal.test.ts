@@ -1,4 +1,4 @@
-// When a signal stops in order, and when it ends at once.
+// Tests when a signal starts a graceful shutdown, and when it exits the process immediately.
 
 import { EventEmitter } from 'node:events'
 import { expect, test } from 'vitest'
@@ -17,14 +17,14 @@ function signalled() {
   return { stopping, signal, codes }
 }
 
-test.each(['SIGINT', 'SIGTERM'] as const)('the first %s stops in order', async name => {
+test.each(['SIGINT', 'SIGTERM'] as const)('the first %s starts a graceful shutdown', async name => {
   const { stopping, signal, codes } = signalled()
   signal(name, 0)
   await stopping
   expect(codes).toEqual([])
 })
 
-test('the same signal once more, as npm passes it on, is not a second one', async () => {
+test('ignores an immediate duplicate of the signal, such as one forwarded by npm', async () => {
   const { stopping, signal, codes } = signalled()
   signal('SIGINT', 0)
   signal('SIGINT', 5)
@@ -32,7 +32,7 @@ test('the same signal once more, as npm passes it on, is not a second one', asyn
   expect(codes).toEqual([])
 })
 
-test('a second one later ends at once', () => {
+test('a later second signal exits the process immediately', () => {
   const { signal, codes } = signalled()
   signal('SIGTERM', 0)
   signal('SIGINT', 299)

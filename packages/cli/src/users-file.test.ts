@@ -76,7 +76,7 @@ test.each(['', '# alice:secret\n'])('%j does not start a cluster without authent
   expect(() => parse(text)).toThrow('users.txt has no users')
 })
 
-test('stored users made from comments, and users that the cluster lacks, are reported', () => {
+test('reports stored users that look like comments, and users missing from the cluster', () => {
   expect(differences([alice], ['alice', 'bob'])).toEqual([])
   expect(differences([alice], ['# name'])).toEqual([
     expect.stringContaining("a user '# name', which looks like a comment"),

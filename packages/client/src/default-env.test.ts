@@ -1,4 +1,4 @@
-// Real sockets: TLS and unix, trusted and not.
+// Tests over real sockets: TLS with trusted and untrusted certificates, and Unix sockets.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -16,7 +16,7 @@ import { FakeConnection } from './testing/fake-connection.ts'
 const here = { kind: 'tcp', host: '127.0.0.1', port: 0 } as const
 const tlsListen = { cert: testCertificate, key: testKey }
 
-/** A broker that knows its versions and answers nothing else with sense. */
+/** Starts a minimal broker that answers every request with an ApiVersions response. */
 async function brokerAt(address: Address, options: SocketNetworkOptions = {}) {
   const network = new SocketNetwork(options)
   const context = { schemas: [ApiVersions, Metadata], rangeOf: () => [0, 3] as const }
@@ -48,7 +48,7 @@ test('a broker is reached over TLS when its certificate is trusted', async () =>
   await close()
 })
 
-test('TLS to a port that does not speak it is not tried again', async () => {
+test('a TLS connection to a plaintext port fails with ERR_CONNECTION', async () => {
   const { address, close } = await brokerAt(here)
   const brokers = address.kind === 'tcp' ? `127.0.0.1:${address.port}` : ''
   await expect(versionBy({ brokers, ssl: { ca: testCertificate } })).rejects.toMatchObject({
@@ -57,7 +57,7 @@ test('TLS to a port that does not speak it is not tried again', async () => {
   await close()
 })
 
-test('a broker is reached over a unix socket, with TLS on it or without', async () => {
+test('connects to a broker over a Unix socket, with or without TLS', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'klamm-'))
   const plain = await brokerAt({ kind: 'unix', path: join(directory, 'plain') })
   const secure = await brokerAt({ kind: 'unix', path: join(directory, 'secure') }, { tlsListen })

@@ -1,4 +1,4 @@
-// What observers are told of connections and requests.
+// Tests the connection and request events that diagnostics channels and observers receive.
 
 import { subscribe, tracingChannel, unsubscribe } from 'node:diagnostics_channel'
 import { FindCoordinator } from '@klamm/protocol'
@@ -7,7 +7,7 @@ import { openCore } from './core.ts'
 import type { RequestTrace } from './network/call.ts'
 import { FakeCluster } from './testing/fake-cluster.ts'
 
-test('connections are told when they come and go, with who lost them', async () => {
+test('publishes connect and disconnect events that identify the client and broker', async () => {
   await using fake = new FakeCluster({ brokers: 1 })
   const events: unknown[] = []
   const hear = (event: unknown, name: string | symbol): void => {
@@ -28,7 +28,7 @@ test('connections are told when they come and go, with who lost them', async () 
   ])
 })
 
-test('a request is traced from its call to its answer or failure', async () => {
+test('a request is traced from its start to its response or failure', async () => {
   await using fake = new FakeCluster({ brokers: 1 })
   const seen: unknown[] = []
   const traced = tracingChannel('klamm:client:request')
@@ -58,7 +58,7 @@ test('a request is traced from its call to its answer or failure', async () => {
   ])
 })
 
-test('an observer hears of each request: begun, written, ended', async () => {
+test('an observer receives begun, written and ended for each request', async () => {
   await using fake = new FakeCluster({ brokers: 1 })
   const seen: string[] = []
   let last: RequestTrace | undefined

@@ -1,5 +1,4 @@
-// Whatever is opened is closed, in whatever state it is: no timer, no connection and no listener
-// stays behind.
+// Checks that closing a client in any state leaks no timer, connection or listener.
 
 import { ApiVersions, JoinGroup } from '@klamm/protocol'
 import { expect, test } from 'vitest'
@@ -11,7 +10,7 @@ interface Closable {
   close(options?: { readonly timeoutMs?: number }): Promise<void>
 }
 
-/** Something that was opened, and what it does until it is closed. */
+/** An opened client, and a function that keeps it busy until it is closed. */
 interface Opened {
   readonly client: Closable
   use(signal: AbortSignal): Promise<unknown>
@@ -38,7 +37,7 @@ const kinds: Readonly<Record<string, (kafka: Kafka) => Opened>> = {
   },
 }
 
-/** What has happened by the time it is closed. */
+/** The conditions of the cluster at the time the client is closed. */
 const states: Readonly<Record<string, (bench: ConsumerBench) => void>> = {
   working: () => {},
   'connecting, without an answer': ({ cluster }) => cluster.on(ApiVersions, () => 'drop'),
@@ -63,7 +62,7 @@ async function expectNothingLeft({ cluster }: ConsumerBench, listeners: () => nu
 }
 
 for (const [kind, open] of Object.entries(kinds)) {
-  test(`${kind}: nothing stays when it was never used`, async () => {
+  test(`${kind}: leaks nothing if it was never used`, async () => {
     await using bench = new ConsumerBench({ topics: { t: 1 } })
     const { signal } = new AbortController()
     const listeners = countListeners(signal)
@@ -74,7 +73,7 @@ for (const [kind, open] of Object.entries(kinds)) {
 
   for (const [state, arrange] of Object.entries(states)) {
     for (const when of ['before', 'while'] as const) {
-      test(`${kind}: nothing stays, ${state} ${when} it was used`, async () => {
+      test(`${kind}: leaks nothing (${state}, ${when} it was used)`, async () => {
         await using bench = new ConsumerBench({ topics: { t: 1 } })
         const { cluster } = bench
         bench.produce(0, ['a'])
@@ -82,7 +81,7 @@ for (const [kind, open] of Object.entries(kinds)) {
         const listeners = countListeners(signal)
         const { client, use } = open(new Kafka(cluster.options({ signal })))
         if (when === 'before') arrange(bench)
-        // What becomes of it is the concern of other tests.
+        // Other tests cover the result of the call.
         const used = use(signal).catch(() => {})
         await cluster.run(2_000)
         if (when === 'while') arrange(bench)
@@ -95,7 +94,7 @@ for (const [kind, open] of Object.entries(kinds)) {
   }
 }
 
-test('the signal of a client closes all that is made of it, and nothing stays', async () => {
+test('the abort signal of a Kafka instance closes all its clients without leaks', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   const abort = new AbortController()

@@ -1,4 +1,4 @@
-// What is accepted as options, and what is said of what is not.
+// Tests which client options are accepted, and the errors for invalid ones.
 
 import { expect, test } from 'vitest'
 import { KafkaError } from './errors.ts'
@@ -12,11 +12,11 @@ test.each([
   ['::1', { kind: 'tcp', host: '::1', port: 9092 }],
   ['1:2:3:4:5:6:7:8', { kind: 'tcp', host: '1:2:3:4:5:6:7:8', port: 9092 }],
   ['unix:/run/klamm.sock', { kind: 'unix', path: '/run/klamm.sock' }],
-])('%s is an address', (text, address) => {
+])('parses %s as a broker address', (text, address) => {
   expect(resolveOptions({ brokers: text }).bootstrap).toEqual([address])
 })
 
-test('addresses come as a list or separated by commas', () => {
+test('accepts addresses as an array or a comma-separated string', () => {
   const expected = ['a', 'b'].map(host => ({ kind: 'tcp', host, port: 9092 }))
   expect(resolveOptions({ brokers: 'a, b' }).bootstrap).toEqual(expected)
   expect(resolveOptions({ brokers: ['a', 'b'] }).bootstrap).toEqual(expected)
@@ -42,11 +42,11 @@ test.each<[unknown, string]>([
   expect(resolve).toThrow(KafkaError)
 })
 
-test.each(['kafka://alice:secret@a:1', 'alice:secret@a:1'])('%s is not repeated whole', brokers => {
+test.each(['kafka://alice:secret@a:1', 'alice:secret@a:1'])('the error for %s omits the password', brokers => {
   expect(() => resolveOptions({ brokers })).toThrow(/^(?!.*secret).*@a:1/)
 })
 
-test('what is left out has a default', () => {
+test('omitted options get their defaults', () => {
   expect(resolveOptions({ brokers: 'a' })).toMatchObject({
     clientId: 'klamm',
     connectionTimeoutMs: 10_000,
@@ -56,7 +56,7 @@ test('what is left out has a default', () => {
   })
 })
 
-test('no request waits for longer than brokers can be told', () => {
+test('caps requestTimeoutMs at the largest int32', () => {
   const { requestTimeoutMs } = resolveOptions({ brokers: 'a', requestTimeoutMs: 2 ** 32 })
   expect(requestTimeoutMs).toBe(2 ** 31 - 1)
 })
@@ -75,7 +75,7 @@ test.each<[Partial<KafkaOptions>, string]>([
   [{ metadataMaxAgeMs: '5' as never }, 'metadataMaxAgeMs'],
   [{ retry: { initialMs: 10, maxMs: 1 } }, 'retry.maxMs'],
   [{ ssl: true, env: { network: {} as never } }, 'ssl'],
-])('%j is refused, by name', (options, message) => {
+])('rejects %j with an error that names the problem', (options, message) => {
   const resolve = () => resolveOptions({ brokers: 'a', ...options })
   expect(resolve).toThrow(message)
   expect(resolve).toThrow(KafkaError)

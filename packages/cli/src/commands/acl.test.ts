@@ -1,9 +1,9 @@
-// Which rules a command line stands for.
+// Tests how command-line options are converted to ACLs.
 
 import { expect, test } from 'vitest'
 import { aclsOf } from './acl.ts'
 
-test('an operation is allowed on what knows it, and refused where nothing does', () => {
+test('applies an operation to the resources that support it, and fails if none does', () => {
   const both = { user: 'alice', topic: 'orders-*', group: 'billing', allow: ['read', 'write'] }
   const rules = aclsOf(both as Parameters<typeof aclsOf>[0])
   expect(rules.map(({ operation, resourceType }) => `${operation} ${resourceType}`)).toEqual([

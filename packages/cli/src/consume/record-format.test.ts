@@ -1,4 +1,4 @@
-// Records as lines, for a pipe, a terminal and as JSON.
+// Tests how records are formatted as lines: for a pipe, for a terminal and as JSON.
 
 import { Buffer } from 'node:buffer'
 import { expect, test } from 'vitest'
@@ -24,7 +24,7 @@ test('a terminal gets control characters and invalid UTF-8 as escapes', () => {
   )
 })
 
-test('JSON has text as strings, and other bytes as marked base64', () => {
+test('JSON output has text as strings, and binary data as base64 with an encoding marker', () => {
   const json = (key: Buffer | null, value: Buffer | null) =>
     JSON.parse(`${line({ print: 'json' }, key, value)}`)
   const base64 = latin1.toString('base64')

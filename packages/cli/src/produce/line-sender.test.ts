@@ -1,4 +1,5 @@
-// What is sent when, and what is reported, with a producer whose responses the test gives.
+// Tests when lines are sent and which results are reported, using a producer whose responses the
+// test controls.
 
 import { KafkaError, type ProducerRecord } from '@klamm/client'
 import { expect, test } from 'vitest'
@@ -24,7 +25,7 @@ async function afterFirstLine() {
   return { sender, sends, send }
 }
 
-test('the summary counts later lines that were stored, and those in doubt', async () => {
+test('the summary counts later lines that were stored, and those that may have been', async () => {
   const { sender, sends, send } = await afterFirstLine()
   for (const line of [2, 3, 4, 5]) expect(send(line)).toBeUndefined()
   sends[4]?.reject(new KafkaError('ERR_DELIVERY_TIMEOUT', 'late'))
@@ -58,7 +59,7 @@ test.each([
   expect(sender.pending).toBe(expected)
 })
 
-/** How many of the lines waited for their own acknowledgement. */
+/** Returns how many lines were sent alone, so that the caller had to wait for their response. */
 async function sentAlone(limitBytes: number | undefined, sizes: readonly number[]) {
   const options = { ...sizeLimits(limitBytes, false), onFailure() {} }
   const sender = new LineSender({ send: () => Promise.resolve([]) }, options)

@@ -1,5 +1,5 @@
-// Directories, features, permissions, quotas, passwords and members: what is asked of whom, and how
-// the answers read.
+// Tests the admin calls for log directories, features, ACLs, quotas, SCRAM credentials and group
+// members: which broker receives each request, and how the responses are decoded.
 
 import {
   AlterClientQuotas,
@@ -28,7 +28,7 @@ function adminOf(fake: FakeCluster): Admin {
   return new Admin(openCore(fake.options()))
 }
 
-test('each broker tells of its own directories, and one that is gone is told', async () => {
+test('describes each broker’s log directories, and reports a broker that is down', async () => {
   await using fake = new FakeCluster({ topics: { t: 1 } })
   await using admin = adminOf(fake)
   const room = { totalBytes: 100, usableBytes: 50, isCordoned: true }
@@ -54,7 +54,7 @@ test('each broker tells of its own directories, and one that is gone is told', a
   ])
 })
 
-test('replicas move between the directories of their own broker', async () => {
+test('sends AlterReplicaLogDirs to the broker that hosts the replicas', async () => {
   await using fake = new FakeCluster({ topics: { t: 2 } })
   await using admin = adminOf(fake)
   fake.on(AlterReplicaLogDirs, ({ dirs }) => {
@@ -75,7 +75,7 @@ test('replicas move between the directories of their own broker', async () => {
   expect(fake.requests(AlterReplicaLogDirs).map(({ brokerId }) => brokerId)).toEqual([2])
 })
 
-test('features are told with what is used and what could be, and changed one by one', async () => {
+test('describes finalized and supported feature levels, and reports a failed update', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   fake.on(ApiVersions, request => {
@@ -102,7 +102,7 @@ test('features are told with what is used and what could be, and changed one by 
   expect(rejected.message).toContain('too high')
 })
 
-test('permissions are created, found by what is named of them, and taken away', async () => {
+test('creates ACLs, describes them by filter, and deletes them', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   const acl = { principal: 'User:a', resourceType: 'topic', resourceName: 't' } as const
@@ -142,7 +142,7 @@ test('permissions are created, found by what is named of them, and taken away', 
   expect(gone).toMatchObject([{ resourceName: 't', operation: 'read' }])
 })
 
-test('quotas are told by whom they are for, in whatever order the broker says it', async () => {
+test('describes and alters quotas by entity, whatever the order of its components', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   const user = { entityType: 'user', entityName: null }
@@ -173,7 +173,7 @@ test('quotas are told by whom they are for, in whatever order the broker says it
   ])
 })
 
-test('passwords leave salted, and are told by how they are kept', async () => {
+test('sends SCRAM passwords salted, and describes their mechanism and iterations', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   fake.on(AlterUserScramCredentials, ({ deletions, upsertions }) => {
@@ -185,7 +185,7 @@ test('passwords leave salted, and are told by how they are kept', async () => {
     { user: 'a', mechanism, password: 'pencil' },
     { user: 'b', mechanism, password: null },
   ])
-  // The salting is real work, beside virtual time.
+  // Salting the password takes real time, so advancing the virtual clock is not enough.
   while (fake.requests(AlterUserScramCredentials).length === 0) {
     await new Promise(resolve => setImmediate(resolve))
     await fake.run(1)
@@ -208,7 +208,7 @@ test('passwords leave salted, and are told by how they are kept', async () => {
   expect(await fake.settle(admin.describeScramUsers(['a']))).toEqual([{ user: 'a', credentials }])
 })
 
-test('static members are taken out of their group by the coordinator', async () => {
+test('removes static members through the group coordinator', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   fake.setCoordinator('g', 2)

@@ -1,5 +1,5 @@
-// Every call of the admin client against brokers that refuse, lose connections, or send what is no
-// answer: what may pass is tried again, everything else is told by its name.
+// Runs every admin call against brokers that return errors, drop connections, or send malformed
+// responses. Retriable errors are retried; all others are reported with their error code.
 
 import {
   AddRaftVoter,
@@ -53,7 +53,7 @@ import { Admin } from './admin.ts'
 interface Case {
   readonly schema: ApiSchema
   readonly call: (admin: Admin) => Promise<unknown>
-  /** What the broker says of the thing, with the error in its place. */
+  /** Builds the broker's response, with `errorCode` in the field that this API uses for it. */
   readonly answer: (errorCode: number) => object
 }
 
@@ -63,7 +63,10 @@ const mechanism = 'scram-sha-256'
 const whole = (errorCode: number): object => ({ errorCode })
 const resource = { resourceType: 2, resourceName: 't' }
 
-/** The error of partition 0 of `t`, below `list`; topics and partitions have many names. */
+/**
+ * Builds a response with an error for partition 0 of topic `t`. The arguments are field names,
+ * which differ between APIs.
+ */
 const ofPartition =
   (list: string, topic = 'name', partitions = 'partitions', partition = 'partitionIndex') =>
   (errorCode: number): object => ({
@@ -231,7 +234,10 @@ const cases: readonly Case[] = [
   },
 ]
 
-/** They may pass wherever they come from; after the first three, who was asked is found anew. */
+/**
+ * Errors that are retriable for every API. After the first three, the client looks up the target
+ * broker again.
+ */
 const passing: readonly ErrorName[] = [
   'NOT_COORDINATOR',
   'NOT_CONTROLLER',
@@ -248,7 +254,7 @@ const final: readonly ErrorName[] = [
 for (const { schema, call, answer } of cases) {
   const respond = (error: ErrorName) => responseWith(schema, answer(errorCodes[error]))
 
-  test(`${schema.name}: what may pass is tried again, connections are made again`, async () => {
+  test(`${schema.name}: retries on retriable errors and lost connections`, async () => {
     await using fake = new FakeCluster({ topics: { t: 1 } })
     await using admin = new Admin(openCore(fake.options()))
     for (const error of passing) fake.once(schema, respond(error) as never)
@@ -258,7 +264,7 @@ for (const { schema, call, answer } of cases) {
     expect(fake.requests(schema).length).toBeGreaterThan(passing.length + 2)
   })
 
-  test(`${schema.name}: what will not pass is told at once`, async () => {
+  test(`${schema.name}: reports non-retriable errors immediately`, async () => {
     await using fake = new FakeCluster({ topics: { t: 1 } })
     await using admin = new Admin(openCore(fake.options()))
     for (const error of final) {
@@ -270,11 +276,11 @@ for (const { schema, call, answer } of cases) {
   })
 }
 
-test('there is a case for each API that the admin client asks', () => {
+test('there is a case for each API that the admin client uses', () => {
   const asked = new Set(cases.map(({ schema }) => schema.name))
   expect(asked.size).toBe(cases.length)
   const calls = Object.getOwnPropertyNames(Admin.prototype).filter(name => name !== 'constructor')
-  // Those that are made of others, and those that ask nothing.
+  // Methods that are composed of other calls, or that send no request.
   const made = ['connect', 'close', 'listTopics', 'topics', 'fetchTopicOffsets', 'resetOffsets']
   const more = ['fetchTopicOffsetsByTimestamp', 'listGroupsByBroker', 'describeFeatures']
   // transactions.test.ts covers these sequences of requests.

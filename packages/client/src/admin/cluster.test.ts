@@ -1,4 +1,5 @@
-// Leaders, configs, records, reassignments and the cluster, against brokers that move and refuse.
+// Tests the admin calls for leaders, configs, records, reassignments and the cluster, with leader
+// changes and broker errors.
 
 import {
   AlterPartitionReassignments,
@@ -26,7 +27,7 @@ function adminOf(fake: FakeCluster): Admin {
   return new Admin(openCore(fake.options()))
 }
 
-test('offsets are asked of the leaders, and again of the new one', async () => {
+test('requests offsets from the leaders, and retries after a leader change', async () => {
   await using fake = new FakeCluster({ topics: { a: 3 } })
   await using admin = adminOf(fake)
   await fake.settle(admin.fetchTopicOffsets('a'))
@@ -37,7 +38,7 @@ test('offsets are asked of the leaders, and again of the new one', async () => {
   expect(offsets).toEqual([0, 1, 2].map(partition => ({ partition, low: 0, high: 0, offset: 0 })))
 })
 
-test('partitions without leader or without existence fail alone', async () => {
+test('leaderless and nonexistent partitions fail without affecting the others', async () => {
   await using fake = new FakeCluster({ topics: { a: 2 } })
   await using admin = adminOf(fake)
   fake.moveLeader('a', 1, -1)
@@ -58,7 +59,7 @@ test('partitions without leader or without existence fail alone', async () => {
   expect(outcomes[2]?.error?.message).toBe('a has no partition 7')
 })
 
-test('one partition can be asked for several places at once', async () => {
+test('one listOffsets() call can look up several offsets of the same partition', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   await using admin = adminOf(fake)
   const at = ['earliest', 'latest', 1_000] as const
@@ -72,7 +73,7 @@ test('one partition can be asked for several places at once', async () => {
   expect(await fake.rejection(wrong)).toMatchObject({ code: 'ERR_INVALID_ARGUMENT' })
 })
 
-test('records are deleted by the leaders, with an outcome each', async () => {
+test('deletes records through the leaders, with a result for each partition', async () => {
   await using fake = new FakeCluster({ topics: { a: 2 } })
   await using admin = adminOf(fake)
   fake.on(DeleteRecords, ({ topics }, { brokerId }) => ({
@@ -120,7 +121,7 @@ function configsOf(request: DescribeConfigsRequest, brokerId: number): DescribeC
   }
 }
 
-test('a broker is asked for its own configs, any broker for the rest', async () => {
+test('requests broker configs from that broker, and other configs from any broker', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   fake.on(DescribeConfigs, (request, { brokerId }) => configsOf(request, brokerId))
@@ -145,7 +146,7 @@ test('a broker is asked for its own configs, any broker for the rest', async () 
   })
 })
 
-test('changes of configs say set, delete, append and subtract', async () => {
+test('alterConfigs() sends set, delete, append and subtract operations', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   fake.on(IncrementalAlterConfigs, ({ resources }) => ({
@@ -169,7 +170,7 @@ test('changes of configs say set, delete, append and subtract', async () => {
   ])
 })
 
-test('the cluster is described by any broker, sorted, whatever died meanwhile', async () => {
+test('describeCluster() retries after a lost connection and sorts the brokers', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   const broker = { host: 'h', port: 1, isFenced: false }
@@ -197,7 +198,7 @@ test('the cluster is described by any broker, sorted, whatever died meanwhile', 
   })
 })
 
-test('what the quorum, elections, moves and producers say is told', async () => {
+test('returns the results of describeQuorum(), electLeaders() and describeProducers()', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   await using admin = adminOf(fake)
   const throttleTimeMs = 0
@@ -261,7 +262,7 @@ test('what the quorum, elections, moves and producers say is told', async () => 
   ])
 })
 
-test('replicas are sent on their way, and the way is told', async () => {
+test('starts, cancels and lists partition reassignments', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   await using admin = adminOf(fake)
   fake.on(AlterPartitionReassignments, ({ topics }) => ({
@@ -297,7 +298,7 @@ test('replicas are sent on their way, and the way is told', async () => {
   expect(fake.requests(ListPartitionReassignments)[0]?.request.topics).toBeNull()
 })
 
-test('an error of the whole request is everybody’s', async () => {
+test('a top-level error in the response fails the whole call', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   const refused = { errorCode: errorCodes.CLUSTER_AUTHORIZATION_FAILED, errorMessage: 'not you' }
@@ -312,7 +313,7 @@ test('an error of the whole request is everybody’s', async () => {
   expect(await fake.rejection(admin.listConfigResources())).toMatchObject({ retriable: false })
 })
 
-test('what a broker does not serve is told as such', async () => {
+test('an API that the broker does not support fails with ERR_UNSUPPORTED_VERSION', async () => {
   await using fake = new FakeCluster()
   fake.versions(DescribeQuorum, undefined)
   await using admin = adminOf(fake)
@@ -320,7 +321,7 @@ test('what a broker does not serve is told as such', async () => {
   expect(error).toMatchObject({ code: 'ERR_UNSUPPORTED_VERSION', retriable: false })
 })
 
-test('no brokers at all: a call takes its time and no more', async () => {
+test('a call fails within its timeout when no broker is reachable', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   for (const id of [1, 2, 3]) fake.vanish(id)
@@ -329,7 +330,7 @@ test('no brokers at all: a call takes its time and no more', async () => {
   expect(fake.nowMs).toBeLessThanOrEqual(5_100)
 })
 
-test('closing ends a call that waits for its next attempt', async () => {
+test('close() rejects a call that is waiting to retry', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const admin = adminOf(fake)
   await fake.settle(admin.listTopics())
@@ -344,7 +345,7 @@ test('closing ends a call that waits for its next attempt', async () => {
   expect(fake.pendingTimers).toBe(0)
 })
 
-test('closing ends what is under way and leaves nothing behind', async () => {
+test('close() rejects in-flight calls and leaves no timers or connections', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const admin = adminOf(fake)
   await fake.settle(admin.fetchTopicOffsets('a'))

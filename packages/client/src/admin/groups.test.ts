@@ -1,4 +1,5 @@
-// Groups and their offsets: coordinators that move, die and disagree.
+// Tests the admin calls for groups and their offsets, with coordinators that move, fail or return
+// errors.
 
 import {
   ConsumerGroupDescribe,
@@ -36,7 +37,7 @@ function listed(groupIds: readonly string[], error: ErrorName = 'NONE') {
   return { throttleTimeMs: 0, errorCode: errorCodes[error], groups }
 }
 
-test('every broker is asked for the groups it coordinates', async () => {
+test('lists groups by querying every broker', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   fake.on(ListGroups, (_request, { brokerId }) => listed([`of-${brokerId}`, 'moving']))
@@ -46,7 +47,7 @@ test('every broker is asked for the groups it coordinates', async () => {
   expect(fake.requests(ListGroups)[0]?.request).toMatchObject({ statesFilter: ['Stable'] })
 })
 
-test('a broker that is loading is asked again, one that is gone is told', async () => {
+test('retries a coordinator that is loading, and reports an unreachable broker', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   fake.on(ListGroups, (_request, { brokerId }) => {
@@ -106,7 +107,7 @@ function described(groupId: string, error: ErrorName = 'NONE'): DescribeGroupsRe
   ]
 }
 
-test('members are told with what they read; bytes that are no subscription hurt nobody', async () => {
+test('decodes members’ subscriptions and assignments, and tolerates malformed ones', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   fake.on(DescribeGroups, ({ groups }) => ({
@@ -155,7 +156,7 @@ test.each([5, 6])('a KIP-848 group is described, with DescribeGroups v%i', async
   expect(decodeAssignment(bytes).assignedPartitions).toEqual(assignment)
 })
 
-test('on a cluster without KIP-848 a missing group stays missing', async () => {
+test('on a cluster without KIP-848 an unknown group fails with GROUP_ID_NOT_FOUND', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   fake.versions(ConsumerGroupDescribe, undefined)
@@ -167,7 +168,7 @@ test('on a cluster without KIP-848 a missing group stays missing', async () => {
   expect(outcome?.error?.code).toBe('GROUP_ID_NOT_FOUND')
 })
 
-test('groups go to their coordinators together, found in one request', async () => {
+test('finds all coordinators in one request, and sends one request to each', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   for (const [i, groupId] of ['a', 'b', 'c'].entries()) fake.setCoordinator(groupId, (i % 2) + 1)
@@ -185,7 +186,7 @@ test('groups go to their coordinators together, found in one request', async () 
 })
 
 test.each(['NOT_COORDINATOR', 'COORDINATOR_NOT_AVAILABLE'] as const)(
-  '%s: it is found again',
+  'rediscovers the coordinator after %s',
   async code => {
     await using fake = new FakeCluster()
     await using admin = adminOf(fake)
@@ -199,7 +200,7 @@ test.each(['NOT_COORDINATOR', 'COORDINATOR_NOT_AVAILABLE'] as const)(
   },
 )
 
-test('a coordinator that died is found again where it went', async () => {
+test('finds the new coordinator after the old one crashes', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   fake.setCoordinator('g', 3)
@@ -214,7 +215,7 @@ test('a coordinator that died is found again where it went', async () => {
 })
 
 test.each(['NON_EMPTY_GROUP', 'GROUP_AUTHORIZATION_FAILED', 'INVALID_GROUP_ID'] as const)(
-  '%s is final, for its group alone',
+  '%s is not retried and fails only its own group',
   async code => {
     await using fake = new FakeCluster()
     await using admin = adminOf(fake)
@@ -233,7 +234,7 @@ test.each(['NON_EMPTY_GROUP', 'GROUP_AUTHORIZATION_FAILED', 'INVALID_GROUP_ID'] 
 test.each([
   [8, 9],
   [1, 7],
-] as const)('offsets are read in versions %d to %d', async (first, last) => {
+] as const)('fetches offsets with OffsetFetch versions %d to %d', async (first, last) => {
   await using fake = new FakeCluster({ topics: { a: 2, b: 1 } })
   fake.versions(OffsetFetch, [first, last])
   await using admin = adminOf(fake)
@@ -253,7 +254,7 @@ test.each([
   ])
 })
 
-test('offsets follow a coordinator that moved', async () => {
+test('offset requests follow the coordinator when it moves', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   await using admin = adminOf(fake)
   fake.setCoordinator('g', 1)
@@ -268,7 +269,7 @@ test('offsets follow a coordinator that moved', async () => {
   expect(fake.requests(OffsetCommit).map(({ brokerId }) => brokerId)).toEqual([1, 1, 2])
 })
 
-test('a group with members keeps its offsets, and the error says why', async () => {
+test('resetting the offsets of a group with members fails with an explanation', async () => {
   await using fake = new FakeCluster({ topics: { a: 2 } })
   await using admin = adminOf(fake)
   fake.on(OffsetCommit, ({ topics }) => ({
@@ -287,7 +288,7 @@ test('a group with members keeps its offsets, and the error says why', async () 
   expect(error.message).toContain('the group has members')
 })
 
-test.each([-1, 0.5, Number.NaN])('%d is no offset', async offset => {
+test.each([-1, 0.5, Number.NaN])('rejects %d as an offset', async offset => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   await using admin = adminOf(fake)
   const asked = admin.setOffsets({
@@ -298,7 +299,7 @@ test.each([-1, 0.5, Number.NaN])('%d is no offset', async offset => {
   expect(await fake.rejection(asked)).toMatchObject({ code: 'ERR_INVALID_ARGUMENT' })
 })
 
-test('offsets are deleted one by one, and what is subscribed to is told', async () => {
+test('deleteOffsets() returns a result per partition, such as GROUP_SUBSCRIBED_TO_TOPIC', async () => {
   await using fake = new FakeCluster({ topics: { a: 2 } })
   await using admin = adminOf(fake)
   fake.once(OffsetDelete, { errorCode: errorCodes.NOT_COORDINATOR, throttleTimeMs: 0, topics: [] })

@@ -14,7 +14,7 @@ import { Admin } from './admin.ts'
 const topicId = 'AAAAAAAAAAAAAAAAAAAAAQ'
 const status = (error: ErrorName = 'NONE') => ({ errorCode: errorCodes[error], errorMessage: null })
 
-test('share groups are described one by one, so a missing group fails alone', async () => {
+test('an unknown share group fails without affecting the other described groups', async () => {
   await using fake = new FakeCluster()
   await using admin = new Admin(openCore(fake.options()))
   const member = { memberId: 'm', memberEpoch: 2, clientId: 'c', clientHost: '/h', rackId: null }

@@ -1,4 +1,5 @@
-// Topics and their pages, against brokers that refuse, lose and forget.
+// Tests the admin calls for topics, including pagination, against brokers that return errors, drop
+// connections and omit results.
 
 import {
   CreatePartitions,
@@ -24,7 +25,7 @@ function adminOf(fake: FakeCluster): Admin {
   return new Admin(openCore(fake.options()))
 }
 
-/** Creates what has no error here. */
+/** A CreateTopics handler that creates each topic unless `errors` has an entry for it. */
 function creating(fake: FakeCluster, errors: Readonly<Record<string, ErrorName>> = {}) {
   return ({ topics, validateOnly }: CreateTopicsRequest): CreateTopicsResponse => ({
     throttleTimeMs: 0,
@@ -48,7 +49,7 @@ function creating(fake: FakeCluster, errors: Readonly<Record<string, ErrorName>>
 const names = (requests: readonly { readonly request: CreateTopicsRequest }[]) =>
   requests.map(({ request }) => request.topics.map(({ name }) => name))
 
-test('what can be tried again is, by itself; what is done stays done', async () => {
+test('retries only the topics that failed with a retriable error', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   fake.once(CreateTopics, 'close')
@@ -64,7 +65,7 @@ test('what can be tried again is, by itself; what is done stays done', async () 
   expect(names(fake.requests(CreateTopics))).toEqual([['a', 'b', 'c'], ['a', 'b', 'c'], ['b']])
 })
 
-test('who has more time than a broker can be told of tells the most that it can', async () => {
+test('caps the timeout in the request at the largest int32', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   fake.on(CreateTopics, creating(fake))
@@ -74,7 +75,7 @@ test('who has more time than a broker can be told of tells the most that it can'
   expect(created?.request.timeoutMs).toBe(2 ** 31 - 1)
 })
 
-test('one failure rejects with that error, several with one that has them all', async () => {
+test('one failure rejects with that error, and several with an aggregate error', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   const errors = { a: 'POLICY_VIOLATION', b: 'INVALID_CONFIG' } as const
@@ -91,7 +92,7 @@ test('one failure rejects with that error, several with one that has them all', 
   expect(many.message).toMatch(/^2 of 3 failed: .*because of a; .*because of b$/)
 })
 
-test('with ifNotExists a topic that is there is told as it is, whoever made it', async () => {
+test('with ifNotExists, returns the actual properties of an existing topic', async () => {
   await using fake = new FakeCluster({ topics: { a: 2 } })
   await using admin = adminOf(fake)
   fake.on(CreateTopics, creating(fake, { a: 'TOPIC_ALREADY_EXISTS' }))
@@ -105,7 +106,7 @@ test('with ifNotExists a topic that is there is told as it is, whoever made it',
   expect(error.code).toBe('TOPIC_ALREADY_EXISTS')
 })
 
-test('a time-out of the controller is not tried again: it may have been done', async () => {
+test('does not retry a controller timeout, because the topic may have been created', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   fake.on(CreateTopics, creating(fake, { a: 'REQUEST_TIMED_OUT' }))
@@ -114,7 +115,7 @@ test('a time-out of the controller is not tried again: it may have been done', a
   expect(fake.requests(CreateTopics)).toHaveLength(1)
 })
 
-test('a created topic is waited for until it has leaders, and not created again', async () => {
+test('waits until a new topic has leaders, without creating it again', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   fake.on(CreateTopics, async (request, { sleep }) => {
@@ -129,7 +130,7 @@ test('a created topic is waited for until it has leaders, and not created again'
   expect(fake.requests(CreateTopics)).toHaveLength(1)
 })
 
-test('it does not wait when it is told not to, or when nothing was created', async () => {
+test('does not wait for leaders with waitForLeaders: false or validateOnly', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   fake.on(CreateTopics, creating(fake))
@@ -144,7 +145,7 @@ test('it does not wait when it is told not to, or when nothing was created', asy
   })
 })
 
-test('leaders that do not come are told as such when the time is over', async () => {
+test('fails with LEADER_NOT_AVAILABLE if no leader is elected before the timeout', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   fake.on(CreateTopics, request => {
@@ -160,7 +161,7 @@ test('leaders that do not come are told as such when the time is over', async ()
   expect(fake.nowMs).toBeLessThan(3_500)
 })
 
-test('a topic given twice is refused, one that is not answered for is told', async () => {
+test('rejects a duplicate topic, and reports a topic missing from the response', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   const twice = admin.createTopics({ topics: [{ topic: 'a' }, { topic: 'a' }] })
@@ -170,7 +171,7 @@ test('a topic given twice is refused, one that is not answered for is told', asy
   expect(await fake.rejection(lost)).toMatchObject({ code: 'ERR_PROTOCOL' })
 })
 
-test('the signal ends a call in the middle of its wait', async () => {
+test('an abort signal cancels a call that is waiting to retry', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   fake.on(CreateTopics, creating(fake, { a: 'NOT_CONTROLLER' }))
@@ -179,12 +180,12 @@ test('the signal ends a call in the middle of its wait', async () => {
   const asked = fake.rejection(admin.createTopics({ topics: [{ topic: 'a' }] }, { signal }))
   fake.world.scheduler.after(1_000, () => abort.abort(new Error('enough')))
   expect(await asked).toMatchObject({ code: 'ERR_ABORTED', cause: { message: 'enough' } })
-  // The connection looks once more whether something is to be waited for.
+  // Let the connection's timer fire once more and find that no request is pending.
   await fake.run(2_000)
   expect(fake.pendingTimers).toBe(0)
 })
 
-test('types say what a call gives', () => {
+test('the return type of a call depends on its failures option', () => {
   const admin = {} as Admin
   const give = () => admin.createTopics({ topics: [] })
   const giveOutcomes = () => admin.createTopics({ topics: [] }, { failures: 'return' })
@@ -197,7 +198,7 @@ test('types say what a call gives', () => {
   expect(give).toBeTypeOf('function')
 })
 
-test('topics are deleted by name in every version', async () => {
+test('deletes topics by name with older DeleteTopics versions', async () => {
   await using fake = new FakeCluster({ topics: { a: 1, b: 1 } })
   fake.versions(DeleteTopics, [1, 5])
   await using admin = adminOf(fake)
@@ -220,7 +221,7 @@ test('topics are deleted by name in every version', async () => {
   expect(fake.requests(DeleteTopics)).toHaveLength(1)
 })
 
-test('partitions are added, placed by hand or not', async () => {
+test('adds partitions with or without explicit replica assignments', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   fake.on(
@@ -291,7 +292,7 @@ function pages(...list: readonly DescribeTopicPartitionsResponse['topics'][]) {
   })
 }
 
-test('a topic that goes over several pages is put together', async () => {
+test('merges a topic that spans several pages', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   const [first, second, third] = pages(
@@ -323,7 +324,7 @@ test('a topic that goes over several pages is put together', async () => {
   ])
 })
 
-test('a topic that stays unknown is given up after a while; one that shows up is described', async () => {
+test('retries unknown topics for a limited time, and describes those that appear', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)
   let asked = 0
@@ -358,7 +359,7 @@ test('a topic that stays unknown is given up after a while; one that shows up is
   expect(fake.nowMs).toBeLessThan(4_000)
 })
 
-test('brokers without pages are asked for their metadata', async () => {
+test('falls back to Metadata if the broker lacks DescribeTopicPartitions', async () => {
   await using fake = new FakeCluster({ topics: { b: 1, a: 2, __internal: 1 } })
   fake.versions(DescribeTopicPartitions, undefined)
   await using admin = adminOf(fake)

@@ -13,8 +13,9 @@ import { FakeCluster } from '../testing/fake-cluster.ts'
 import { responseWith } from '../testing/response-with.ts'
 
 /**
- * Open in t-0, each at ten times its producer id: 1 is in progress, 2 is unknown to all
- * coordinators, 3 has moved on to another partition, and 4 ends while it is being examined.
+ * Four producers have an open transaction in t-0, each starting at offset 10 × its producer id.
+ * Producer 1's is in progress, 2 is unknown to all coordinators, 3 has moved on to another
+ * partition, and 4's ends while it is being examined.
  */
 function bench() {
   const fake = new FakeCluster({ topics: { t: 1 } })

@@ -1,6 +1,6 @@
-// One life of a consumer, with something going wrong at one of its steps: every error that a broker
-// may answer there, answers that do not come, come late, or are none. What each error leads to
-// stands in the table.
+// Runs a consumer through its whole lifecycle with a fault at one step: every error that a broker
+// may return there, and responses that are missing, late or malformed. The `outcomes` table lists
+// the expected effect of each error.
 
 import { type ErrorName, Heartbeat, LeaveGroup } from '@klamm/protocol'
 import { expect, test } from 'vitest'
@@ -8,9 +8,12 @@ import { ConsumerBench } from './testing/consumer-bench.ts'
 import { type RefusalName, refusals, refuse } from './testing/refusals.ts'
 
 interface Outcomes {
-  /** It goes on, and nothing is seen twice. */
+  /** The consumer continues, and no record is delivered twice. */
   readonly passes: readonly ErrorName[]
-  /** It goes on as another member, or in another generation: what was not committed comes again. */
+  /**
+   * The consumer rejoins with a new member id or generation, and uncommitted records are delivered
+   * again.
+   */
   readonly loses?: readonly ErrorName[]
   /** `run` rejects with the error. */
   readonly ends: readonly ErrorName[]
@@ -31,7 +34,7 @@ const notLeading = [
 ] as const
 const forbidden = ['GROUP_AUTHORIZATION_FAILED'] as const
 
-/** By API and place: what Kafka documents of each response. */
+/** The errors that Kafka documents for each response, by API and by position in the response. */
 const outcomes: Readonly<Record<RefusalName, Outcomes>> = {
   FindCoordinator: { passes: moving, ends: [...forbidden, 'INVALID_GROUP_ID', 'INVALID_REQUEST'] },
   JoinGroup: {
@@ -60,7 +63,7 @@ const outcomes: Readonly<Record<RefusalName, Outcomes>> = {
       ...notThere,
       'REBALANCE_IN_PROGRESS',
       'UNKNOWN_TOPIC_OR_PARTITION',
-      // The commit has failed, and the next one will tell as much: see `commit`.
+      // These errors fail only the commit, not the consumer: see `commit`.
       ...forbidden,
       'TOPIC_AUTHORIZATION_FAILED',
       'OFFSET_METADATA_TOO_LARGE',
@@ -97,12 +100,14 @@ const outcomes: Readonly<Record<RefusalName, Outcomes>> = {
     passes: [...notLeading, 'INCONSISTENT_TOPIC_ID', 'OFFSET_OUT_OF_RANGE', 'CORRUPT_MESSAGE'],
     ends: ['TOPIC_AUTHORIZATION_FAILED', 'UNSUPPORTED_COMPRESSION_TYPE'],
   },
-  // Whatever the answer, a member that leaves has left.
+  // A leaving member ignores errors in the response.
   LeaveGroup: { passes: [...notThere, ...forbidden, 'UNKNOWN_MEMBER_ID'], ends: [] },
   'LeaveGroup, of the member': { passes: ['UNKNOWN_MEMBER_ID', 'FENCED_INSTANCE_ID'], ends: [] },
 }
 
-/** Told by no API in particular: what Kafka's table of errors says of them holds everywhere. */
+/**
+ * Errors that are not specific to one API. Kafka's error table defines whether they are retriable.
+ */
 const anywhere: Outcomes = {
   passes: ['UNKNOWN_SERVER_ERROR', 'NETWORK_EXCEPTION'],
   ends: ['SECURITY_DISABLED'],
@@ -111,11 +116,14 @@ const anywhere: Outcomes = {
 interface Life {
   readonly seen: string
   readonly hasLost: boolean
-  /** Why `run` ended; undefined: because the consumer was closed. */
+  /** The code of the error that `run` rejected with. Undefined if the consumer was closed. */
   readonly ended: string | undefined
 }
 
-/** Joins, reads `a`, is heard, follows a leader, reads `b`, commits, leaves. */
+/**
+ * Runs a consumer that joins, reads `a`, sends heartbeats, follows a leader change, reads `b`,
+ * commits and leaves.
+ */
 async function life(trouble: (bench: ConsumerBench) => void): Promise<Life> {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
@@ -161,32 +169,32 @@ for (const [name, { passes, loses = [], ends }] of Object.entries(outcomes) as [
   RefusalName,
   Outcomes,
 ][]) {
-  test(`${name}: what passes is passed, one after the other`, async () => {
+  test(`${name}: the consumer recovers from each non-fatal error in turn`, async () => {
     const errors = [...passes, ...anywhere.passes]
     const { ended, seen, hasLost } = await life(refusing(name, errors))
     expect({ ended, seen, hasLost }).toEqual({ ended: undefined, seen: 'ab', hasLost: false })
   })
 
-  test.each(loses)(`${name}: %s loses the partitions, which come again`, async error => {
+  test.each(loses)(`${name}: after %s the consumer loses its partitions and rejoins`, async error => {
     const { ended, seen, hasLost } = await life(refusing(name, [error]))
     expect({ ended, hasLost }).toEqual({ ended: undefined, hasLost: true })
     expect(new Set(seen)).toEqual(new Set('ab'))
   })
 
-  test.each(ends)(`${name}: %s ends the consumption`, async error => {
+  test.each(ends)(`${name}: %s is fatal to the consumer`, async error => {
     expect(await life(refusing(name, [error]))).toMatchObject({ ended: error })
   })
 }
 
 test.each([
   ...['JoinGroup', 'SyncGroup', 'Heartbeat', 'OffsetFetch', 'ListOffsets', 'Fetch'],
-] as RefusalName[])('%s: an error that nobody expects there ends the consumption', async name => {
+] as RefusalName[])('%s: an unexpected non-retriable error is fatal', async name => {
   const [error = 'NONE'] = anywhere.ends
   expect(await life(refusing(name, [error]))).toMatchObject({ ended: error })
 })
 
 test.each([200, 60_000])(
-  'after a fatal error the consumer can run again, although leaving takes %d ms',
+  'after a fatal error the consumer can run again, even if LeaveGroup takes %d ms',
   async leaveMs => {
     await using bench = new ConsumerBench({ topics: { t: 1 } })
     const { cluster } = bench
@@ -210,7 +218,7 @@ test.each([200, 60_000])(
 
 const steps = Object.keys(outcomes).filter(name => !name.includes(',')) as RefusalName[]
 
-test.each(steps)('%s: whatever comes instead of an answer, it goes on', async name => {
+test.each(steps)('%s: the consumer survives lost connections and missing, late or bad responses', async name => {
   const { schema } = refusals[name]
   const { ended, seen, hasLost } = await life(({ cluster }) => {
     for (const answer of ['close', 'cut', 'garbage', 'drop'] as const) cluster.once(schema, answer)

@@ -1,4 +1,4 @@
-// `close` and `stop` when the caller is one of the handlers that they wait for.
+// Tests `close` and `stop` when called from one of the handlers that they wait for.
 
 import { expect, test } from 'vitest'
 import type { Consumer } from './consumer.ts'
@@ -6,7 +6,7 @@ import { ConsumerBench } from './testing/consumer-bench.ts'
 
 type TextConsumer = Consumer<string, string>
 
-/** A consumer of partitions with a, b, c each, and the offsets that it has committed. */
+/** Creates a consumer of partitions that each hold a, b and c, and tracks its committed offsets. */
 function setUp(partitionCount = 1) {
   const bench = new ConsumerBench({ topics: { t: partitionCount } })
   for (let i = 0; i < partitionCount; i++) bench.produce(i, ['a', 'b', 'c'])
@@ -80,7 +80,7 @@ test('a slow handler that does not await close still has its message committed',
 })
 
 test.each(Object.entries(ways))(
-  '%s that a slow handler starts without awaiting it resolves after that handler is committed',
+  '%s, started but not awaited by a slow handler, resolves after its message is committed',
   async (_, end) => {
     await using set = setUp()
     const { cluster, group, consumer, committed, sleep } = set
@@ -124,7 +124,7 @@ test.each(Object.entries(indirectly))(
   },
 )
 
-test('a handler that waits for close through a callback is committed before the timeout', async () => {
+test('a handler that waits for close in a callback has its message committed promptly', async () => {
   await using set = setUp()
   const { cluster, consumer, committed } = set
   const running = consumer.run({
@@ -171,7 +171,7 @@ test('two handlers that await the same call of close do not wait for its timeout
   expect(cluster.nowMs).toBeLessThan(12_000)
 })
 
-test('close from outside waits for a handler, even if that has called close too', async () => {
+test('close from outside waits for a handler, even one that also called close', async () => {
   await using set = setUp()
   const { cluster, consumer, committed, sleep } = set
   let hasBegun = false
@@ -188,7 +188,7 @@ test('close from outside waits for a handler, even if that has called close too'
   expect(cluster.nowMs).toBeLessThan(4_000)
 })
 
-test('a timer that an earlier handler has set counts as outside', async () => {
+test('close from a timer set by an earlier handler waits for the current handler', async () => {
   await using set = setUp()
   const { cluster, consumer, committed, sleep } = set
   const closed = Promise.withResolvers<void>()
@@ -266,7 +266,7 @@ test('a loop over one partition can await close', async () => {
   expect(cluster.nowMs).toBeLessThan(1_000)
 })
 
-test('code that took one message by hand closes without committing it', async () => {
+test('closing after a single next() call does not commit that message', async () => {
   await using set = setUp()
   const { cluster, group, consumer, committed } = set
   const takeOne = async () => {
@@ -289,7 +289,7 @@ test.each(['join', 'rebalance', 'commit'] as const)('a %s listener can await clo
   expect(cluster.nowMs).toBeLessThan(1_000)
 })
 
-test('a handler that closes when its partition is revoked holds up nothing', async () => {
+test('a handler that closes when its partition is revoked does not block', async () => {
   await using set = setUp()
   const { bench, cluster, group } = set
   const consumer = bench.consumer({ assignors: ['range'], heartbeatIntervalMs: 100 })

@@ -1,4 +1,4 @@
-// How a consumer ends: whatever its handlers, its iterators and its brokers do.
+// Tests that a consumer closes properly whatever its handlers, iterators and brokers do.
 
 import { Metadata } from '@klamm/protocol'
 import { expect, test } from 'vitest'
@@ -7,7 +7,7 @@ import { ConsumerBench } from './testing/consumer-bench.ts'
 
 const never = new Promise<never>(() => {})
 
-test('a handler that never returns holds up neither close nor run for longer than told', async () => {
+test('a handler that never returns delays close and run only until the close timeout', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   bench.produce(0, ['a'])
@@ -29,7 +29,7 @@ test('a handler that never returns holds up neither close nor run for longer tha
   expect(cluster.pendingTimers).toBe(0)
 })
 
-test('a handler that never returns does not keep the partition from the others', async () => {
+test('close leaves the group even if a handler never returns', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster, group } = bench
   bench.produce(0, ['a'])
@@ -46,7 +46,7 @@ test('a handler that never returns does not keep the partition from the others',
   expect(group.left).toHaveLength(1)
 })
 
-test.each(['close', 'rebalance'])('a deleted topic holds up no %s for long', async what => {
+test.each(['close', 'rebalance'])('a deleted topic does not delay a %s for long', async what => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster, group } = bench
   bench.produce(0, ['a'])
@@ -67,7 +67,7 @@ test.each(['close', 'rebalance'])('a deleted topic holds up no %s for long', asy
   expect(cluster.nowMs - startMs).toBeLessThan(4_000)
 })
 
-test('a consumer that is closed while it learns of its topics ends at once', async () => {
+test('a consumer that is waiting for topic metadata closes immediately', async () => {
   await using bench = new ConsumerBench()
   const { cluster } = bench
   cluster.on(Metadata, () => 'drop')
@@ -80,7 +80,7 @@ test('a consumer that is closed while it learns of its topics ends at once', asy
   expect(cluster.nowMs).toBeLessThan(200)
 })
 
-test('the signal of the client closes what is made of it, before and after', async () => {
+test('the client’s abort signal closes consumers created before and after the abort', async () => {
   await using bench = new ConsumerBench()
   const { cluster } = bench
   const abort = new AbortController()
@@ -93,7 +93,7 @@ test('the signal of the client closes what is made of it, before and after', asy
   }
 })
 
-test('streams keep no listener on the signal of the caller, whoever ends them', async () => {
+test('close removes an abandoned stream’s listener from the caller’s abort signal', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   bench.produce(0, ['a', 'b'])
@@ -102,12 +102,12 @@ test('streams keep no listener on the signal of the caller, whoever ends them', 
   const consumer = bench.consumer()
   await cluster.settle(consumer.messages({ signal: abort.signal }).next())
   expect(listeners()).toBeGreaterThan(0)
-  // The stream is never asked again: its message is at work until time is over.
+  // next() is never called again, so the message stays in progress until close times out.
   await cluster.settle(consumer.close({ timeoutMs: 100 }))
   expect(listeners()).toBe(0)
 })
 
-test('partitions whose streams were left are handed out by the next loop', async () => {
+test('after a partitions() loop exits, the next loop receives its partitions', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   bench.produce(0, ['a'])

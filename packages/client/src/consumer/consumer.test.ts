@@ -1,4 +1,4 @@
-// A consumer on the fake cluster: what it hands out, commits, and leaves behind.
+// Tests a consumer against the fake cluster: delivery, commits and cleanup.
 
 import { type Clock, sleepOn } from '@klamm/base/env'
 import { JoinGroup, Metadata } from '@klamm/protocol'
@@ -6,7 +6,7 @@ import { expect, test } from 'vitest'
 import { KafkaError } from '../errors.ts'
 import { ConsumerBench, textBatch } from './testing/consumer-bench.ts'
 
-test('run hands out everything in order, commits on close and leaves nothing behind', async () => {
+test('run delivers all messages in order, and close commits and releases all resources', async () => {
   await using bench = new ConsumerBench()
   const { cluster, group } = bench
   bench.produce(0, ['a', 'b'])
@@ -32,7 +32,7 @@ test('run hands out everything in order, commits on close and leaves nothing beh
   expect(cluster.openConnections).toBe(0)
 })
 
-test('a message is done when the next is asked for, and comes again after a break', async () => {
+test('a message is processed once the next is requested, and redelivered after a break', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   bench.produce(0, ['a', 'b', 'c'])
@@ -47,7 +47,7 @@ test('a message is done when the next is asked for, and comes again after a brea
   expect(cluster.committed('g', 't', 0)).toBe(1)
 })
 
-test('a handler that throws is called again, and too many times ends the run', async () => {
+test('a handler that throws is retried, and run rejects after maxRestarts', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster, group } = bench
   bench.produce(0, ['a', 'b'])
@@ -70,17 +70,17 @@ test('a handler that throws is called again, and too many times ends the run', a
     [2, false],
     [3, true],
   ])
-  // It does not keep its partitions from others.
+  // The failed consumer leaves the group, so that other members can take over its partitions.
   await cluster.until(() => group.left.length === 1)
 })
 
-test('a message whose handler threw comes again though timers fire a moment early', async () => {
+test('redelivers a message whose handler threw, even if timers fire slightly early', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
-  // So much that nothing more is fetched, which would have it looked at again.
+  // Fill the fetch buffer, because a further fetch response would also trigger the redelivery.
   for (let i = 0; i < 5; i++) bench.produce(0, ['a'.repeat(100)])
   const { clock } = cluster.env
-  // As those of Node do, by up to a millisecond.
+  // Node's timers can fire up to a millisecond early.
   const early: Clock = {
     ...clock,
     setTimer: (delayMs, run) => clock.setTimer(delayMs > 1 ? delayMs - 0.9 : delayMs, run),
@@ -98,7 +98,7 @@ test('a message whose handler threw comes again though timers fire a moment earl
   await cluster.until(() => calls === 2)
 })
 
-test('topics are created when they are subscribed to, if so chosen', async () => {
+test('allowAutoTopicCreation requests the creation of subscribed topics', async () => {
   await using bench = new ConsumerBench()
   const { cluster } = bench
   const consumer = bench.consumer({ topics: ['new'], allowAutoTopicCreation: true })
@@ -108,7 +108,7 @@ test('topics are created when they are subscribed to, if so chosen', async () =>
   expect(mayCreate).toContain(true)
 })
 
-test('close does not wait for brokers that are down longer than it is told', async () => {
+test('close returns within its timeout when all brokers are down', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   bench.produce(0, ['a'])
@@ -128,7 +128,7 @@ test('close does not wait for brokers that are down longer than it is told', asy
   expect(cluster.pendingTimers).toBe(0)
 })
 
-test('a leader that stands still is waited for no longer than the cluster waits', async () => {
+test('switches from a hung leader soon after the cluster elects a new one', async () => {
   await using bench = new ConsumerBench({ topics: { t: 3 } })
   const { cluster } = bench
   const consumer = bench.consumer()
@@ -143,7 +143,7 @@ test('a leader that stands still is waited for no longer than the cluster waits'
   expect(cluster.nowMs - atMs).toBeLessThan(4_000)
 })
 
-test('of a topic that is paused one partition can be resumed alone, and paused again', async () => {
+test('a single partition of a paused topic can be resumed and paused again', async () => {
   await using bench = new ConsumerBench({ topics: { t: 3 } })
   const { cluster } = bench
   const consumer = bench.consumer()
@@ -159,7 +159,7 @@ test('of a topic that is paused one partition can be resumed alone, and paused a
   expect(paused()).toEqual([])
 })
 
-test('pause hands out nothing more and resume goes on where it was', async () => {
+test('pause stops delivery, and resume continues from the same offset', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   bench.produce(0, ['a', 'b'])
@@ -184,7 +184,7 @@ test('pause hands out nothing more and resume goes on where it was', async () =>
   expect(seen.slice(3)).toEqual(['b', 'c'])
 })
 
-test('a damaged batch ends the consumption, or is passed over if so chosen', async () => {
+test('a corrupt batch is a fatal error, unless onRecordError is set to skip', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   bench.produce(0, ['a'])
@@ -206,7 +206,7 @@ test('a damaged batch ends the consumption, or is passed over if so chosen', asy
   expect(seen).toEqual(['a', 'd'])
 })
 
-test('partitions are handed out each for itself', async () => {
+test('partitions() yields a separate stream for each partition', async () => {
   await using bench = new ConsumerBench()
   const { cluster } = bench
   bench.produce(0, ['a'])
@@ -223,7 +223,7 @@ test('partitions are handed out each for itself', async () => {
   expect(seen.sort()).toEqual(['0=a', '1=x'])
 })
 
-test('given partitions are read without a group', async () => {
+test('manually assigned partitions are read without a group', async () => {
   await using bench = new ConsumerBench()
   const { cluster } = bench
   bench.produce(1, ['x', 'y'])
@@ -244,7 +244,7 @@ async function* driven<T>({ cluster }: ConsumerBench, stream: AsyncIterator<T, u
   }
 }
 
-test('a partition that never runs dry leaves the others their turn', async () => {
+test('a partition that always has records does not starve the others', async () => {
   await using bench = new ConsumerBench()
   const { cluster } = bench
   const seen = new Set<number>()
@@ -260,7 +260,7 @@ test('a partition that never runs dry leaves the others their turn', async () =>
   await cluster.until(() => seen.size === 2)
 })
 
-test('without auto-resolve only what was resolved is done, the rest comes again', async () => {
+test('without eachBatchAutoResolve, unresolved messages are redelivered', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   bench.produce(0, ['a', 'b', 'c', 'd', 'e'])
@@ -291,7 +291,7 @@ test('a handler that throws a fatal error is not called again', async () => {
   expect(calls).toBe(1)
 })
 
-test('each topic may begin where it is told to', async () => {
+test('fromBeginning can be set per topic', async () => {
   await using bench = new ConsumerBench({ topics: { old: 1, new: 1 } })
   const { cluster } = bench
   for (const topic of ['old', 'new']) bench.produce(0, ['a'], topic)

@@ -1,10 +1,9 @@
-// How a consumer says it is, from before it runs until after it was closed, and who waits for it to
-// have joined.
+// Tests a consumer's reported health, from before it runs until after it is closed, and `joined()`.
 
 import { expect, test } from 'vitest'
 import { ConsumerBench } from './testing/consumer-bench.ts'
 
-test('health follows a consumer through its life', async () => {
+test('health() reflects each stage of a consumer’s lifecycle', async () => {
   await using bench = new ConsumerBench({ topics: { t: 2 } })
   const { cluster, group } = bench
   for (const partition of [0, 1]) bench.produce(partition, ['a', 'b'])
@@ -31,7 +30,7 @@ test('health follows a consumer through its life', async () => {
   expect(consumer.health().paused).toBe(1)
   group.rebalance()
   await cluster.until(() => consumer.health().state === 'rebalancing')
-  // The handler is waited for, and with it the group.
+  // The rebalance waits for the handler, so joined() does too.
   let hasJoined = false
   const joined = consumer.joined().then(() => {
     hasJoined = true
@@ -51,7 +50,7 @@ test('health follows a consumer through its life', async () => {
   expect(consumer.lag()).toEqual([])
 })
 
-test('who gives up waiting for it to join leaves nothing behind, and the others wait on', async () => {
+test('aborting one joined() call does not affect another', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   const consumer = bench.consumer()

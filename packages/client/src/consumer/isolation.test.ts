@@ -1,17 +1,17 @@
-// What a consumer sees of transactions, and from which replica it reads.
+// Tests which transactional records a consumer sees, and which replica it reads from.
 
 import { BatchBuilder, errorCodes, Fetch, markerBatch } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import { ConsumerBench } from './testing/consumer-bench.ts'
 
-/** One record of a transaction. */
+/** Builds a transactional batch with one record. */
 function transactional(value: string, producerId: number, baseSequence: number): Uint8Array {
   const builder = new BatchBuilder({ initialBytes: 100 })
   builder.append({ key: null, value: new TextEncoder().encode(value), timestamp: 1_000 })
   return builder.build({ producerId, producerEpoch: 0, baseSequence, isTransactional: true })
 }
 
-/** The end of a transaction. */
+/** Builds a commit or abort marker. */
 function marker(producerId: number, isCommit: boolean): Uint8Array {
   return markerBatch({ producerId, producerEpoch: 0, isCommit, coordinatorEpoch: 0, timestamp: 1 })
 }
@@ -27,7 +27,7 @@ function watch(bench: ConsumerBench, ...options: Parameters<ConsumerBench['consu
   return { consumer, seen }
 }
 
-test('readers of committed records see nothing of open and aborted transactions', async () => {
+test('a read_committed consumer sees no records of open or aborted transactions', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   const append = (batch: Uint8Array): number => cluster.append('t', 0, batch)
@@ -45,7 +45,7 @@ test('readers of committed records see nothing of open and aborted transactions'
   await cluster.run(2_000)
   expect(all.seen).toEqual(['committed', 'aborted', 'plain', 'open', 'behind'])
   expect(committed.seen).toEqual(['committed', 'plain'])
-  // There is nothing more for it to read, though there is more.
+  // The lag is 0, because the remaining records are beyond the last stable offset.
   expect(committed.consumer.health()).toMatchObject({ lag: 0 })
   await cluster.settle(committed.consumer.caughtUp())
   append(marker(1, true))
@@ -55,7 +55,7 @@ test('readers of committed records see nothing of open and aborted transactions'
   expect(cluster.committed('a', 't', 0)).toBe(8)
 })
 
-test('who begins at the end of what is committed misses nothing that is committed later', async () => {
+test('a read_committed consumer that starts at the end sees a transaction open at the time', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   cluster.append('t', 0, transactional('open', 1, 0))
@@ -68,7 +68,7 @@ test('who begins at the end of what is committed misses nothing that is committe
 
 const racks = ['a', 'b', 'c']
 
-/** Which brokers were asked for records since, one after the other. */
+/** The brokers fetched from since `sinceMs`, in order, without consecutive repeats. */
 function readFrom({ cluster }: ConsumerBench, sinceMs: number): number[] {
   const asked = cluster.requests(Fetch).filter(({ atMs }) => atMs >= sinceMs)
   return asked.map(({ brokerId }) => brokerId).filter((id, i, ids) => id !== ids[i - 1])
@@ -83,13 +83,13 @@ test('records are read from the replica in the rack of the consumer (KIP-392)', 
   bench.produce(0, ['b'])
   await cluster.until(() => seen.length === 2)
   expect(readFrom(bench, 0)).toEqual([1, 3])
-  // After the age of metadata the leader is asked whether it still is the right one.
+  // After `metadataMaxAgeMs`, the consumer asks the leader for the preferred replica again.
   const laterMs = cluster.nowMs
   await cluster.run(6_000)
   expect(readFrom(bench, laterMs)).toEqual([3, 1, 3])
 })
 
-test('a replica that cannot be reached, though the leader names it, costs no records', async () => {
+test('falls back to the leader when the preferred read replica is unreachable', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 }, racks })
   const { cluster } = bench
   bench.produce(0, ['a'])
@@ -101,7 +101,7 @@ test('a replica that cannot be reached, though the leader names it, costs no rec
   expect(readFrom(bench, 0)).toEqual([1, 3, 1])
 })
 
-test('a replica that lags behind leaves it to its leader what is out of range', async () => {
+test('falls back to the leader when a lagging replica returns OFFSET_OUT_OF_RANGE', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 }, racks })
   const { cluster } = bench
   bench.produce(0, ['a'])

@@ -1,12 +1,12 @@
-// Readers of whole topics that are no members of a group, and waiting until everything there was is
-// dealt with.
+// Tests consumers that read whole topics without a group, and `caughtUp()`, which waits until all
+// existing records have been processed.
 
 import { errorCodes, JoinGroup, ListOffsets, Metadata } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import { responseWith } from '../testing/response-with.ts'
 import { ConsumerBench } from './testing/consumer-bench.ts'
 
-/** Reads all of `t`, and keeps what it has seen. */
+/** Runs a consumer of all partitions of `t` that collects the values it receives. */
 function reader(
   bench: ConsumerBench,
   options: { fromBeginning?: boolean } = {},
@@ -33,7 +33,7 @@ test('all partitions of a topic are read without a group', async () => {
   expect(cluster.requests(JoinGroup)).toHaveLength(0)
 })
 
-test('a partition that is added is read from its beginning, also by who began at the end', async () => {
+test('a new partition is read from the beginning, even with fromBeginning: false', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   bench.produce(0, ['old'])
@@ -46,7 +46,7 @@ test('a partition that is added is read from its beginning, also by who began at
   expect(consumer.assignment()).toHaveLength(2)
 })
 
-test('a topic that is deleted and made again is read from its beginning', async () => {
+test('a deleted and re-created topic is read from the beginning', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   bench.produce(0, ['first', 'first'])
@@ -60,7 +60,7 @@ test('a topic that is deleted and made again is read from its beginning', async 
   expect(seen).toEqual(['first', 'first', 'second'])
 })
 
-test('a broker that has not heard of the topic does not make it read everything again', async () => {
+test('stale metadata that lacks the topic does not cause records to be redelivered', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   bench.produce(0, ['a'])
@@ -77,7 +77,7 @@ test('a broker that has not heard of the topic does not make it read everything 
   expect(seen).toEqual(['a', 'b'])
 })
 
-test('who has caught up has dealt with the last message, not only been given it', async () => {
+test('caughtUp() waits until the last message is processed, not just delivered', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   bench.produce(0, ['a', 'b'])
@@ -101,7 +101,7 @@ test('who has caught up has dealt with the last message, not only been given it'
   await cluster.settle(caughtUp)
 })
 
-test('an empty topic is caught up with at once; a leader that cannot say so is asked again', async () => {
+test('caughtUp() resolves for an empty topic, and retries a failed ListOffsets', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   const { consumer } = reader(bench)
@@ -110,7 +110,7 @@ test('an empty topic is caught up with at once; a leader that cannot say so is a
   await cluster.settle(consumer.caughtUp())
 })
 
-test('a consumer that ends says so to who waits for it to catch up', async () => {
+test('caughtUp() rejects when it is aborted or the consumer is closed', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   bench.produce(0, ['a'])
@@ -121,7 +121,7 @@ test('a consumer that ends says so to who waits for it to catch up', async () =>
     code: 'ERR_ABORTED',
     cause: enough.reason,
   })
-  // Nobody consumes, so it never does.
+  // No handler is running, so the consumer never catches up.
   const caughtUp = consumer.caughtUp()
   const [error] = await Promise.all([cluster.rejection(caughtUp), consumer.close()])
   expect(error.code).toBe('ERR_CLOSED')

@@ -13,7 +13,7 @@ type TextConsumer = Consumer<string, string>
 const fatal = 'GROUP_AUTHORIZATION_FAILED'
 const inOrder = ['handler returned', 'left', fatal]
 
-/** A member with one message to handle. Its next heartbeat fails once it calls `handle`. */
+/** A member with one message to handle. Its next heartbeat fails once the test calls `handle`. */
 class Bench extends ConsumerBench {
   readonly steps: string[] = []
   readonly member: TextConsumer
@@ -81,7 +81,7 @@ describe.each(['classic', 'consumer'] as const)('groupProtocol %s', groupProtoco
       expect(await bench.result(consuming)).toEqual({ steps: inOrder, seconds: 3 })
     })
 
-    test('health and joined tell a handler of the error at once', async () => {
+    test('health() and joined() report the error to a running handler immediately', async () => {
       await using bench = new Bench({ groupProtocol })
       const work = async (): Promise<void> => {
         await bench.member.joined().catch(error => bench.steps.push(error.code))
@@ -105,7 +105,7 @@ describe.each(['classic', 'consumer'] as const)('groupProtocol %s', groupProtoco
   })
 
   test.each([undefined, 'static'])(
-    'a handler that hangs delays the error by 10 s, and not a restart (groupInstanceId %s)',
+    'a hung handler delays the error by 10 s but does not block a restart (groupInstanceId %s)',
     async groupInstanceId => {
       await using bench = new Bench({ groupProtocol, groupInstanceId, rebalanceTimeoutMs: 10_000 })
       const { cluster, member } = bench
@@ -143,7 +143,7 @@ describe.each(['classic', 'consumer'] as const)('groupProtocol %s', groupProtoco
     expect(await bench.result(closed)).toEqual({ steps, seconds: 3 })
   })
 
-  test('calls of a handler that need the membership reject immediately', async () => {
+  test('a handler’s calls that require group membership reject immediately', async () => {
     await using bench = new Bench({ groupProtocol })
     const { member } = bench
     const work = async (): Promise<void> => {

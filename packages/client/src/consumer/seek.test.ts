@@ -1,5 +1,5 @@
-// Going somewhere else: by offset and by time, before there is an assignment, while it is changed,
-// and with a fetch under way.
+// Tests seek() by offset and by timestamp: before assignment, during a rebalance, and with a fetch
+// in flight.
 
 import { BatchBuilder, Fetch, ListOffsets } from '@klamm/protocol'
 import { expect, test } from 'vitest'
@@ -8,7 +8,7 @@ import { ConsumerBench } from './testing/consumer-bench.ts'
 
 const at = { topic: 't', partition: 0 }
 
-/** One record a second: the record at offset n is of (n + 1) s. */
+/** Produces records whose timestamps are a second apart: offset n has timestamp n + 1 seconds. */
 function produceInTime({ cluster }: ConsumerBench, count: number): void {
   for (let n = 0; n < count; n++) {
     const builder = new BatchBuilder({ initialBytes: 100 })
@@ -23,13 +23,13 @@ const targets: readonly (readonly [SeekTarget, string])[] = [
   [{ offset: 'beginning' }, '0'],
   [{ timestamp: 2_500 }, '2'],
   [{ timestamp: 0 }, '0'],
-  // Neither is there yet: whatever comes next.
+  // No record exists at these targets yet, so the consumer reads the next one produced.
   [{ offset: 'end' }, 'new'],
   [{ timestamp: 9_000 }, 'new'],
 ]
 
 test.each(targets)(
-  '%o is found, before and after the partition is assigned',
+  'seeks to %o, both before and after the partition is assigned',
   async (target, first) => {
     await using bench = new ConsumerBench({ topics: { t: 1 } })
     const { cluster } = bench
@@ -48,7 +48,7 @@ test.each(targets)(
   },
 )
 
-test('a seek while a fetch is under way drops what that one brings', async () => {
+test('a seek discards the records of the fetch in flight', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   produceInTime(bench, 5)
@@ -62,7 +62,7 @@ test('a seek while a fetch is under way drops what that one brings', async () =>
   expect(value?.offset).toBe(4)
 })
 
-test('a seek while the group rebalances holds, whoever has the partition meanwhile', async () => {
+test('a seek on a revoked partition applies when the partition is assigned again', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster, group } = bench
   produceInTime(bench, 5)
@@ -81,7 +81,7 @@ test('a seek while the group rebalances holds, whoever has the partition meanwhi
   expect(offsets.at(-1)).toBe(4)
 })
 
-test('a leader that cannot tell the time is asked again', async () => {
+test('a seek by timestamp retries a failed ListOffsets request', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   produceInTime(bench, 3)
@@ -99,7 +99,7 @@ test.each([
   { offset: 'start' as 'end' },
   { timestamp: -1 },
   { timestamp: Number.NaN },
-])('%o is no place', async target => {
+])('rejects %o as a seek target', async target => {
   await using bench = new ConsumerBench()
   const consumer = bench.consumer()
   expect(() => consumer.seek({ ...at, ...target })).toThrow('must be a non-negative integer')

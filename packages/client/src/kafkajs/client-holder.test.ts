@@ -1,18 +1,18 @@
-// Programs that connect whenever they need to be connected.
+// Tests programs that call connect() every time they need a connection.
 
 import { expect, test } from 'vitest'
 import { FakeCluster } from '../testing/fake-cluster.ts'
 import { Kafka, logLevel } from './index.ts'
 
 test.each(['producer', 'admin'] as const)(
-  'of one %s that connects twice nothing is left',
+  'one %s that connects twice leaks nothing after disconnect()',
   async of => {
     await using cluster = new FakeCluster({ brokers: 1 })
     const { env, bootstrap: brokers } = cluster
     const client = new Kafka({ brokers, env, logLevel: logLevel.NOTHING })[of]()
     await cluster.settle(Promise.all([client.connect(), client.connect()]))
     await cluster.settle(client.disconnect())
-    // And when it is disconnected before it is connected.
+    // Also disconnect while connect() is still pending.
     const connecting = client.connect()
     await cluster.settle(client.disconnect())
     await cluster.settle(connecting)

@@ -1,4 +1,4 @@
-// KafkaJS's logger, beside KafkaJS's own.
+// Compares the KafkaJS-compatible logger with KafkaJS's own.
 
 import { nodeClock } from '@klamm/base/node'
 import theirs from 'kafkajs'
@@ -12,13 +12,13 @@ afterEach(() => {
 
 const libraries: readonly Pick<typeof theirs, 'Kafka'>[] = [theirs, ours]
 
-/** What each library hands to a program's `logCreator`, without the times. */
+/** Returns the entries that each library passes to a `logCreator`, without their timestamps. */
 function entries(use: (kafka: theirs.Kafka) => void): unknown[] {
   return libraries.map(library => {
     const written: unknown[] = []
     const logCreator = (created: number) => (entry: theirs.LogEntry) => {
       const { timestamp, ...log } = entry.log
-      // The root has none with KafkaJS, whatever its types say.
+      // KafkaJS's root logger has no namespace, although its types declare one.
       const { namespace = '' } = entry
       written.push([created, { ...entry, namespace, log }, /^\d{4}-\d\d-\d\dT.*Z$/.test(timestamp)])
     }
@@ -27,7 +27,7 @@ function entries(use: (kafka: theirs.Kafka) => void): unknown[] {
   })
 }
 
-test('entries have the same shape, by namespace and level', () => {
+test('entries have the same shape as in KafkaJS, for each namespace and level', () => {
   const [expected, actual] = entries(kafka => {
     kafka.logger().info('hello', { extra: 1 })
     kafka.logger().debug('too little')
@@ -38,7 +38,7 @@ test('entries have the same shape, by namespace and level', () => {
   expect(actual).toHaveLength(3)
 })
 
-test('a level that is set later counts, for one logger and for what is made from it', () => {
+test('setLogLevel() applies to a logger and to the loggers derived from it', () => {
   const [, actual] = entries(kafka => {
     const [admin, consumer] = [kafka.admin().logger(), kafka.consumer({ groupId: 'g' }).logger()]
     admin.setLogLevel(theirs.logLevel.ERROR)
@@ -52,14 +52,14 @@ test('a level that is set later counts, for one logger and for what is made from
   expect(messages).toEqual(['still', 'by its own level'])
 })
 
-test('KAFKAJS_LOG_LEVEL has the last word', () => {
+test('KAFKAJS_LOG_LEVEL overrides the logLevel option', () => {
   vi.stubEnv('KAFKAJS_LOG_LEVEL', 'debug')
   const [expected, actual] = entries(kafka => kafka.logger().debug('now'))
   expect(actual).toEqual(expected)
   expect(actual).toHaveLength(1)
 })
 
-test('errors in our own entries are readable in JSON', () => {
+test('errors in Klamm’s own entries are logged as their message, so JSON shows them', () => {
   const written: ours.LogEntry[] = []
   const logCreator = () => (entry: ours.LogEntry) => void written.push(entry)
   const logger = createLogger({ clock: nodeClock, level: ours.logLevel.INFO, logCreator })

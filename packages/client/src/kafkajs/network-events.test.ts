@@ -1,11 +1,11 @@
-// Requests that take too long, as KafkaJS's events and errors tell of them.
+// Tests how request timeouts are reported through KafkaJS's events and errors.
 
 import { Produce } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import { FakeCluster } from '../testing/fake-cluster.ts'
 import * as library from './index.ts'
 
-test('a request without an answer is an event, and the error of a send says which it was', async () => {
+test('a timed-out request emits REQUEST_TIMEOUT, and the send error identifies it', async () => {
   await using cluster = new FakeCluster({ brokers: 1, topics: { t: 1 } })
   const { env, bootstrap: brokers } = cluster
   const kafka = new library.Kafka({
@@ -28,7 +28,7 @@ test('a request without an answer is an event, and the error of a send says whic
       (thrown: unknown) => thrown as library.KafkaJSNumberOfRetriesExceeded,
     ),
   )
-  // 100 and 200 ms between three attempts, and the time of one request.
+  // Backoffs of 100 and 200 ms between three attempts, plus one request timeout.
   expect(cluster.nowMs - startMs).toBeCloseTo(1_300, -2)
   const { payload } = timeouts[0] ?? {}
   expect(payload).toMatchObject({ apiName: 'Produce', broker: 'broker-1:9092', clientId: 'me' })

@@ -1,4 +1,5 @@
-// The KafkaJS entry checks `brokers` before it opens a socket. The network here reaches nothing.
+// The KafkaJS entry point validates `brokers` before it opens a socket. The tests use a mock
+// network that connects to nothing.
 
 import type { Network } from '@klamm/base/env'
 import { expect, test, vi } from 'vitest'

@@ -1,24 +1,26 @@
-// Programs written against KafkaJS's types compile against ours: what they give is taken, what they
-// get is what they expect. The compiler is the test.
+// Checks that programs written against KafkaJS's types compile against ours, for both arguments and
+// results. The compiler performs the test.
 
 import type * as theirs from 'kafkajs'
 import kafkajs from 'kafkajs'
 import { expect, test } from 'vitest'
 import * as ours from './index.ts'
 
-/** Where KafkaJS's types say a number there is a list. */
+/**
+ * Exports left out of the comparison. KafkaJS's types declare a number where the value is a list.
+ */
 type Mistyped = 'KafkaJSStaleTopicMetadataAssignment' | 'default'
 
 const library: Omit<typeof theirs, Mistyped> = ours
 
-/** What programs give to KafkaJS, and nobody gives to them. */
+/** Types that programs only pass to the library: KafkaJS's type must be assignable to ours. */
 interface Taken {
   KafkaConfig: [theirs.KafkaConfig, ours.KafkaConfig]
   ConsumerConfig: [theirs.ConsumerConfig, ours.ConsumerConfig]
   PartitionAssigner: [theirs.PartitionAssigner, ours.PartitionAssigner]
 }
 
-/** What programs get of it, and do not make themselves. */
+/** Types that programs only receive from the library: our type must be assignable to KafkaJS's. */
 interface Given {
   GroupDescription: [ours.GroupDescription, theirs.GroupDescription]
   GroupDescriptions: [ours.GroupDescriptions, theirs.GroupDescriptions]
@@ -164,7 +166,7 @@ interface Both {
   logLevel: [theirs.logLevel, ours.logLevel]
 }
 
-/** Names of pairs whose first cannot stand for the second. */
+/** The names of the pairs whose first type is not assignable to the second. */
 type Unfit<Pairs> = {
   [N in keyof Pairs]: Pairs[N] extends [infer A, infer B] ? ([A] extends [B] ? never : N) : never
 }[keyof Pairs]
@@ -173,10 +175,10 @@ type Turned<Pairs> = { [N in keyof Pairs]: Pairs[N] extends [infer A, infer B] ?
 
 type AllUnfit = Unfit<Taken> | Unfit<Given> | Unfit<Both> | Unfit<Turned<Both>>
 
-/** An error here names the types that differ. */
+/** A compile error here names the types that differ. */
 const unfit: [AllUnfit] extends [never] ? 'none' : AllUnfit = 'none'
 
-test('what KafkaJS exports is there by name and type', () => {
+test('every KafkaJS export exists with the same name and a compatible type', () => {
   expect(unfit).toBe('none')
   expect(Object.keys(ours)).toEqual(expect.arrayContaining(Object.keys(kafkajs)))
   expect(library.Kafka).toBe(ours.Kafka)

@@ -1,4 +1,4 @@
-// Who coordinates what.
+// Tests how the client finds and caches group and transaction coordinators.
 
 import { type ErrorName, errorCodes, FindCoordinator, type ResponseOf } from '@klamm/protocol'
 import { expect, test } from 'vitest'
@@ -10,7 +10,7 @@ function refusal(key: string, errorCode: number): ResponseOf<typeof FindCoordina
   return { throttleTimeMs: 0, ...answer, coordinators: [{ key, ...answer }] }
 }
 
-test('a coordinator is asked for once, and again when it turned out to be another', async () => {
+test('caches a coordinator, and looks it up again after forget()', async () => {
   await using fake = new FakeCluster()
   await using core = openCore(fake.options())
   fake.setCoordinator('g', 2)
@@ -22,7 +22,7 @@ test('a coordinator is asked for once, and again when it turned out to be anothe
   expect(core.brokers.known.get(3)).toMatchObject({ host: 'broker-3' })
 })
 
-test('whoever is cut off from the others, and knows of no coordinator, is not asked for ever', async () => {
+test('tries another broker when an isolated one keeps reporting no coordinator', async () => {
   await using fake = new FakeCluster()
   await using core = openCore(fake.options())
   await fake.settle(core.coordinators.find('group', 'g'))
@@ -34,7 +34,7 @@ test('whoever is cut off from the others, and knows of no coordinator, is not as
   expect(await fake.settle(core.coordinators.find('group', 'g'))).toBe(1)
 })
 
-test('what somebody says who stood still changes nothing any more', async () => {
+test('ignores a late response from a broker that stalled', async () => {
   await using fake = new FakeCluster()
   await using core = openCore(fake.options())
   let isFirst = true
@@ -54,7 +54,7 @@ test('what somebody says who stood still changes nothing any more', async () => 
 test.each([
   [4, 6, [['a', 'b', 'c']]],
   [0, 3, [['a'], ['b'], ['c']]],
-] as const)('from version %d to %d keys travel as %j', async (first, last, expected) => {
+] as const)('versions %d to %d batch the keys as %j', async (first, last, expected) => {
   await using fake = new FakeCluster()
   fake.versions(FindCoordinator, [first, last])
   await using core = openCore(fake.options())
@@ -68,7 +68,7 @@ test.each([
 })
 
 test.each(['COORDINATOR_NOT_AVAILABLE', 'COORDINATOR_LOAD_IN_PROGRESS'] as const)(
-  '%s is waited through',
+  'retries the lookup after %s',
   async code => {
     await using fake = new FakeCluster()
     await using core = openCore(fake.options())
@@ -78,7 +78,7 @@ test.each(['COORDINATOR_NOT_AVAILABLE', 'COORDINATOR_LOAD_IN_PROGRESS'] as const
   },
 )
 
-/** What a broker may answer: whether it is asked again. */
+/** For each error that a broker may return, whether the client retries. */
 const isAskedAgain: Readonly<Partial<Record<ErrorName, boolean>>> = {
   COORDINATOR_NOT_AVAILABLE: true,
   COORDINATOR_LOAD_IN_PROGRESS: true,
@@ -94,7 +94,7 @@ const isAskedAgain: Readonly<Partial<Record<ErrorName, boolean>>> = {
   UNKNOWN_SERVER_ERROR: false,
 }
 
-test('each error passes, or is told at once by its name', async () => {
+test('each error is either retried or reported immediately with its code', async () => {
   for (const code of Object.keys(errorCodes) as ErrorName[]) {
     if (code === 'NONE') continue
     await using fake = new FakeCluster()
@@ -108,7 +108,7 @@ test('each error passes, or is told at once by its name', async () => {
   }
 })
 
-test('no coordinator within the time is told as such', async () => {
+test('fails with COORDINATOR_NOT_AVAILABLE if none is found before the timeout', async () => {
   await using fake = new FakeCluster()
   await using core = openCore(fake.options())
   fake.setCoordinator('g', -1)

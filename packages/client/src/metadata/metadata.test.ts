@@ -1,4 +1,4 @@
-// What the client knows of topics and leaders, and when it asks again.
+// Tests the client's cache of topics and leaders, and when it is refreshed.
 
 import { errorCodes, Metadata, type ResponseOf } from '@klamm/protocol'
 import { expect, test } from 'vitest'
@@ -6,7 +6,7 @@ import { openCore } from '../core.ts'
 import { FakeCluster } from '../testing/fake-cluster.ts'
 import type { MetadataChange } from './metadata.ts'
 
-/** An answer about one topic only. */
+/** Builds a Metadata response for a single topic with the given error. */
 function topicError(name: string, errorCode: number): ResponseOf<typeof Metadata> {
   return {
     throttleTimeMs: 0,
@@ -28,7 +28,7 @@ function topicError(name: string, errorCode: number): ResponseOf<typeof Metadata
   }
 }
 
-test('a topic is asked for once and then known', async () => {
+test('requests a topic’s metadata once and then serves it from the cache', async () => {
   await using fake = new FakeCluster({ topics: { a: 3 } })
   await using core = openCore(fake.options())
   const topic = await fake.settle(core.metadata.topic('a'))
@@ -42,7 +42,7 @@ test('a topic is asked for once and then known', async () => {
   expect(fake.requests(Metadata)).toHaveLength(1)
 })
 
-test('topics asked for together travel in one request', async () => {
+test('batches concurrent topic lookups into one request', async () => {
   await using fake = new FakeCluster({ topics: { a: 1, b: 1, c: 1 } })
   await using core = openCore(fake.options())
   await fake.settle(Promise.all(['a', 'b', 'a', 'c'].map(name => core.metadata.topic(name))))
@@ -50,7 +50,7 @@ test('topics asked for together travel in one request', async () => {
   expect(asked).toEqual([['a', 'b', 'c']])
 })
 
-test('a topic that nobody knows is given up soon; one being created is waited for', async () => {
+test('fails soon for an unknown topic, but waits for one that is being auto-created', async () => {
   await using fake = new FakeCluster()
   await using core = openCore(fake.options())
   expect(await fake.rejection(core.metadata.topic('typo'))).toMatchObject({
@@ -69,7 +69,7 @@ test.each([
   ['LEADER_NOT_AVAILABLE', true],
   ['INVALID_TOPIC_EXCEPTION', false],
   ['TOPIC_AUTHORIZATION_FAILED', false],
-] as const)('%s: tried again %s', async (code, isRetried) => {
+] as const)('%s is retried: %s', async (code, isRetried) => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   await using core = openCore(fake.options())
   fake.once(Metadata, topicError('a', errorCodes[code]))
@@ -78,7 +78,7 @@ test.each([
   else expect(await fake.rejection(asked)).toMatchObject({ code, retriable: false, topic: 'a' })
 })
 
-test('a partition without leader holds nobody up', async () => {
+test('a leaderless partition does not block the topic lookup', async () => {
   await using fake = new FakeCluster({ topics: { a: 2 } })
   await using core = openCore(fake.options())
   fake.moveLeader('a', 1, -1)
@@ -87,7 +87,7 @@ test('a partition without leader holds nobody up', async () => {
 })
 
 test.each(['close', 'drop', 'garbage'] as const)(
-  'one answer lost by %s costs a retry',
+  'retries a lost first response, but fails on a malformed one (%s)',
   async how => {
     await using fake = new FakeCluster({ topics: { a: 1 } })
     await using core = openCore(fake.options())
@@ -99,7 +99,7 @@ test.each(['close', 'drop', 'garbage'] as const)(
   },
 )
 
-test('damaged bytes of a cluster that is known cost a retry', async () => {
+test('retries a malformed response once the cluster has responded before', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   await using core = openCore(fake.options())
   await fake.settle(core.metadata.refresh())
@@ -107,7 +107,7 @@ test('damaged bytes of a cluster that is known cost a retry', async () => {
   expect(await fake.settle(core.metadata.topic('a'))).toMatchObject({ name: 'a' })
 })
 
-test('no broker at all is tried until the time is over', async () => {
+test('retries until the timeout when no broker is reachable', async () => {
   await using fake = new FakeCluster({ brokers: 1 })
   await using core = openCore(fake.options())
   fake.kill(1)
@@ -117,11 +117,11 @@ test('no broker at all is tried until the time is over', async () => {
   expect(fake.nowMs).toBeLessThan(5_100)
 })
 
-test('a broker that stands still while it is asked does not hold up what others know', async () => {
+test('a refresh switches to another broker when the queried one hangs', async () => {
   await using fake = new FakeCluster({ topics: { a: 3 } })
   await using core = openCore(fake.options())
   await fake.settle(core.metadata.refresh())
-  // Whoever is asked next stands still from then on.
+  // The broker that receives the next request hangs from then on.
   fake.once(Metadata, (_request, { brokerId }) => {
     fake.freeze(brokerId)
     return 'drop'
@@ -131,7 +131,7 @@ test('a broker that stands still while it is asked does not hold up what others 
   expect(fake.nowMs - atMs).toBeLessThan(4_000)
 })
 
-test('nor does one that is asked because of distrust', async () => {
+test('a lookup after distrust() switches to another broker when the queried one hangs', async () => {
   await using fake = new FakeCluster({ topics: { a: 3 } })
   await using core = openCore(fake.options())
   await fake.settle(core.metadata.topic('a'))
@@ -145,7 +145,7 @@ test('nor does one that is asked because of distrust', async () => {
   expect(fake.nowMs - atMs).toBeLessThan(4_000)
 })
 
-test('after distrust others are asked than whoever is connected', async () => {
+test('after distrust(), queries other brokers than the one already connected', async () => {
   await using fake = new FakeCluster({ topics: { a: 3 } })
   await using core = openCore(fake.options())
   await fake.settle(core.metadata.topic('a'))
@@ -158,7 +158,7 @@ test('after distrust others are asked than whoever is connected', async () => {
   expect([...askedAgain].sort()).toEqual([1, 2, 3])
 })
 
-test('the caller’s signal ends the waiting and not the work of others', async () => {
+test('aborting one lookup does not cancel the request that other callers share', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   await using core = openCore(fake.options())
   for (const id of [1, 2, 3]) fake.delay(id, 1_000)
@@ -173,7 +173,7 @@ test('the caller’s signal ends the waiting and not the work of others', async 
   expect(await fake.settle(kept)).toMatchObject({ name: 'a' })
 })
 
-test('after invalidate it is asked for again, readable all the while', async () => {
+test('invalidate() causes a refresh, and the cached topic stays readable meanwhile', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   await using core = openCore(fake.options())
   await fake.settle(core.metadata.topic('a'))
@@ -184,7 +184,7 @@ test('after invalidate it is asked for again, readable all the while', async () 
   expect(topic.partitions[0]).toMatchObject({ leaderId: 2, leaderEpoch: 1 })
 })
 
-test('a storm of doubts makes few requests', async () => {
+test('a burst of invalidations causes only a few requests', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   await using core = openCore(fake.options())
   await fake.settle(core.metadata.topic('a'))
@@ -196,7 +196,7 @@ test('a storm of doubts makes few requests', async () => {
   expect(fake.requests(Metadata).length).toBeGreaterThan(2)
 })
 
-test('a leader that a broker tells of is believed when its epoch is newer', async () => {
+test('accepts a leader hint only if its epoch is newer and its address is known', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   await using core = openCore(fake.options())
   await fake.settle(core.metadata.topic('a'))
@@ -206,12 +206,12 @@ test('a leader that a broker tells of is believed when its epoch is newer', asyn
   expect(metadata.leaderHint('a', 0, 9, 5, [{ id: 9, host: 'n', port: 1, rack: null }])).toBe(true)
   expect(metadata.cached('a')?.partitions[0]).toMatchObject({ leaderId: 9, leaderEpoch: 5 })
   expect(metadata.brokers.get(9)?.host).toBe('n')
-  // A broker that has not heard of it yet does not take it back.
+  // Stale metadata from a broker does not revert the leader.
   await fake.settle(metadata.refresh())
   expect(metadata.cached('a')?.partitions[0]).toMatchObject({ leaderId: 9, leaderEpoch: 5 })
 })
 
-test('a topic that was deleted and made anew begins with its own epochs', async () => {
+test('leader epochs start over for a deleted and re-created topic', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   await using core = openCore(fake.options())
   fake.moveLeader('a', 0, 2)
@@ -225,7 +225,7 @@ test('a topic that was deleted and made anew begins with its own epochs', async 
   expect(core.metadata.nameOf(topicId)).toBeUndefined()
 })
 
-test('a watch tells of what changed among its topics, by age and by doubt', async () => {
+test('a watch reports changes to its topics after metadata expires or is invalidated', async () => {
   await using fake = new FakeCluster({ topics: { a: 1, b: 1 } })
   await using core = openCore(fake.options({ metadataMaxAgeMs: 60_000 }))
   using watch = core.metadata.watch(['a'])
@@ -247,7 +247,7 @@ test('a watch tells of what changed among its topics, by age and by doubt', asyn
   expect(seen[3]).toEqual({ changed: [], gone: ['a'] })
 })
 
-test('a watched topic that does not exist yet is seen soon after it was made', async () => {
+test('a watched topic that does not exist yet is seen soon after it is created', async () => {
   await using fake = new FakeCluster()
   await using core = openCore(fake.options())
   using watch = core.metadata.watch(['later'])
@@ -259,7 +259,7 @@ test('a watched topic that does not exist yet is seen soon after it was made', a
   expect(seen).toMatchObject([{ changed: [{ name: 'later' }] }])
 })
 
-test('a watch of all topics sees topics come and go', async () => {
+test('a watch of all topics reports created and deleted topics', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   await using core = openCore(fake.options({ metadataMaxAgeMs: 1_000 }))
   using watch = core.metadata.watch('all')
@@ -274,7 +274,7 @@ test('a watch of all topics sees topics come and go', async () => {
   expect(names).toEqual(['+a', '+b', '-a'])
 })
 
-test('without a watch nothing goes on by itself', async () => {
+test('background refreshes stop when the last watch is disposed', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   await using core = openCore(fake.options({ metadataMaxAgeMs: 1_000 }))
   const watch = core.metadata.watch(['a'])
@@ -287,7 +287,7 @@ test('without a watch nothing goes on by itself', async () => {
   expect(fake.pendingTimers).toBe(0)
 })
 
-test('topics leaves out what does not exist', async () => {
+test('topics() omits topics that do not exist', async () => {
   await using fake = new FakeCluster({ topics: { a: 1, b: 1 } })
   await using core = openCore(fake.options())
   const some = await fake.settle(core.metadata.topics(['b', 'x', 'b']))
@@ -296,7 +296,7 @@ test('topics leaves out what does not exist', async () => {
   expect(all.map(({ name }) => name)).toEqual(['a', 'b'])
 })
 
-test('a cluster that says nothing of it is known any more begins at the bootstrap', async () => {
+test('returns to the bootstrap addresses after REBOOTSTRAP_REQUIRED', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   await using core = openCore(fake.options())
   await fake.settle(core.metadata.topics('all'))

@@ -1,4 +1,4 @@
-// Requests to brokers that answer, are slow, lie, die, move and come back.
+// Tests requests to brokers that are healthy, slow, misbehaving, down, moved or restarted.
 
 import {
   ApiVersions,
@@ -23,7 +23,7 @@ function offsetsOf(name: string) {
   return { replicaId: -1, isolationLevel: 0, topics: [{ name, partitions }], timeoutMs: 0 }
 }
 
-/** A core that knows where the brokers are. */
+/** Opens a client core that has already loaded the broker addresses. */
 async function opened(fake: FakeCluster, options = {}) {
   const core = openCore(fake.options(options))
   await fake.settle(core.metadata.refresh())
@@ -31,7 +31,7 @@ async function opened(fake: FakeCluster, options = {}) {
   return core
 }
 
-test('a request goes to a broker that answers, in the highest version both speak', async () => {
+test('sends a request to an available broker, in the highest version both support', async () => {
   await using fake = new FakeCluster()
   fake.versions(Metadata, [0, 9])
   await using core = openCore(fake.options())
@@ -42,11 +42,11 @@ test('a request goes to a broker that answers, in the highest version both speak
   expect(await core.brokers.versionFor('any', Metadata, { maxVersion: 4 })).toBe(4)
 })
 
-test('a connection that is lost in the instant in which it is ready is not kept', async () => {
+test('discards a connection that closes just as it becomes ready', async () => {
   await using fake = new FakeCluster({ brokers: 1 })
   await using core = openCore(fake.options())
   fake.once(ApiVersions, (_request, { sleep }) => {
-    // What the broker sends within this time arrives together: the answer, and that it has gone.
+    // Hold back the broker's traffic, so that the response and the close arrive together.
     fake.world.network.clog('broker-1', 'client', 500)
     sleep(100).then(() => fake.disconnect(1))
     return undefined
@@ -57,7 +57,7 @@ test('a connection that is lost in the instant in which it is ready is not kept'
   expect(fake.nowMs).toBeLessThan(1_000)
 })
 
-test('who asks again at once after a refusal is served when somebody is there', async () => {
+test('an immediate retry after a refused connection succeeds if the broker is back', async () => {
   await using fake = new FakeCluster({ brokers: 1 })
   await using core = await opened(fake)
   const ask = () => core.brokers.request(1, Metadata, all, { lane: 'produce' })
@@ -71,7 +71,7 @@ test('who asks again at once after a refusal is served when somebody is there', 
   expect(fake.nowMs - atMs).toBeLessThan(1_000)
 })
 
-test('a cap on the version is kept, and a body may depend on the version', async () => {
+test('respects maxVersion, and passes the chosen version to a body function', async () => {
   await using fake = new FakeCluster()
   await using core = openCore(fake.options())
   const versions: number[] = []
@@ -83,7 +83,7 @@ test('a cap on the version is kept, and a body may depend on the version', async
   expect(versions).toEqual([7])
 })
 
-test('an API that the broker does not speak is refused without asking', async () => {
+test('rejects a request for an API that the broker does not support, without sending it', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   fake.versions(ListOffsets, undefined)
   await using core = await opened(fake)
@@ -92,7 +92,7 @@ test('an API that the broker does not speak is refused without asking', async ()
   expect(error.message).toContain('no version of this API')
 })
 
-test('a broker that knows ApiVersions only in an old version is understood', async () => {
+test('falls back to an older ApiVersions version for an old broker', async () => {
   await using fake = new FakeCluster()
   fake.versions(ApiVersions, [0, 1])
   await using core = openCore(fake.options())
@@ -100,7 +100,7 @@ test('a broker that knows ApiVersions only in an old version is understood', asy
   expect(fake.requests(ApiVersions).map(({ version }) => version)).toEqual([1])
 })
 
-test('requests of one lane are written in the order of the calls, connected or not', async () => {
+test('writes a lane’s requests in call order, whether or not it is connected yet', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   await using core = await opened(fake)
   const names = ['1', '2', '3', '4', '5', '6']
@@ -113,7 +113,7 @@ test('requests of one lane are written in the order of the calls, connected or n
   expect(seen).toEqual(names)
 })
 
-test('lanes do not hold each other up', async () => {
+test('a stuck request on one lane does not block another lane', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   await using core = await opened(fake)
   fake.once(ListOffsets, 'drop')
@@ -129,7 +129,7 @@ test('lanes do not hold each other up', async () => {
 })
 
 test.each(['close', 'cut'] as const)(
-  'an answer that ends in %s is a lost connection',
+  'a connection fault (%s) fails the request with a retriable ERR_CONNECTION',
   async how => {
     await using fake = new FakeCluster({ topics: { a: 1 } })
     await using core = await opened(fake)
@@ -140,7 +140,7 @@ test.each(['close', 'cut'] as const)(
   },
 )
 
-test('bytes that are no answer end the connection, and everything on it', async () => {
+test('a malformed response closes the connection and fails all its requests', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   await using core = await opened(fake)
   fake.once(ListOffsets, 'garbage')
@@ -150,7 +150,7 @@ test('bytes that are no answer end the connection, and everything on it', async 
   }
 })
 
-test('a silent broker costs the time-out, and its connection is given up', async () => {
+test('a request to an unresponsive broker times out and closes the connection', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   await using core = await opened(fake, { requestTimeoutMs: 5_000 })
   fake.once(ListOffsets, 'drop')
@@ -168,7 +168,7 @@ test('a silent broker costs the time-out, and its connection is given up', async
   await fake.settle(core.brokers.request(1, ListOffsets, offsetsOf('a')))
 })
 
-test('a dead connection is given up also when nobody waits long on it', async () => {
+test('closes a dead connection even if all its requests have short timeouts', async () => {
   await using fake = new FakeCluster({ brokers: 1 })
   await using core = openCore(fake.options())
   await fake.settle(core.metadata.refresh())
@@ -183,7 +183,7 @@ test('a dead connection is given up also when nobody waits long on it', async ()
   while (!(await fake.settle(refreshed()))) expect(fake.nowMs).toBeLessThan(31_000)
 })
 
-test('who gives up early does not take the connection from others', async () => {
+test('a short timeout or an abort does not close the connection for other requests', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   await using core = await opened(fake)
   fake.delay(1, 500)
@@ -200,7 +200,7 @@ test('who gives up early does not take the connection from others', async () => 
   expect(new Set(fake.requests(ListOffsets).map(({ connection }) => connection)).size).toBe(1)
 })
 
-test('a signal that has fired sends nothing', async () => {
+test('sends nothing if the signal is already aborted', async () => {
   await using fake = new FakeCluster()
   await using core = openCore(fake.options())
   const signal = AbortSignal.abort(new Error('no'))
@@ -210,7 +210,7 @@ test('a signal that has fired sends nothing', async () => {
   expect(fake.requests(ApiVersions)).toEqual([])
 })
 
-test('a broker that refuses is told as such, and tried again ever more slowly', async () => {
+test('reports a refused connection, and reconnects with increasing backoff', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   await using core = await opened(fake)
   fake.kill(1)
@@ -227,7 +227,7 @@ test('a broker that refuses is told as such, and tried again ever more slowly', 
   await fake.settle(core.brokers.request(1, ListOffsets, offsetsOf('a'), { lane: 'fetch' }))
 })
 
-test.each([1, 2, 3, 4])('dead and silent bootstrap addresses cost little (seed %d)', async seed => {
+test.each([1, 2, 3, 4])('dead and unresponsive bootstrap addresses cause little delay (seed %d)', async seed => {
   await using fake = new FakeCluster({ brokers: 4, seed })
   fake.kill(1)
   fake.vanish(2)
@@ -237,7 +237,7 @@ test.each([1, 2, 3, 4])('dead and silent bootstrap addresses cost little (seed %
   expect(fake.nowMs).toBeLessThan(3_000)
 })
 
-test('when nobody can be reached, everything that was tried is told', async () => {
+test('when no broker is reachable, the error lists every address that was tried', async () => {
   await using fake = new FakeCluster()
   for (const id of [1, 2, 3]) fake.kill(id)
   await using core = openCore(fake.options())
@@ -246,7 +246,7 @@ test('when nobody can be reached, everything that was tried is told', async () =
   for (const id of [1, 2, 3]) expect(error.message).toContain(`broker-${id}:9092`)
 })
 
-test('a broker that hangs is asked nothing while another can be asked', async () => {
+test('avoids a hung broker while another broker is available', async () => {
   await using fake = new FakeCluster({ brokers: 2 })
   await using core = openCore(fake.options())
   await fake.settle(core.brokers.request('any', Metadata, all))
@@ -258,7 +258,7 @@ test('a broker that hangs is asked nothing while another can be asked', async ()
   expect(fake.requests(Metadata).at(-1)?.brokerId).not.toBe(asked?.brokerId)
 })
 
-test('a broker that hangs on one lane is the last choice on all', async () => {
+test('a broker that hangs on one lane is the last choice on all lanes', async () => {
   await using fake = new FakeCluster({ brokers: 2, topics: { a: 1 } })
   await using core = await opened(fake, { requestTimeoutMs: 5_000 })
   const hanging = fake.requests(Metadata).at(-1)?.brokerId ?? 0
@@ -269,21 +269,21 @@ test('a broker that hangs on one lane is the last choice on all', async () => {
   expect(fake.requests(Metadata).at(-1)?.brokerId).not.toBe(hanging)
 })
 
-test('a broker that nobody has told of cannot be asked', async () => {
+test('a request to an unknown broker id fails with a retriable error', async () => {
   await using fake = new FakeCluster()
   await using core = openCore(fake.options())
   const error = await fake.rejection(core.brokers.request(9, Metadata, all))
   expect(error).toMatchObject({ code: 'ERR_CONNECTION', brokerId: 9, retriable: true })
 })
 
-test('the connection made to a bootstrap address goes on as the one to that broker', async () => {
+test('reuses the bootstrap connection for later requests to that broker', async () => {
   await using fake = new FakeCluster({ brokers: 1, topics: { a: 1 } })
   await using core = await opened(fake)
   await fake.settle(core.brokers.request(1, ListOffsets, offsetsOf('a')))
   expect(fake.requests(ApiVersions)).toHaveLength(1)
 })
 
-test('a port of something else is named as what it is', async () => {
+test('the error names the protocol when the port speaks TLS or HTTP', async () => {
   await using fake = new FakeCluster({ brokers: 1 })
   const { network } = fake.world.node('other').start()
   const replies = [Uint8Array.of(0x15, 3, 1, 0, 2, 2, 70), new TextEncoder().encode('HTTP/1.1 400')]
@@ -301,7 +301,7 @@ test('a port of something else is named as what it is', async () => {
   expect(messages[1]).toContain('HTTP')
 })
 
-test('closing fails what waits, refuses what comes, and leaves nothing behind', async () => {
+test('closing fails pending requests, rejects new ones, and leaks nothing', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const core = await opened(fake)
   core.metadata.watch(['a'])
@@ -321,7 +321,7 @@ test('closing fails what waits, refuses what comes, and leaves nothing behind', 
   expect(fake.openConnections).toBe(0)
 })
 
-test('the signal of the client closes it', async () => {
+test('the client’s abort signal closes the client', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const abort = new AbortController()
   const core = await opened(fake, { signal: abort.signal })
@@ -333,7 +333,7 @@ test('the signal of the client closes it', async () => {
   expect([fake.pendingTimers, fake.openConnections]).toEqual([0, 0])
 })
 
-test('a broker that wants less is left alone for so long, on that connection (KIP-219)', async () => {
+test('delays requests on a throttled connection for the throttle time (KIP-219)', async () => {
   await using fake = new FakeCluster({ brokers: 1 })
   await using core = await opened(fake)
   const events: unknown[] = []
@@ -347,7 +347,7 @@ test('a broker that wants less is left alone for so long, on that connection (KI
   const held = ['a', 'b'].map(name => core.brokers.request(1, ListOffsets, offsetsOf(name)))
   const impatient = core.brokers.request(1, Metadata, all, { timeoutMs: 100 })
   expect(await fake.rejection(impatient)).toMatchObject({ code: 'ERR_REQUEST_TIMEOUT' })
-  // What waits outlasts the connection.
+  // The delayed requests survive the loss of the connection.
   fake.disconnect(1)
   await fake.settle(other)
   await fake.settle(Promise.all(held))
@@ -358,7 +358,7 @@ test('a broker that wants less is left alone for so long, on that connection (KI
   expect(events).toMatchObject([{ brokerId: 1, lane: 'main', throttleTimeMs: 700 }])
 })
 
-test('closing does not wait until a broker wants to be asked again', async () => {
+test('closing does not wait for the throttle time to elapse', async () => {
   await using fake = new FakeCluster({ brokers: 1 })
   const core = await opened(fake)
   fake.once(ListOffsets, { throttleTimeMs: 60_000, topics: [] })

@@ -1,11 +1,11 @@
-// When a request is given up.
+// Tests when a request times out.
 
 import { TestClock } from '@klamm/base/testing'
 import { Metadata } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import { Call } from './call.ts'
 
-/** A call whose timers run when the test says so, one by one. */
+/** Creates a call whose timers fire one at a time, when the test calls `next`. */
 function calling() {
   const due: (() => void)[] = []
   const clock = new TestClock()
@@ -29,16 +29,16 @@ function calling() {
   return { call, next: () => due.shift()?.() }
 }
 
-test('an answer is taken that came while the process stood still, beyond the time-out', async () => {
+test('accepts a response that arrived while the process was paused past the timeout', async () => {
   const { call, next } = calling()
-  // Timers come first, then what is there to be read.
+  // The event loop runs timers before it reads from sockets.
   next()
   call.succeed('the answer')
   next()
   expect(await call.promise).toBe('the answer')
 })
 
-test('without an answer it is given up', async () => {
+test('times out if no response arrives', async () => {
   const { call, next } = calling()
   next()
   next()

@@ -1,4 +1,4 @@
-// Bytes of a peer that is no broker, or a broken one: never more than a lost connection.
+// Checks that malformed data from a broken or non-Kafka peer costs only the connection.
 
 import { type Random, seededRandom } from '@klamm/base'
 import { Metadata } from '@klamm/protocol'
@@ -13,7 +13,7 @@ const body = {
   includeTopicAuthorizedOperations: false,
 }
 
-/** A frame that claims to answer request 0, or anything at all. */
+/** Returns random bytes, usually framed as a response with correlation id 0. */
 function nonsense(random: Random): Uint8Array {
   const bytes = random.bytes(4 + random.below(64))
   if (random.chance(0.3)) return bytes
@@ -23,7 +23,7 @@ function nonsense(random: Random): Uint8Array {
   return bytes
 }
 
-test('whatever comes instead of an answer is an error of the request', async () => {
+test('any malformed response fails the request with ERR_CONNECTION or ERR_PROTOCOL', async () => {
   await using fake = new FakeCluster({ brokers: 1 })
   const random = seededRandom(7)
   const { network } = fake.world.node('other').start()

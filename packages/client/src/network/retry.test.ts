@@ -1,4 +1,4 @@
-// Trying again, and when not to.
+// Tests retries with backoff, and when retrying stops.
 
 import { seededRandom } from '@klamm/base'
 import { type Scheduler, SimWorld } from '@klamm/sim'
@@ -25,7 +25,7 @@ function world() {
 
 const lost = new KafkaError('ERR_CONNECTION', 'lost')
 
-test('waits grow, with jitter, up to their bound', async () => {
+test('the backoff grows, with jitter, up to its maximum', async () => {
   const { scheduler, times, run } = world()
   expect(await scheduler.settle(run({}, n => (n < 8 ? lost : undefined)))).toBe(8)
   const waits = times.slice(1).map((ms, i) => ms - (times[i] ?? 0))
@@ -35,7 +35,7 @@ test('waits grow, with jitter, up to their bound', async () => {
   expect(waits[6]).toBeGreaterThan(700)
 })
 
-test('what will not get better is not tried again', async () => {
+test('does not retry non-retriable errors', async () => {
   const { scheduler, times, run } = world()
   const denied = new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'no')
   await expect(scheduler.settle(run({}, () => denied))).rejects.toBe(denied)
@@ -44,14 +44,14 @@ test('what will not get better is not tried again', async () => {
   expect(times).toHaveLength(2)
 })
 
-test('no attempt begins after the deadline, and the last failure is told', async () => {
+test('starts no attempt after the deadline, and rejects with the last error', async () => {
   const { scheduler, times, run } = world()
   await expect(scheduler.settle(run({ deadlineMs: 2_000 }, () => lost))).rejects.toBe(lost)
   expect(Math.max(...times)).toBeLessThanOrEqual(2_000)
   expect(times.length).toBeGreaterThan(3)
 })
 
-test('the signal ends it, also in the middle of a wait', async () => {
+test('an abort signal stops the retries, even during a backoff', async () => {
   const { scheduler, run } = world()
   const abort = new AbortController()
   const running = run({ signal: abort.signal }, () => lost)

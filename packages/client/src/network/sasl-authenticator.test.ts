@@ -1,4 +1,4 @@
-// Logins against a scripted broker: what is said, and when it is said again.
+// Tests SASL authentication and re-authentication against a scripted broker.
 
 import { pbkdf2Sync } from 'node:crypto'
 import {
@@ -75,7 +75,7 @@ test('SCRAM: both sides prove that they know the password', async () => {
   }
 })
 
-test('a login that expires is renewed before, and nothing else is said meanwhile', async () => {
+test('re-authenticates before the session expires, and holds other requests meanwhile', async () => {
   await using fake = clusterWith(['PLAIN'])
   fake.on(SaslAuthenticate, async (_request, { sleep }) => {
     await sleep(100)
@@ -96,10 +96,10 @@ test('a login that expires is renewed before, and nothing else is said meanwhile
   expect(fake.openConnections).toBe(1)
 })
 
-test('a connection that ends with the last answer of the login is not kept', async () => {
+test('discards a connection that closes along with the last SASL response', async () => {
   await using fake = clusterWith(['PLAIN'])
   fake.once(SaslAuthenticate, (_request, { sleep }) => {
-    // What the broker sends within this time arrives together.
+    // Hold back the broker's traffic, so that the response and the close arrive together.
     fake.world.network.clog('broker-1', 'client', 500)
     sleep(100).then(() => fake.disconnect(1))
     return fine
@@ -111,7 +111,7 @@ test('a connection that ends with the last answer of the login is not kept', asy
   expect(fake.nowMs).toBeLessThan(1_000)
 })
 
-test('a mechanism that the broker does not have is told, with those that it has', async () => {
+test('the error for an unsupported mechanism lists the broker’s mechanisms', async () => {
   await using fake = clusterWith(['SCRAM-SHA-512'])
   const { core, ask } = asked(fake, { mechanism: 'plain', ...alice })
   await using _ = core
@@ -121,7 +121,7 @@ test('a mechanism that the broker does not have is told, with those that it has'
   })
 })
 
-test('a token is asked for at each login; why it is refused is told', async () => {
+test('requests a token for each authentication, and reports why it was rejected', async () => {
   await using fake = clusterWith(['OAUTHBEARER'])
   const reason = new TextEncoder().encode('{"status":"invalid_token"}')
   fake.once(SaslAuthenticate, ({ authBytes }) => {
@@ -137,7 +137,7 @@ test('a token is asked for at each login; why it is refused is told', async () =
   expect(count).toBe(2)
 })
 
-test('a mechanism written for KafkaJS says what it says there, and reads what it reads', async () => {
+test('a custom KafkaJS mechanism sends and receives the same bytes as in KafkaJS', async () => {
   await using fake = clusterWith(['MINE'])
   fake.once(SaslAuthenticate, ({ authBytes }) => ({ ...fine, authBytes }))
   let heard: unknown
@@ -161,7 +161,7 @@ test('a mechanism written for KafkaJS says what it says there, and reads what it
   expect(heard).toEqual([0, 0, 0, 2, 7, 8])
 })
 
-test('options that cannot be are refused without showing them', () => {
+test('rejects invalid SASL options without revealing their values', () => {
   const fake = new FakeCluster()
   const wrong = [{ mechanism: 'plain', password: 'canary' }, { mechanism: 'canary' }] as const
   for (const sasl of wrong) {
@@ -169,7 +169,7 @@ test('options that cannot be are refused without showing them', () => {
   }
 })
 
-test('who is shown the door without a login is told what is missing, at the second try', async () => {
+test('after a disconnect without SASL, the next attempt reports the required mechanisms', async () => {
   await using fake = clusterWith(['SCRAM-SHA-512', 'PLAIN'])
   fake.on(Metadata, () => {
     fake.disconnect(1)
@@ -184,7 +184,7 @@ test('who is shown the door without a login is told what is missing, at the seco
   expect(fake.requests(Metadata)).toHaveLength(1)
 })
 
-test('a broker that was lost for another reason is used again', async () => {
+test('keeps using a broker whose disconnect was unrelated to SASL', async () => {
   await using fake = clusterWith([])
   fake.once(Metadata, () => {
     fake.disconnect(1)

@@ -1,4 +1,5 @@
-// Spans of the real SDK, in memory: what is sent, who handles it, and that both are one trace.
+// Tests the send and process spans, and that both belong to one trace, using the real SDK with an
+// in-memory exporter.
 
 import { Produce } from '@klamm/protocol'
 import { context, propagation, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api'
@@ -16,7 +17,7 @@ import { Kafka } from '../kafka.ts'
 import { refusal, stored, text } from '../producer/testing/stored.ts'
 import { contextOf, traceClients } from './index.ts'
 
-/** What a program sets up once: global, so it is taken back at the end of each test. */
+/** The SDK setup of an application. It is global, so it is disposed at the end of each test. */
 class Sdk implements Disposable {
   readonly #exporter = new InMemorySpanExporter()
   readonly #provider = new TracerProvider({
@@ -47,7 +48,7 @@ class Sdk implements Disposable {
   }
 }
 
-test('what a handler does belongs to the trace of whoever sent the message', async () => {
+test('a handler’s spans belong to the trace in which the message was produced', async () => {
   using sdk = new Sdk()
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
@@ -125,7 +126,7 @@ test('a batch is linked to the traces of its messages, and belongs to none of th
   expect(handled.attributes['messaging.batch.message_count']).toBe(2)
 })
 
-test('a context that a message brings is its own; programs that iterate can ask for it', async () => {
+test('preserves a message’s existing traceparent, and contextOf() returns it', async () => {
   using sdk = new Sdk()
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
@@ -151,7 +152,7 @@ test('a context that a message brings is its own; programs that iterate can ask 
   await cluster.settle(producer.close())
 })
 
-test('what fails is told with Kafka’s name for it, and after the end nothing is', async () => {
+test('a failed send’s span has the Kafka error name, and disposal stops tracing', async () => {
   const sdk = new Sdk()
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench

@@ -1,5 +1,5 @@
-// What becomes of a record for every error that a broker may answer to the requests of a producer,
-// and for every way in which an answer can fail to come.
+// Tests what happens to a record for every error that a broker may return to a producer, and for
+// every way in which a response can be lost.
 
 import {
   type ApiSchema,
@@ -19,9 +19,9 @@ import { type Answer, FakeCluster } from '../testing/fake-cluster.ts'
 import { refusal, values } from './testing/stored.ts'
 
 /**
- * - `again`: the request is repeated, and the record stored.
- * - `assumed`: it counts as stored.
- * - `fails`: the sender is told this error.
+ * - `again`: the request is retried, and the record is stored.
+ * - `assumed`: the record is reported as stored without a retry.
+ * - `fails`: send() rejects with this error.
  */
 type Outcome = 'again' | 'assumed' | 'fails'
 
@@ -41,7 +41,7 @@ const produce: Outcomes = {
   NOT_ENOUGH_REPLICAS_AFTER_APPEND: 'again',
   KAFKA_STORAGE_ERROR: 'again',
   THROTTLING_QUOTA_EXCEEDED: 'again',
-  // About its numbers alone: the record goes out under others.
+  // These errors concern only the sequence state, so the record is resent with new numbers.
   OUT_OF_ORDER_SEQUENCE_NUMBER: 'again',
   UNKNOWN_PRODUCER_ID: 'again',
   INVALID_PRODUCER_EPOCH: 'again',
@@ -74,7 +74,7 @@ const initProducerId: Outcomes = {
   UNKNOWN_SERVER_ERROR: 'fails',
 }
 
-/** Of one topic in a Metadata response. */
+/** Errors of a single topic in a Metadata response. */
 const topic: Outcomes = {
   UNKNOWN_TOPIC_OR_PARTITION: 'again',
   LEADER_NOT_AVAILABLE: 'again',
@@ -126,7 +126,9 @@ const apiTables: readonly {
   },
 ]
 
-/** One record to a new cluster: the error it fails with, if it does, and how often it is stored. */
+/**
+ * Sends one record to a new cluster. Returns the error, if any, and the number of stored copies.
+ */
 async function sendOne(prepare: (fake: FakeCluster) => void) {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   prepare(fake)
@@ -146,13 +148,13 @@ async function sendOne(prepare: (fake: FakeCluster) => void) {
 }
 
 for (const { name, outcomes, answer } of apiTables) {
-  test(`each error of ${name} has the outcome that it should have`, async () => {
+  test(`each error of ${name} has the expected outcome`, async () => {
     for (const error of Object.keys(errorCodes) as ErrorName[]) {
       if (error === 'NONE') continue
       const result = await sendOne(fake => answer(fake, error))
       const outcome =
         result.error !== undefined ? 'fails' : result.copies === 1 ? 'again' : 'assumed'
-      // What no broker answers here is the sender's or costs another attempt.
+      // An error that is not in the table may have any outcome.
       expect([error, outcome]).toEqual([error, outcomes[error] ?? outcome])
       if (outcome !== 'fails') continue
       expect(result.error).toMatchObject({ code: error, topic: 'a', errno: errorCodes[error] })
@@ -161,7 +163,7 @@ for (const { name, outcomes, answer } of apiTables) {
   })
 }
 
-test('whatever a broker says of metadata as a whole, it is asked again', async () => {
+test('retries Metadata after a top-level error', async () => {
   for (const error of ['REBOOTSTRAP_REQUIRED', 'UNKNOWN_SERVER_ERROR'] as const) {
     const { copies } = await sendOne(fake => {
       fake.once(Metadata, { ...noTopics, errorCode: errorCodes[error] })
@@ -170,7 +172,7 @@ test('whatever a broker says of metadata as a whole, it is asked again', async (
   }
 })
 
-test('a broker that refuses to say what it speaks is left alone, and another one asked', async () => {
+test('tries another broker when one rejects ApiVersions, and fails if all do', async () => {
   const rangeOf = (schema: ApiSchema) => schema.versions
   const refused = versionsResponse({ schemas: apiSchemas, rangeOf }, errorCodes.INVALID_REQUEST)
   const { copies } = await sendOne(fake => fake.once(ApiVersions, refused))
@@ -182,9 +184,10 @@ test('a broker that refuses to say what it speaks is left alone, and another one
 
 for (const schema of [ApiVersions, Metadata, InitProducerId, Produce]) {
   for (const how of ['close', 'drop', 'cut', 'garbage'] as const) {
-    test(`a record is stored although an answer to ${schema.name} is lost (${how})`, async () => {
+    test(`a record is stored although a response to ${schema.name} is lost (${how})`, async () => {
       const { error, copies, tookMs } = await sendOne(fake => fake.once(schema, how))
-      // Nobody has answered yet: the address is no broker's.
+      // The first Metadata response is malformed, so the client assumes that the peer is not a
+      // broker.
       if (how === 'garbage' && schema.key === Metadata.key) {
         expect(error).toMatchObject({ code: 'ERR_PROTOCOL' })
         return
@@ -194,7 +197,7 @@ for (const schema of [ApiVersions, Metadata, InitProducerId, Produce]) {
     })
   }
 
-  test(`a slow answer to ${schema.name} is waited for`, async () => {
+  test(`waits for a slow ${schema.name} response`, async () => {
     const { copies } = await sendOne(fake => {
       fake.once(schema, async (_request: unknown, context) => {
         await context.sleep(1_500)

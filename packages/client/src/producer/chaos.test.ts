@@ -1,6 +1,6 @@
-// Random trouble by seed: refusals, lost answers, slow brokers, moving leaders, brokers that die.
-// Whatever happens, an acknowledged record is stored once, where its sender was told and in the
-// order of the sends; no other record is stored twice or out of order; everybody is told.
+// Injects seeded random faults: broker errors, lost responses, slow brokers, leader changes and
+// crashes. An acknowledged record must be stored once, at the reported offset and in send order. No
+// other record may be stored twice or out of order, and every send must settle.
 
 import type { Random } from '@klamm/base'
 import { seededTest } from '@klamm/base/testing'
@@ -16,7 +16,7 @@ import { refusal, storeSilently, text } from './testing/stored.ts'
 const partitions = 3
 const requestTimeoutMs = 1_000
 
-/** Refusals before anything is appended. */
+/** Errors that the broker returns without appending anything. */
 const refusals: readonly ErrorName[] = [
   'NOT_LEADER_OR_FOLLOWER',
   'LEADER_NOT_AVAILABLE',
@@ -50,7 +50,7 @@ class Trouble {
     { brokerId, atMs, nowMs }: RequestContext,
   ): Promise<Answer<typeof Produce>> => {
     const random = this.#random
-    // The client has given this request up, but the broker still processes it.
+    // The client has timed out this request, but the broker still processes it.
     if (nowMs() - atMs >= requestTimeoutMs) return random.chance(0.5) ? 'close' : undefined
     if (this.isOver || random.chance(0.6)) return undefined
     if (random.chance(0.1)) return this.#tooLarge(request)
@@ -60,14 +60,14 @@ class Trouble {
     try {
       await storeSilently(this.#fake, 'a', request)
     } catch {
-      // A sequence that is out of order: refused as by default.
+      // The sequence is out of order: let the default handler reject the request.
       return undefined
     }
     if (random.chance(0.5)) return refusal(request, random.pick(afterAppend))
     return random.pick(['close', 'drop', 'cut'] as const)
   }
 
-  /** What the brokers and the network do meanwhile. */
+  /** Injects broker and network faults while the producer is sending. */
   async run(): Promise<void> {
     const [fake, random] = [this.#fake, this.#random]
     for (let step = 0; step < 25; step++) {
@@ -101,7 +101,7 @@ class Trouble {
 
   #refusalFor(request: ProduceRequest): ErrorName {
     const error = this.#random.pick(refusals)
-    // For these two the broker must not have what it says it does not expect.
+    // These two errors are plausible only if the broker has not stored any batch of the partition.
     const isAboutSequence =
       error === 'OUT_OF_ORDER_SEQUENCE_NUMBER' || error === 'UNKNOWN_PRODUCER_ID'
     if (!isAboutSequence) return error
@@ -166,7 +166,7 @@ function check(fake: FakeCluster, sent: readonly Sent[]): void {
     const own = sent.filter(record => record.partition === partition)
     const order = new Map(own.map(({ value }, index) => [value, index]))
     const places = log.map(value => order.get(value) as number)
-    // Ascending means: once at most, and in the order of the sends.
+    // Strictly ascending positions mean that each record is stored at most once and in send order.
     expect(places).toEqual([...new Set(places)].sort((a, b) => a - b))
     const offsets = new Map(records.map(({ offset, value }) => [text(value), offset]))
     for (const { value, result } of own) {
@@ -196,7 +196,7 @@ seededTest('records are stored once and in order whatever happens', 25, async (r
   const sending = send(fake, producer, random.fork('records'), sent)
   await trouble.run()
   await fake.settle(sending)
-  // What lingers in the network arrives before anything is counted.
+  // Let the requests that are still in the network arrive before checking.
   await fake.run(5_000)
   check(fake, sent)
   const acknowledged = sent.filter(({ result }) => !(result instanceof Error))

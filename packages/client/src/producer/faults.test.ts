@@ -1,5 +1,5 @@
-// The producer against a cluster that misbehaves: every record is stored once and in order, or its
-// sender is told that it was not.
+// Tests the producer against a faulty cluster: every record is either stored once and in order, or
+// its send() rejects.
 
 import {
   type ErrorName,
@@ -30,7 +30,10 @@ function sendAll(producer: Producer, count: number, topic = 'a'): Promise<unknow
 
 const upTo = (count: number): string[] => Array.from({ length: count }, (_, i) => `v${i}`)
 
-/** A producer whose batches hold one record each, known to the leader. */
+/**
+ * Creates a producer with one record per batch, and sends a first record so that the leader has
+ * state for the producer.
+ */
 async function oneByOne(
   fake: FakeCluster,
   options: ProducerOptions<never, never> = {},
@@ -42,7 +45,7 @@ async function oneByOne(
 
 for (const how of ['close', 'drop', 'cut', 'garbage'] as const) {
   for (const isStored of [true, false]) {
-    test(`an answer is lost (${how}), the records ${isStored ? 'were' : 'were not'} stored`, async () => {
+    test(`stores each record once if a request fails (${how}) ${isStored ? 'after' : 'before'} the append`, async () => {
       await using fake = new FakeCluster({ topics: { a: 1 } })
       const producer = await oneByOne(fake)
       fake.once(Produce, () => undefined)
@@ -58,7 +61,7 @@ for (const how of ['close', 'drop', 'cut', 'garbage'] as const) {
   }
 }
 
-test('five batches of a partition are on their way at a time, in order', async () => {
+test('keeps up to five batches of a partition in flight, in order', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = await oneByOne(fake)
   fake.delay(1, 100)
@@ -70,7 +73,9 @@ test('five batches of a partition are on their way at a time, in order', async (
   await fake.settle(producer.close())
 })
 
-/** Nothing was appended: the records go out under other numbers. */
+/**
+ * After these errors nothing was appended, and the records are resent with new sequence numbers.
+ */
 const aboutNumbers: readonly ErrorName[] = [
   'OUT_OF_ORDER_SEQUENCE_NUMBER',
   'UNKNOWN_PRODUCER_ID',
@@ -78,7 +83,7 @@ const aboutNumbers: readonly ErrorName[] = [
   'INVALID_PRODUCER_ID_MAPPING',
 ]
 
-test('whatever a broker answers to one of many batches, the others are stored in order', async () => {
+test('whatever error one batch receives, the other batches are stored in order', async () => {
   for (const error of Object.keys(errorCodes) as ErrorName[]) {
     if (error === 'NONE') continue
     await using fake = new FakeCluster({ topics: { a: 1 } })
@@ -98,7 +103,7 @@ test('whatever a broker answers to one of many batches, the others are stored in
   }
 })
 
-test('a leader that stored and then lacked replicas is asked again, the record is there once', async () => {
+test('retries after NOT_ENOUGH_REPLICAS_AFTER_APPEND without duplicating the record', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = await oneByOne(fake)
   fake.once(Produce, async request => {
@@ -111,7 +116,7 @@ test('a leader that stored and then lacked replicas is asked again, the record i
   await fake.settle(producer.close())
 })
 
-test('a leader that moved is found by the hint in the answer, without asking for metadata', async () => {
+test('follows the leader hint in a response without waiting for metadata', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = await oneByOne(fake)
   const asked = fake.requests(Metadata).length
@@ -124,14 +129,14 @@ test('a leader that moved is found by the hint in the answer, without asking for
   })
   const atMs = fake.nowMs
   await fake.settle(Promise.all(sendAll(producer, 1)))
-  // No back-off: the next attempt goes to somebody else.
+  // There is no backoff, because the retry goes to a different broker.
   expect(fake.nowMs - atMs).toBeLessThan(50)
   expect(fake.requests(Produce).map(({ brokerId }) => brokerId)).toEqual([1, 1, 3])
   expect(fake.requests(Metadata).length).toBeLessThanOrEqual(asked + 1)
   await fake.settle(producer.close())
 })
 
-test('a leader that moved is found without a hint, in an old protocol as well', async () => {
+test('finds the new leader with an old Produce version that has no leader hint', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   fake.versions(Produce, [3, 8])
   const producer = await oneByOne(fake)
@@ -144,7 +149,7 @@ test('a leader that moved is found without a hint, in an old protocol as well', 
   await fake.settle(producer.close())
 })
 
-test('while nobody leads a partition its records wait, those of others do not', async () => {
+test('records of a leaderless partition wait without blocking other partitions', async () => {
   await using fake = new FakeCluster({ topics: { a: 1, b: 1 } })
   const producer = await oneByOne(fake)
   fake.moveLeader('a', 0, -1)
@@ -157,7 +162,7 @@ test('while nobody leads a partition its records wait, those of others do not', 
   await fake.settle(producer.close())
 })
 
-test('a leader that stands still is waited for no longer than the cluster waits', async () => {
+test('switches from a hung leader soon after the cluster elects a new one', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = new Kafka(fake.options({ requestTimeoutMs: 30_000 })).producer() as Producer
   await fake.settle(producer.send({ topic: 'a', messages: [{ value: 'first', partition: 0 }] }))
@@ -170,7 +175,7 @@ test('a leader that stands still is waited for no longer than the cluster waits'
   await fake.settle(producer.close())
 })
 
-test('a successor that the cluster has after 3 s is found within another second', async () => {
+test('a new leader that is elected after 3 s is found within another second', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = new Kafka(fake.options({ requestTimeoutMs: 30_000 })).producer() as Producer
   await fake.settle(producer.send({ topic: 'a', messages: [{ value: 'first', partition: 0 }] }))
@@ -184,7 +189,7 @@ test('a successor that the cluster has after 3 s is found within another second'
   await fake.settle(producer.close())
 })
 
-test('a batch that is too large is sent in parts', async () => {
+test('a batch that is too large is split and resent', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   for (const compression of ['none', 'zstd'] as const) {
     const producer = producerOf(fake, { compression })
@@ -213,7 +218,7 @@ test('a batch that is too large is sent in parts', async () => {
   }
 })
 
-test('a record that is too large by itself is told with its size, the others are stored', async () => {
+test('an oversized record fails with its size in the error, and the others are stored', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake)
   let refusedBytes = 0
@@ -235,7 +240,7 @@ test('a record that is too large by itself is told with its size, the others are
       `failed to send a record to a-0: the batch of ${refusedBytes} bytes ` +
       "exceeds the topic's max.message.bytes",
   })
-  // What the broker says itself is the better text.
+  // The broker's own error message takes precedence.
   const errorMessage = '2000 bytes exceed max.message.bytes=1000'
   fake.on(Produce, request => refusal(request, 'MESSAGE_TOO_LARGE', { errorMessage }))
   const refused = producer.send({ topic: 'a', messages: numbered(1) })
@@ -245,7 +250,7 @@ test('a record that is too large by itself is told with its size, the others are
   await fake.settle(producer.close())
 })
 
-test('the records that a broker names fail alone', async () => {
+test('only the records listed in the broker’s recordErrors fail', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake)
   fake.once(Produce, request => {
@@ -268,7 +273,7 @@ test('the records that a broker names fail alone', async () => {
   await fake.settle(producer.close())
 })
 
-test('of a call with many records the error tells how many failed', async () => {
+test('the error of a send with many records reports how many failed', async () => {
   await using fake = new FakeCluster({ topics: { a: 2 } })
   const producer = producerOf(fake)
   fake.on(Produce, (request, { brokerId }) => {
@@ -285,7 +290,7 @@ test('of a call with many records the error tells how many failed', async () => 
   await fake.settle(producer.close())
 })
 
-test('a record that nobody acknowledges in time is given up, and the error says what is known', async () => {
+test('a delivery timeout reports the last error and whether the record may be stored', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = await oneByOne(fake, { deliveryTimeoutMs: 12_000 })
   fake.on(Produce, request => refusal(request, 'NOT_ENOUGH_REPLICAS'))
@@ -305,7 +310,7 @@ test('a record that nobody acknowledges in time is given up, and the error says 
     code: 'ERR_DELIVERY_TIMEOUT',
     cause: { code: 'ERR_REQUEST_TIMEOUT' },
   })
-  // What comes after is neither held up nor taken for the lost one.
+  // The next record is neither blocked nor mistaken for a duplicate of the lost one.
   fake.on(Produce, () => undefined)
   await fake.settle(producer.send({ topic: 'a', messages: [{ value: 'last', partition: 0 }] }))
   expect(values(fake, 'a')).toEqual(['first', 'last'])
@@ -314,7 +319,7 @@ test('a record that nobody acknowledges in time is given up, and the error says 
   await fake.settle(producer.close())
 })
 
-test('a topic that does not exist is an error, and created when that is allowed', async () => {
+test('sending to an unknown topic fails, unless automatic topic creation is allowed', async () => {
   await using fake = new FakeCluster()
   const producer = producerOf(fake, { allowAutoTopicCreation: false })
   const typo = producer.send({ topic: 'typo', messages: numbered(2) })
@@ -332,7 +337,7 @@ test('a topic that does not exist is an error, and created when that is allowed'
   await fake.settle(Promise.all([producer.close(), allowed.close()]))
 })
 
-test('a topic that was deleted and made anew goes on', async () => {
+test('continues producing to a topic that was deleted and re-created', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = await oneByOne(fake)
   fake.deleteTopic('a')
@@ -344,7 +349,7 @@ test('a topic that was deleted and made anew goes on', async () => {
   await fake.settle(producer.close())
 })
 
-test('a broker that has forgotten the producer gets its records under a new epoch', async () => {
+test('resends with a new epoch when the broker has lost the producer’s state', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = await oneByOne(fake)
   fake.forgetProducers('a', 0)
@@ -355,7 +360,7 @@ test('a broker that has forgotten the producer gets its records under a new epoc
   await fake.settle(producer.close())
 })
 
-test('without idempotence the order is kept as well', async () => {
+test('preserves the order of records even without idempotence', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = await oneByOne(fake, { idempotent: false })
   fake.once(Produce, request => refusal(request, 'LEADER_NOT_AVAILABLE'))
@@ -366,7 +371,7 @@ test('without idempotence the order is kept as well', async () => {
   await fake.settle(producer.close())
 })
 
-test('a producer id is asked for until there is one; a refusal is told', async () => {
+test('retries InitProducerId after retriable errors, and reports other errors', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const answer = (error: ErrorName) => ({
     throttleTimeMs: 0,
@@ -386,7 +391,7 @@ test('a producer id is asked for until there is one; a refusal is told', async (
     expect(error).toMatchObject({ code: 'CLUSTER_AUTHORIZATION_FAILED', retriable: false })
     expect(error?.message).toContain('`idempotent: false`')
   }
-  // The next one asks again: what was missing may have been granted.
+  // The next send retries, because the permission may have been granted in the meantime.
   await fake.settle(Promise.all(sendAll(other, 1)))
   fake.once(InitProducerId, answer('CLUSTER_AUTHORIZATION_FAILED'))
   const third = producerOf(fake)
@@ -396,7 +401,7 @@ test('a producer id is asked for until there is one; a refusal is told', async (
   await fake.settle(Promise.all([producer.close(), other.close(), third.close()]))
 })
 
-test('a broker without producer ids is told apart, and used without idempotence', async () => {
+test('a broker without InitProducerId works only with idempotent: false', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   fake.versions(InitProducerId, undefined)
   const producer = producerOf(fake)
@@ -407,7 +412,7 @@ test('a broker without producer ids is told apart, and used without idempotence'
   await fake.settle(Promise.all([producer.close(), plain.close()]))
 })
 
-test('a broker that asks for a pause gets it', async () => {
+test('waits for the broker’s throttle time before the next request', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = await oneByOne(fake)
   fake.once(Produce, request =>

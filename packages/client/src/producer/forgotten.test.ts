@@ -1,6 +1,6 @@
-// Logs that do not know the producer any more: after a long silence, or because the topic is a new
-// one. Apache Kafka takes any sequence then, so a second batch could be taken for the first, and
-// the first be refused for ever (KAFKA-14920).
+// Tests logs that have lost the producer's state, after a long idle period or because the topic was
+// re-created. Apache Kafka then accepts any sequence number, so it could accept the second batch
+// first and reject the first batch forever (KAFKA-14920).
 
 import { Produce } from '@klamm/protocol'
 import { expect, test } from 'vitest'
@@ -9,7 +9,7 @@ import { FakeCluster } from '../testing/fake-cluster.ts'
 import type { Producer } from './producer.ts'
 import { refusal, values } from './testing/stored.ts'
 
-/** A producer with one record per batch, and three records that were stored. */
+/** Creates a producer with one record per batch, and has it store three records. */
 async function known(fake: FakeCluster): Promise<Producer> {
   const producer = new Kafka(fake.options()).producer({ batchBytes: 70, lingerMs: 0 })
   await fake.settle(Promise.all(sendAll(producer, ['a', 'b', 'c'])))
@@ -22,7 +22,7 @@ function sendAll(producer: Producer, names: readonly string[]): Promise<unknown>
   })
 }
 
-/** Refuses the first batch of those to come, as a leader does that is not ready yet. */
+/** Rejects the next Produce request, as a leader does when it is not ready yet. */
 function refuseOne(fake: FakeCluster): void {
   fake.once(Produce, request => refusal(request, 'NOT_LEADER_OR_FOLLOWER'))
 }
@@ -30,7 +30,7 @@ function refuseOne(fake: FakeCluster): void {
 for (const takesAnySequence of [true, false]) {
   const kind = takesAnySequence ? 'takes any sequence' : 'wants to begin at 0'
 
-  test(`after a day of silence nothing is lost or out of order where a log ${kind}`, async () => {
+  test(`no record is lost or reordered after an idle day, if the log ${kind}`, async () => {
     await using fake = new FakeCluster({ topics: { a: 1 }, takesAnySequence })
     const producer = await known(fake)
     await fake.run(25 * 3_600_000)
@@ -41,12 +41,13 @@ for (const takesAnySequence of [true, false]) {
     await fake.settle(producer.close())
   })
 
-  test(`nor is it in a topic that was made anew, where a log ${kind}`, async () => {
+  test(`no record is lost or reordered in a re-created topic, if the log ${kind}`, async () => {
     await using fake = new FakeCluster({ topics: { a: 1 }, takesAnySequence })
     const producer = await known(fake)
     fake.deleteTopic('a')
     fake.createTopic('a', 1)
-    // Learned by the way, before anything was refused.
+    // Let the metadata expire, so that the producer sees the new topic before any batch is
+    // rejected.
     await fake.run(301_000)
     await fake.settle(Promise.all(sendAll(producer, ['d'])))
     fake.deleteTopic('a')

@@ -1,12 +1,15 @@
-// Interrupted at every moment: whatever a producer waits for then, the caller is told at once, and
-// nothing is left behind.
+// Interrupts a producer at many points in time. Whatever it is waiting for, the call must settle
+// promptly and leak nothing.
 
 import { expect, test } from 'vitest'
 import { Kafka } from '../kafka.ts'
 import { FakeCluster } from '../testing/fake-cluster.ts'
 import type { Producer } from './producer.ts'
 
-/** Virtual ms after the first call, from before the first connection to after the last answer. */
+/**
+ * When to interrupt, in virtual ms after the first call: from before the first connection until
+ * after the last response.
+ */
 const moments = [0, 0.1, 0.5, 1, 1.5, 2, 3, 4, 5, 7, 10, 15, 20, 30, 60, 150, 400, 1_500]
 
 const states = {
@@ -47,7 +50,7 @@ function outcomeOf(promise: Promise<unknown>): Promise<unknown> {
 
 for (const [state, bringAbout] of Object.entries(states)) {
   for (const [name, call] of Object.entries(calls)) {
-    test(`a signal ends ${name} at any moment, with brokers that are ${state}`, async () => {
+    test(`an abort signal cancels ${name} at any moment, with brokers that are ${state}`, async () => {
       for (const moment of moments) {
         await using fake = new FakeCluster({ topics: { a: 1 } })
         bringAbout(fake)
@@ -59,7 +62,7 @@ for (const [state, bringAbout] of Object.entries(states)) {
         })
         await fake.run(moment)
         abort.abort()
-        // `connect` says at once when nobody is there.
+        // `connect` fails immediately when no broker accepts the connection.
         const expected = name === 'connect' ? [...ends, 'ERR_CONNECTION'] : ends
         expect(expected).toContain(await fake.settle(outcome))
         expect(tookMs).toBeLessThanOrEqual(moment)
@@ -69,7 +72,7 @@ for (const [state, bringAbout] of Object.entries(states)) {
       }
     })
 
-    test(`closing ends ${name} at any moment, with brokers that are ${state}`, async () => {
+    test(`close() settles ${name} at any moment, with brokers that are ${state}`, async () => {
       for (const moment of moments) {
         await using fake = new FakeCluster({ topics: { a: 1 } })
         bringAbout(fake)

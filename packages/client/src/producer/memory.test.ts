@@ -1,4 +1,4 @@
-// Bounds: of memory, of time, of interest. Who waits, in which order, and who does not have to.
+// Tests the producer's memory limit, timeouts and aborts: which calls wait, and in which order.
 
 import { Buffer } from 'node:buffer'
 import { channel, tracingChannel } from 'node:diagnostics_channel'
@@ -25,12 +25,12 @@ const keys = (fake: FakeCluster): string[] => {
   return stored(fake, 'a').map(({ key }) => new TextDecoder().decode(key ?? undefined))
 }
 
-test('calls that do not fit wait, and get in first come first served', async () => {
+test('sends wait while the buffer is full, and are admitted in FIFO order', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake, { maxBufferedBytes: 1_000 })
   await fake.settle(producer.send(record('k0')))
   fake.delay(1, 100)
-  // The large one is not overtaken by small ones that would fit.
+  // A large record is not overtaken by small ones that would fit.
   const sizes = [500, 700, 10, 10, 900, 300, 10]
   const sent = sizes.map((size, i) => producer.send(record(`k${i + 1}`, size)))
   await fake.settle(Promise.all(sent))
@@ -38,7 +38,7 @@ test('calls that do not fit wait, and get in first come first served', async () 
   await fake.settle(producer.close())
 })
 
-test('one call that is larger than all the room gets in piece by piece', async () => {
+test('a send that is larger than the whole buffer is admitted in parts', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake, { maxBufferedBytes: 1_000 })
   let most = 0
@@ -55,7 +55,7 @@ test('one call that is larger than all the room gets in piece by piece', async (
   await fake.settle(producer.close())
 })
 
-test('many partitions together take no more memory than one', async () => {
+test('batch allocations across many partitions stay within maxBufferedBytes', async () => {
   const partitions = 100
   await using fake = new FakeCluster({ topics: { a: partitions } })
   const producer = producerOf(fake, { maxBufferedBytes: 200_000, batchBytes: 20_000 })
@@ -64,7 +64,8 @@ test('many partitions together take no more memory than one', async () => {
     const messages = Array.from({ length: partitions }, (_, partition) => ({ value, partition }))
     return producer.send({ topic: 'a', messages })
   }
-  // What was large the last time may well be so again, but memory is not kept for all of them.
+  // A partition's last batch size predicts its next, but that much cannot be allocated for every
+  // partition.
   await fake.settle(toAll(15_000))
   const allocate = vi.spyOn(Buffer, 'allocUnsafe')
   const sent = toAll(100)
@@ -76,10 +77,10 @@ test('many partitions together take no more memory than one', async () => {
   await fake.settle(producer.close())
 })
 
-test('whoever would not wait is refused at once, and nothing of the call is sent', async () => {
+test('with onFull: throw, a send that does not fit fails immediately and sends nothing', async () => {
   await using fake = new FakeCluster({ topics: { a: 1, b: 1 } })
   const producer = producerOf(fake, { maxBufferedBytes: 1_000, onFull: 'throw' })
-  // Nothing is known of the topic yet: what waits for that counts as well.
+  // Records that are still waiting for topic metadata also count against the limit.
   const first = producer.send(record('k0', 600))
   const refused = await fake.rejection(producer.send(record('k1', 600)))
   expect(refused).toMatchObject({ code: 'ERR_BUFFER_FULL', retriable: true, topic: 'a' })
@@ -94,13 +95,13 @@ test('whoever would not wait is refused at once, and nothing of the call is sent
   await fake.settle(producer.send(record('k3', 600)))
   expect(keys(fake)).toEqual(['k0', 'k3'])
   expect(stored(fake, 'b')).toEqual([])
-  // Nothing of what was refused is waited for.
+  // close() does not wait for the rejected records.
   const atMs = fake.nowMs
   await fake.settle(producer.close())
   expect(fake.nowMs - atMs).toBeLessThan(10)
 })
 
-test('a call that is aborted while it waits is left out; one on its way may be stored', async () => {
+test('an aborted send is dropped if still queued, but may be stored if in flight', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake, { maxBufferedBytes: 400 })
   await fake.settle(producer.send(record('k0')))
@@ -121,7 +122,7 @@ test('a call that is aborted while it waits is left out; one on its way may be s
   await fake.settle(producer.close())
 })
 
-test('a batch that nobody waits for any more is not sent; a shared one is', async () => {
+test('a batch is dropped only if all of its sends were aborted', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake, { lingerMs: 100 })
   await fake.settle(producer.send(record('k0')))
@@ -145,7 +146,7 @@ test('a batch that nobody waits for any more is not sent; a shared one is', asyn
   await fake.settle(producer.close())
 })
 
-test('a signal is listened to only as long as its call lasts', async () => {
+test('removes its abort listener when the call settles', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake)
   const { signal } = new AbortController()
@@ -165,7 +166,7 @@ test('a signal is listened to only as long as its call lasts', async () => {
   await fake.settle(producer.close())
 })
 
-test('waiting for room and for a topic counts towards the delivery time-out', async () => {
+test('waiting for buffer space or metadata counts towards the delivery timeout', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake, { maxBufferedBytes: 400, deliveryTimeoutMs: 3_000 })
   await fake.settle(producer.send(record('k0')))
@@ -185,7 +186,7 @@ test('waiting for room and for a topic counts towards the delivery time-out', as
   await fake.settle(producer.close({ timeoutMs: 10 }))
 })
 
-test('a call that comes does not look at all that wait for the same topic', async () => {
+test('a new send does not scan all the sends that are waiting for the same topic', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake)
   const looks = vi.spyOn(SendCall.prototype, 'isOver', 'get')
@@ -193,7 +194,7 @@ test('a call that comes does not look at all that wait for the same topic', asyn
   const sent: Promise<unknown>[] = []
   for (let i = 0; i < calls; i++) {
     sent.push(producer.send(record(`k${i}`)))
-    // As when each comes by itself, like a line of a file.
+    // Separate the calls, as when a program sends the lines of a file one at a time.
     for (let turn = 0; turn < 5; turn++) await Promise.resolve()
   }
   expect(looks.mock.calls.length).toBeLessThan(10 * calls)
@@ -203,7 +204,7 @@ test('a call that comes does not look at all that wait for the same topic', asyn
   await fake.settle(producer.close())
 })
 
-test('close waits no longer than it is told, tells everybody, and leaves nothing behind', async () => {
+test('close returns within its timeout, rejects pending sends, and leaks no timers', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake, { maxBufferedBytes: 400 })
   await fake.settle(producer.send(record('k0')))
@@ -246,7 +247,7 @@ test('the signal of the Kafka object closes its producers', async () => {
   await fake.settle(producer.close())
 })
 
-test('a bug of its own closes the producer, and nobody is left waiting', async () => {
+test('an internal error closes the producer and rejects all pending sends', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const bug = new Error('of undefined')
   const fail = (): never => {
@@ -257,7 +258,7 @@ test('a bug of its own closes the producer, and nobody is left waiting', async (
   const env = { ...fake.env, random: broken }
   const producer = new Kafka(fake.options({ env })).producer()
   await fake.settle(producer.send(record('k0')))
-  // The wait before the next attempt needs a random number.
+  // The retry backoff needs a random number, which makes the broken generator throw.
   fake.once(Produce, request => refusal(request, 'NOT_ENOUGH_REPLICAS'))
   const errors = await fake.rejections([producer.send(record('k1')), producer.send(record('k2'))])
   for (const error of errors) expect(error).toMatchObject({ code: 'ERR_CLOSED', cause: bug })
@@ -267,7 +268,7 @@ test('a bug of its own closes the producer, and nobody is left waiting', async (
   expect([fake.pendingTimers, fake.openConnections]).toEqual([0, 0])
 })
 
-test('who listens hears of calls and batches', async () => {
+test('publishes sends and batches on diagnostics channels', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const heard: unknown[] = []
   const onBatch = (event: unknown): void => void heard.push(event)

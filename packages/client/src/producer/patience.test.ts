@@ -1,5 +1,5 @@
-// What a producer waits for, for how long, and what it says when time is up: brokers that are down
-// or hang, topics that do not exist, partitions that nobody leads.
+// Tests how long a producer waits, and its error on timeout, when brokers are down or hung, a topic
+// does not exist, or a partition has no leader.
 
 import { errorCodes, InitProducerId, Metadata, Produce } from '@klamm/protocol'
 import { expect, test } from 'vitest'
@@ -19,7 +19,9 @@ const record = (value: string): ProducerRecord => {
   return { topic: 'a', messages: [{ value, partition: 0 }] }
 }
 
-/** What it rejects with, heard of from the start. */
+/**
+ * Resolves with the promise's error. Call it right away, so that the rejection is never unhandled.
+ */
 function failureOf(promise: Promise<unknown>): Promise<KafkaError> {
   return promise.then(
     () => Promise.reject(new Error('it was fulfilled')),
@@ -27,7 +29,7 @@ function failureOf(promise: Promise<unknown>): Promise<KafkaError> {
   )
 }
 
-test('with every broker down each record gets all of its time, and the error says why', async () => {
+test('with all brokers down, each record waits its full timeout and reports the cause', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   for (const id of [1, 2, 3]) fake.kill(id)
   const producer = producerOf(fake, { deliveryTimeoutMs: 10_000 })
@@ -42,7 +44,7 @@ test('with every broker down each record gets all of its time, and the error say
     )
   }
   expect(fake.nowMs - atMs).toBeCloseTo(10_000, 0)
-  // It goes on as soon as somebody is there.
+  // The producer recovers as soon as a broker is available.
   const third = producer.send(record('v2'))
   await fake.run(3_000)
   for (const id of [1, 2, 3]) fake.restart(id)
@@ -52,7 +54,7 @@ test('with every broker down each record gets all of its time, and the error say
   await fake.settle(producer.close())
 })
 
-test('a record that joins others in waiting for a leader is not given up with them', async () => {
+test('a record waiting for a leader does not time out along with earlier records', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   fake.moveLeader('a', 0, -1)
   const producer = producerOf(fake, { deliveryTimeoutMs: 10_000 })
@@ -69,7 +71,7 @@ test('a record that joins others in waiting for a leader is not given up with th
   await fake.settle(producer.close())
 })
 
-test('without a producer id in time the error says why there was none', async () => {
+test('a timeout while waiting for a producer id reports the InitProducerId error', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake, { deliveryTimeoutMs: 5_000 })
   const none = { throttleTimeMs: 0, producerId: -1, producerEpoch: -1 }
@@ -80,7 +82,7 @@ test('without a producer id in time the error says why there was none', async ()
   await fake.settle(producer.close())
 })
 
-test('a leader that does not answer in time is told as such, to those behind as well', async () => {
+test('reports an unresponsive leader for both in-flight and queued records', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake, { deliveryTimeoutMs: 5_000, lingerMs: 0, batchBytes: 70 })
   fake.on(Produce, () => 'drop')
@@ -92,7 +94,7 @@ test('a leader that does not answer in time is told as such, to those behind as 
   await fake.settle(producer.close())
 })
 
-test('waiting in vain for room is told as such', async () => {
+test('a timeout while waiting for buffer space reports ERR_BUFFER_FULL', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake, { deliveryTimeoutMs: 5_000, maxBufferedBytes: 200 })
   await fake.settle(producer.send(record('v0')))
@@ -104,7 +106,7 @@ test('waiting in vain for room is told as such', async () => {
   await fake.settle(producer.close())
 })
 
-test('a topic that nobody creates is an error after ten seconds, not after two minutes', async () => {
+test('a send to a topic that is never created fails after ten seconds, not two minutes', async () => {
   await using fake = new FakeCluster()
   const producer = producerOf(fake)
   const error = await fake.rejection(producer.send({ topic: 'typo', messages: numbered(1) }))
@@ -114,7 +116,7 @@ test('a topic that nobody creates is an error after ten seconds, not after two m
   await fake.settle(producer.close())
 })
 
-test('a broker that hangs when asked for a producer id costs a third of a request', async () => {
+test('retries a hung InitProducerId on another broker after a third of the request timeout', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake)
   fake.once(InitProducerId, 'drop')
@@ -125,7 +127,7 @@ test('a broker that hangs when asked for a producer id costs a third of a reques
   await fake.settle(producer.close())
 })
 
-test('a topic is asked for once, however many others the producer knows', async () => {
+test('requests the metadata of each new topic once, without the known topics', async () => {
   const names = Array.from({ length: 20 }, (_, i) => `t${i}`)
   await using fake = new FakeCluster({ topics: Object.fromEntries(names.map(name => [name, 1])) })
   const producer = producerOf(fake)
@@ -133,22 +135,22 @@ test('a topic is asked for once, however many others the producer knows', async 
   await fake.run(1_000)
   const asked = fake.requests(Metadata).map(({ request }) => request.topics?.map(t => t.name))
   expect(asked).toEqual(names.map(name => [name]))
-  // One that is gone is not looked for as long as nobody wants it.
+  // The producer does not poll for a deleted topic while nothing is sent to it.
   fake.deleteTopic('t0')
   await fake.run(1_000_000)
   expect(fake.requests(Metadata).length - names.length).toBeLessThan(5)
   await fake.settle(producer.close())
 })
 
-test('when every broker that is known is gone, the first address is asked again', async () => {
+test('returns to the bootstrap address when all known brokers are down', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = new Kafka(fake.options({ brokers: 'broker-1:9092' })).producer()
   await fake.settle(producer.send(record('v0')))
-  // The cluster moves away from where it was found first …
+  // First the bootstrap broker goes down, and the producer uses the other brokers.
   fake.kill(1)
   await fake.settle(producer.send(record('v1')))
   await fake.run(10_000)
-  // … and back, to where nobody that is left could point.
+  // Then only the bootstrap broker is up, and no known broker is left to report its address.
   fake.kill(2)
   fake.kill(3)
   fake.restart(1)
@@ -158,7 +160,7 @@ test('when every broker that is known is gone, the first address is asked again'
   await fake.settle(producer.close())
 })
 
-test('a leader that waits for its replicas keeps nothing but its own answers back', async () => {
+test('a slow Produce response does not block metadata requests to the same broker', async () => {
   await using fake = new FakeCluster({ brokers: 2, topics: { a: 1, b: 1 } })
   fake.moveLeader('b', 0, 2)
   const producer = new Kafka(fake.options({ brokers: 'broker-1:9092' })).producer()
@@ -169,20 +171,20 @@ test('a leader that waits for its replicas keeps nothing but its own answers bac
   })
   const slow = producer.send(record('v1'))
   await fake.run(10)
-  // Where this topic is has to be asked of the same broker, which answers one after the other.
+  // The metadata of `b` must come from the same broker, which responds in order per connection.
   await fake.settle(producer.send({ topic: 'b', messages: numbered(1) }))
   expect(fake.nowMs).toBeLessThan(1_000)
   await fake.settle(slow)
   await fake.settle(producer.close())
 })
 
-test('without acknowledgements a leader that moved is found as well', async () => {
+test('finds the new leader with acks 0 too', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake, { acks: 0 })
   await fake.settle(producer.send(record('v0')))
   await fake.run(100)
   fake.moveLeader('a', 0, 2)
-  // This one is lost, and the connection with it: that is all that is ever known.
+  // This record is lost. With acks 0 the only sign is that the broker closes the connection.
   await fake.settle(producer.send(record('v1')))
   await fake.run(1_000)
   await fake.settle(producer.send(record('v2')))

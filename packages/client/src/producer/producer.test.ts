@@ -1,4 +1,4 @@
-// The producer against a cluster that behaves: what goes out, and what comes back.
+// Tests the producer's requests and results against a healthy cluster.
 
 import { type CompressionName, compressionOf, Produce, readBatchHeader } from '@klamm/protocol'
 import { expect, test } from 'vitest'
@@ -15,7 +15,7 @@ function producerOf<K, V>(fake: FakeCluster, options?: ProducerOptions<K, V>): P
   return new Kafka(fake.options()).producer(options)
 }
 
-test('records are stored in order and their places are told', async () => {
+test('stores records in order and returns their partitions and offsets', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake)
   const results = await fake.settle(producer.send({ topic: 'a', messages: numbered(3) }))
@@ -30,7 +30,7 @@ test('records are stored in order and their places are told', async () => {
   await fake.settle(producer.close())
 })
 
-test('after close nothing is left: no timer, no connection, no call accepted', async () => {
+test('close leaves no timers or connections, and later calls are rejected', async () => {
   await using fake = new FakeCluster({ topics: { a: 3 } })
   const producer = producerOf(fake, { lingerMs: 1000 })
   const sent = producer.send({ topic: 'a', messages: numbered(10) })
@@ -50,7 +50,7 @@ test('after close nothing is left: no timer, no connection, no call accepted', a
   await producer[Symbol.asyncDispose]()
 })
 
-test('keys, nulls, headers and timestamps arrive as they were given', async () => {
+test('keys, nulls, headers and timestamps are stored unchanged', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake)
   const before = fake.env.clock.wallMs()
@@ -107,7 +107,7 @@ test('keys, nulls, headers and timestamps arrive as they were given', async () =
   await fake.settle(producer.close())
 })
 
-test('calls of one turn share a batch; a single call waits for nobody', async () => {
+test('sends in the same tick share a batch, and a lone send does not linger', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake)
   await fake.settle(producer.connect())
@@ -116,12 +116,12 @@ test('calls of one turn share a batch; a single call waits for nobody', async ()
   expect(fake.batches('a', 0)).toHaveLength(1)
   const atMs = fake.nowMs
   await fake.settle(producer.send({ topic: 'a', messages: numbered(1) }))
-  // The way there and back alone.
+  // Only the network round trip.
   expect(fake.nowMs - atMs).toBeLessThan(4)
   await fake.settle(producer.close())
 })
 
-test('a linger time that was asked for is kept, unless somebody flushes', async () => {
+test('waits for an explicit lingerMs, unless flush() is called', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake, { lingerMs: 50 })
   await fake.settle(producer.send({ topic: 'a', messages: numbered(1) }))
@@ -137,12 +137,12 @@ test('a linger time that was asked for is kept, unless somebody flushes', async 
   await fake.settle(producer.flush())
   expect(fake.nowMs - flushedAtMs).toBeLessThan(10)
   expect(await third).toMatchObject([{ offset: 3 }])
-  // With nothing to wait for it is done at once.
+  // With nothing pending, flush() resolves immediately.
   await producer.flush()
   await fake.settle(producer.close())
 })
 
-test('a flush waits for what was given before it, failures included, and for nothing later', async () => {
+test('flush() waits for all earlier sends, even failing ones, and can be aborted', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake, { lingerMs: 10_000 })
   const lost = producer.send({ topic: 'nowhere', messages: numbered(1) })
@@ -168,7 +168,7 @@ test('a flush waits for what was given before it, failures included, and for not
 })
 
 for (const compression of ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const) {
-  test(`compression ${compression} for the producer, and another for one call`, async () => {
+  test(`a single send can override the producer’s compression (${compression})`, async () => {
     await using fake = new FakeCluster({ topics: { a: 1 } })
     const producer = producerOf(fake, { compression })
     const other: CompressionName = compression === 'gzip' ? 'lz4' : 'gzip'
@@ -186,7 +186,7 @@ for (const compression of ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const) {
   })
 }
 
-test('acks 0 and 1 are sent without numbers, in order; acks 0 knows no offset', async () => {
+test('acks 0 and 1 are sent in order without idempotence, and acks 0 returns no offset', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake)
   const results = await fake.settle(
@@ -204,7 +204,7 @@ test('acks 0 and 1 are sent without numbers, in order; acks 0 knows no offset', 
   await fake.settle(producer.close())
 })
 
-test('a record larger than a batch travels alone; many small ones fill batches', async () => {
+test('a record larger than a batch is sent in a batch of its own', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake, { batchBytes: 1000 })
   const large = { value: new Uint8Array(5000) }
@@ -218,7 +218,7 @@ test('a record larger than a batch travels alone; many small ones fill batches',
   await fake.settle(producer.close())
 })
 
-test('keys decide the partition, an explicit one goes before', async () => {
+test('the key determines the partition, unless a partition is given explicitly', async () => {
   await using fake = new FakeCluster({ topics: { a: 6 } })
   const producer = producerOf(fake)
   const byKey = await fake.settle(
@@ -232,14 +232,14 @@ test('keys decide the partition, an explicit one goes before', async () => {
   await fake.settle(producer.close())
 })
 
-test('a partition that does not exist yet is asked for; one that stays unknown is an error', async () => {
+test('refreshes metadata for an unknown partition, and fails if it still does not exist', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake)
   await fake.settle(producer.send({ topic: 'a', messages: numbered(1) }))
   fake.addPartitions('a', 3)
   const late = numbered(1, { partition: 2 })
   const first = producer.send({ topic: 'a', messages: late })
-  // Behind it, for the order of calls.
+  // This send waits behind the first one, to preserve the order of calls.
   const second = producer.send({ topic: 'a', messages: numbered(1, { partition: 0 }) })
   expect(await fake.settle(first)).toMatchObject([{ partition: 2, offset: 0 }])
   expect(await fake.settle(second)).toMatchObject([{ partition: 0, offset: 1 }])
@@ -253,7 +253,7 @@ test('a partition that does not exist yet is asked for; one that stays unknown i
   await fake.settle(producer.close())
 })
 
-test('a topic of another size is used as soon as that is known', async () => {
+test('uses added partitions after the next metadata refresh', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const kafka = new Kafka(fake.options({ metadataMaxAgeMs: 1000 }))
   const producer = kafka.producer({ partitioner: 'roundRobin' })
@@ -265,7 +265,7 @@ test('a topic of another size is used as soon as that is known', async () => {
   await fake.settle(producer.close())
 })
 
-test('a partitioner that gives nonsense or throws fails the call, and nothing of it is sent', async () => {
+test('the whole send fails if the partitioner throws or returns an invalid partition', async () => {
   await using fake = new FakeCluster({ topics: { a: 2 } })
   const answers: unknown[] = [0, -1, 0, 2, 0, 0.5, 0, Number.NaN, 0, '1', 0, undefined]
   const producer = producerOf(fake, { partitioner: () => answers.shift() as number })
@@ -290,7 +290,7 @@ test('a partitioner that gives nonsense or throws fails the call, and nothing of
   await fake.settle(Promise.all([producer.close(), thrower.close()]))
 })
 
-test('a partitioner of one’s own sees the record and the partitions', async () => {
+test('a custom partitioner receives the record and the partitions', async () => {
   await using fake = new FakeCluster({ topics: { a: 4 } })
   const seen: unknown[] = []
   const producer = producerOf(fake, {
@@ -309,7 +309,7 @@ test('a partitioner of one’s own sees the record and the partitions', async ()
   await fake.settle(producer.close())
 })
 
-test('sendBatch sends to several topics and answers in order', async () => {
+test('sendBatch sends to several topics and returns the results in order', async () => {
   await using fake = new FakeCluster({ topics: { a: 1, b: 1 } })
   const producer = producerOf(fake)
   const results = await fake.settle(
@@ -329,7 +329,7 @@ test('sendBatch sends to several topics and answers in order', async () => {
   await fake.settle(producer.close())
 })
 
-test('enqueue gives the place of its one record', async () => {
+test('enqueue resolves with the offset of its record', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake)
   const results = [1, 2, 3].map(i => producer.enqueue({ topic: 'a', key: 'k', value: `v${i}` }))
@@ -342,7 +342,7 @@ test('enqueue gives the place of its one record', async () => {
   await fake.settle(producer.close())
 })
 
-test('serializers type the messages; a value that does not fit fails the whole call', async () => {
+test('serializers type the messages, and an invalid value fails the whole send', async () => {
   await using fake = new FakeCluster({ topics: { orders: 1 } })
   const producer = producerOf(fake, {
     key: string(),
@@ -364,7 +364,7 @@ test('serializers type the messages; a value that does not fit fails the whole c
   await fake.settle(producer.close())
 })
 
-test('what makes no sense is told before anything is sent', async () => {
+test('rejects invalid records before anything is sent', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake, { maxBufferedBytes: 10_000 })
   const nonsense: readonly (readonly [unknown, string, string])[] = [
@@ -394,7 +394,7 @@ test('what makes no sense is told before anything is sent', async () => {
   await fake.settle(producer.close())
 })
 
-test('options that make no sense are refused', async () => {
+test('rejects invalid options', async () => {
   await using fake = new FakeCluster()
   const kafka = new Kafka(fake.options())
   const nonsense: readonly [ProducerOptions<never, never>, RegExp][] = [

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { fetchedRecords } from '../consumer/fetch/core/fetched-batches.ts'
 import { pageOf } from './log-reader.ts'
 
-test('a page ends early if its batches expand a lot, and the next one continues there', () => {
+test('a page ends early if its batches are large after decompression, and the next one continues there', () => {
   const value = Buffer.alloc(8 * 1024 * 1024)
   const batches = [0, 1, 2].map(baseOffset => {
     const builder = new BatchBuilder()

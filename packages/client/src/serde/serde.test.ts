@@ -1,4 +1,5 @@
-// Formats there and back, what they refuse, and the types of a schema.
+// Tests serializer round trips, their errors for invalid data, and the types inferred from a
+// schema.
 
 import { toHex } from '@klamm/base'
 import { expect, expectTypeOf, test } from 'vitest'
@@ -18,7 +19,7 @@ function thereAndBack<In, Out>(serde: Serde<In, Out>, input: In): Out {
   return deserialized(serde, encoded(serialized(serde, input, value)), value)
 }
 
-test('numbers have the bytes of Java’s serializers', () => {
+test('numbers are encoded exactly as Java’s serializers encode them', () => {
   const hex = (serde: Serde<number>, number: number): string => {
     return toHex(encoded(serialized(serde, number, value)))
   }
@@ -29,7 +30,7 @@ test('numbers have the bytes of Java’s serializers', () => {
   expect(hex(float64(), 1.5)).toBe('3ff8000000000000')
 })
 
-test('what goes in comes out', () => {
+test('values survive a round trip', () => {
   expect(thereAndBack(string(), 'Größe 🦀')).toBe('Größe 🦀')
   expect(thereAndBack(string(), '')).toBe('')
   expect(thereAndBack(bytes(), Uint8Array.of(0, 255))).toEqual(Uint8Array.of(0, 255))
@@ -43,7 +44,7 @@ test('what goes in comes out', () => {
   expect(thereAndBack(json<{ id: number }>(), { id: 1 })).toEqual({ id: 1 })
 })
 
-test('an error says which field of which topic it was, and why', () => {
+test('an error names the field, the topic and the reason', () => {
   const refusals: readonly (readonly [() => unknown, string])[] = [
     [() => serialized(string(), 5 as unknown as string, value), 'expected a string, got 5'],
     [() => serialized(bytes(), 'x' as unknown as Uint8Array, value), 'got string'],
@@ -83,11 +84,11 @@ const Order = z.object({
   items: z.array(z.object({ quantity: z.number().int() })).default([]),
 })
 
-test('a schema checks both directions and types both ends', () => {
+test('a schema validates in both directions, and types both input and output', () => {
   const serde = json(Order)
   expectTypeOf(serde).toEqualTypeOf<Serde<z.input<typeof Order>, z.output<typeof Order>>>()
   const sent = serialized(serde, { id: 'a', at: '2026-01-01T00:00:00Z' }, value)
-  // As it was given: whoever reads it runs it through the schema again.
+  // The input is sent untransformed, because the consumer applies the schema again.
   expect(sent).toBe('{"id":"a","at":"2026-01-01T00:00:00Z"}')
   expect(deserialized(serde, encoded(sent), value)).toEqual({
     id: 'a',
@@ -96,14 +97,14 @@ test('a schema checks both directions and types both ends', () => {
   })
 })
 
-test('what a schema refuses is told with its place', () => {
+test('a schema error includes the path of the invalid field', () => {
   const serde = json(Order)
   const wrong = { id: 'a', at: '2026-01-01T00:00:00Z', items: [{ quantity: 'two' as never }] }
   expect(() => serialized(serde, wrong, value)).toThrow('items.0.quantity: ')
   expect(() => deserialized(serde, encoded('{"id":1}'), value)).toThrow(/id: .*; at: /)
 })
 
-test('a schema that needs to wait is refused', () => {
+test('rejects an asynchronous schema', () => {
   const serde = json(z.string().refine(async () => true))
   expect(() => serialized(serde, 'a', value)).toThrow('the schema must validate synchronously')
 })

@@ -1,4 +1,4 @@
-// Every acquired offset of a ShareFetch response is reported once, and no other.
+// Every acquired offset of a ShareFetch response is reported once, and no other offset is.
 
 import { concatBytes } from '@klamm/base'
 import { BatchBuilder } from '@klamm/protocol'
@@ -37,7 +37,7 @@ test('records that were not acquired are skipped', () => {
   ])
 })
 
-test('markers and compacted offsets are gaps, however many they are', () => {
+test('markers and compacted offsets are gaps, however large the gap', () => {
   const far = 2 ** 40
   const batches = [batch(0, 1), batch(1, 1, true), batch(far, 1)]
   expect(read(batches, [0, far, 1])).toEqual(['0#1', 'gap 1-1', `gap 2-${far - 1}`, `${far}#1`])
@@ -49,7 +49,7 @@ test('a corrupt batch does not affect the next one', () => {
   expect(read([corrupt, batch(3, 1)], [1, 3, 1])).toEqual(['unreadable 1-2', '3#1'])
 })
 
-test('offsets whose batch is cut off are not reported as gaps', () => {
+test('offsets whose batch is truncated are not reported as gaps', () => {
   expect(read([batch(0, 1), batch(1, 2).subarray(0, 65)], [0, 2, 1])).toEqual([
     '0#1',
     'missing 1-2',

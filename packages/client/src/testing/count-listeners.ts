@@ -1,6 +1,7 @@
-// How many listeners a signal has: one that outlives what listened to it keeps that in memory.
+// Counts the listeners on an abort signal. A leaked listener keeps its owner in memory for as long
+// as the signal lives.
 
-/** Counts from now on. */
+/** Returns a function that counts the listeners added after this call and not yet removed. */
 export function countListeners(signal: AbortSignal): () => number {
   const listeners = new Set<unknown>()
   const { addEventListener, removeEventListener } = signal

@@ -1,4 +1,4 @@
-// The client's world, counting what it has taken and not given back.
+// A client environment that counts its pending timers, so that tests can detect leaks.
 
 import type { Clock, Env } from '@klamm/base/env'
 import { sleepOn } from '@klamm/base/env'

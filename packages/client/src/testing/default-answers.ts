@@ -1,4 +1,4 @@
-// What the brokers of the fake cluster answer when the test does not say otherwise.
+// The responses of the fake cluster's brokers when a test does not override them.
 
 import {
   type ApiSchema,

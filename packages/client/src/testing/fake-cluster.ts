@@ -1,5 +1,5 @@
-// A cluster that does what the test says: brokers on a simulated network in virtual time, with
-// sensible answers by default, and any answer, silence or loss by script.
+// A scriptable fake cluster: brokers on a simulated network in virtual time. They respond sensibly
+// by default, and a test can override, withhold or corrupt any response.
 
 import {
   AllocateProducerIds,
@@ -24,21 +24,24 @@ import { FakeState } from './fake-state.ts'
 import { endpointOf } from './partition-errors.ts'
 
 export interface FakeClusterOptions {
-  /** Brokers 1 to n; 3 when left out. */
+  /** The number of brokers, with ids 1 to n. Defaults to 3. */
   readonly brokers?: number
-  /** Partitions by topic. Partition p is led by broker p % n + 1, replicated on all. */
+  /**
+   * The partition count of each topic. Partition p is led by broker p % n + 1 and replicated on all
+   * brokers.
+   */
   readonly topics?: Readonly<Record<string, number>>
   /**
-   * Whether a log takes any first sequence from a producer that it does not know, as Apache Kafka's
-   * do; only 0 when left out.
+   * Whether a log accepts any first sequence number from an unknown producer, as Apache Kafka does.
+   * By default it accepts only 0.
    */
   readonly takesAnySequence?: boolean
   /**
-   * Where each broker is. Leaders then send readers to a replica in their own rack (KIP-392), and
-   * replicas that follow answer them.
+   * The rack of each broker. Enables follower fetching (KIP-392): leaders redirect consumers to a
+   * replica in the consumer's rack, and followers serve their fetches.
    */
   readonly racks?: readonly string[]
-  /** Seeds delays and back-off; 1 when left out. */
+  /** The seed for random delays and backoff. Defaults to 1. */
   readonly seed?: number
 }
 
@@ -46,9 +49,9 @@ export interface RequestContext {
   readonly brokerId: number
   readonly version: number
   readonly clientId: string | null
-  /** When it came, in virtual ms. */
+  /** When the request arrived, in virtual ms. */
   readonly atMs: number
-  /** Which connection of all, from 0: tells lanes and reconnections apart. */
+  /** The connection's cluster-wide number, from 0. Distinguishes lanes and reconnections. */
   readonly connection: number
   nowMs(): number
   /** Waits in virtual time. */
@@ -56,9 +59,9 @@ export interface RequestContext {
 }
 
 /**
- * What a broker does with a request. `drop`: no answer to this one, and so to none behind it on
- * the connection. `close`: the connection ends instead. `cut`: the beginning of an answer, then
- * the end. `garbage`: bytes that are no answer. Undefined: what it does by default.
+ * How a broker handles a request. `drop`: never respond, which also blocks later responses on the
+ * connection. `close`: close the connection instead of responding. `cut`: send part of a response,
+ * then close. `garbage`: send a malformed response. Undefined: use the default response.
  */
 export type Answer<S extends ApiSchema> =
   | ResponseOf<S>
@@ -80,7 +83,7 @@ export interface RecordedRequest<S extends ApiSchema = ApiSchema> extends Reques
 
 type AnyResponder = (request: never, context: RequestContext) => unknown
 
-/** Between brokers only. */
+/** Inter-broker APIs, which are not advertised to clients. */
 const internal: ReadonlySet<ApiSchema> = new Set<ApiSchema>([
   AllocateProducerIds,
   AlterPartition,
@@ -112,7 +115,7 @@ export class FakeCluster implements AsyncDisposable {
     for (const id of ids) this.#start(id)
   }
 
-  /** The world of the client under test. */
+  /** The environment (clock, network and so on) for the client under test. */
   get env(): ClientEnv {
     return this.#counting.env
   }
@@ -132,80 +135,84 @@ export class FakeCluster implements AsyncDisposable {
     return { brokers: this.bootstrap, env: this.env, ...more }
   }
 
-  /** Lets virtual time pass until the promise settles; gives its value. */
+  /** Advances virtual time until the promise settles, and returns its value. */
   async settle<T>(promise: Promise<T>): Promise<T> {
     const settled = await this.world.scheduler.settle(promise.then(value => [value] as const))
     this.#throwFailure()
     return settled[0]
   }
 
-  /** Lets virtual time pass until the promise rejects; gives the KafkaError. */
+  /** Advances virtual time until the promise rejects, and returns the KafkaError. */
   rejection(promise: Promise<unknown>): Promise<KafkaError> {
     return this.settle(rejectionOf(promise))
   }
 
-  /** As `rejection`, for promises that may reject at the same time. */
+  /** Like `rejection`, for promises that may reject at the same time. */
   rejections(promises: readonly Promise<unknown>[]): Promise<KafkaError[]> {
     return this.settle(Promise.all(promises.map(rejectionOf)))
   }
 
-  /** Lets so much virtual time pass. */
+  /** Advances virtual time by `ms`. */
   async run(ms: number): Promise<void> {
     await this.world.scheduler.runFor(ms)
     this.#throwFailure()
   }
 
-  /** Lets virtual time pass until the condition holds; fails after `limitMs`. */
+  /** Advances virtual time until the condition holds. Throws after `limitMs`. */
   async until(condition: () => boolean, limitMs = 60_000): Promise<void> {
     const isMet = await this.world.scheduler.runUntilTrue(condition, limitMs)
     this.#throwFailure()
     if (!isMet) throw new Error(`the condition was not met within ${limitMs} ms`)
   }
 
-  /** From now on requests of this API are answered by the test. */
+  /** Handles all further requests of this API with `respond`. */
   on<S extends ApiSchema>(schema: S, respond: Responder<S>): void {
     this.#responders.set(schema.key, respond)
   }
 
-  /** The next request of this API alone; several queue up. */
+  /** Overrides the response to the next request of this API only. Repeated calls queue up. */
   once<S extends ApiSchema>(schema: S, answer: Answer<S> | Responder<S>): void {
     const queue = this.#once.get(schema.key) ?? []
     queue.push(typeof answer === 'function' ? (answer as AnyResponder) : () => answer)
     this.#once.set(schema.key, queue)
   }
 
-  /** What was asked so far, in the order in which it came. */
+  /** The requests of this API that were received so far, in order of arrival. */
   requests<S extends ApiSchema>(schema: S): readonly RecordedRequest<S>[] {
     const isOfSchema = (asked: RecordedRequest): asked is RecordedRequest<S> =>
       asked.schema.key === schema.key
     return this.#requests.filter(isOfSchema)
   }
 
-  /** Answers of this broker take so much longer. */
+  /** Delays every response of this broker by `ms`. */
   delay(brokerId: number, ms: number): void {
     this.#delays.set(brokerId, ms)
   }
 
-  /** What brokers say they speak; undefined: not at all. Of connections made from now on. */
+  /**
+   * Sets the version range that brokers advertise for an API on new connections. Undefined marks
+   * the API as unsupported.
+   */
   versions(schema: ApiSchema, range: readonly [number, number] | undefined): void {
     this.#ranges.set(schema.key, range)
   }
 
   /**
-   * The process ends: connections close, new ones are refused. What it led is led by others, unless
-   * `keepLeaders`.
+   * Simulates a process crash: connections close, and new ones are refused. Other brokers take over
+   * its partitions, unless `keepLeaders` is set.
    */
   kill(brokerId: number, { keepLeaders = false } = {}): void {
     this.#down(brokerId, 'process', keepLeaders)
   }
 
-  /** Power is cut: nothing answers any more, not even a refusal. */
+  /** Simulates a power failure: the host goes silent, and does not even refuse connections. */
   vanish(brokerId: number, { keepLeaders = false } = {}): void {
     this.#down(brokerId, 'power', keepLeaders)
   }
 
   /**
-   * The process stands still: connections stay, nothing is answered. The others go on without it.
+   * Simulates a hung process: connections stay open, but get no responses. Other brokers take over
+   * its partitions.
    */
   freeze(brokerId: number): void {
     this.#state.frozen.add(brokerId)
@@ -217,7 +224,7 @@ export class FakeCluster implements AsyncDisposable {
     this.#start(brokerId)
   }
 
-  /** Ends every connection between the client and this broker; it can be reached again at once. */
+  /** Closes every connection between the client and this broker, which remains reachable. */
   disconnect(brokerId: number): void {
     for (const [connection, id] of [...this.#connections]) if (id === brokerId) connection.close()
   }
@@ -230,7 +237,7 @@ export class FakeCluster implements AsyncDisposable {
     this.#state.topics.delete(name)
   }
 
-  /** Up to so many in all. */
+  /** Grows the topic to a total of `partitions`. */
   addPartitions(name: string, partitions: number): void {
     this.#state.addPartitions(name, partitions)
   }
@@ -243,17 +250,20 @@ export class FakeCluster implements AsyncDisposable {
     return this.#state.partition(topic, partition).leaderId
   }
 
-  /** -1: no leader. Raises the epoch. */
+  /** Changes the leader and bumps the leader epoch. A `brokerId` of -1 means no leader. */
   moveLeader(topic: string, partition: number, brokerId: number): void {
     this.#state.lead(this.#state.partition(topic, partition), brokerId)
   }
 
-  /** The coordinator of a group or transactional id; -1: none. The first broker otherwise. */
+  /**
+   * Sets the coordinator of a group or transactional id, or -1 for none. The default is the first
+   * broker.
+   */
   setCoordinator(key: string, brokerId: number): void {
     this.#state.coordinators.set(key, brokerId)
   }
 
-  /** Record batches of a partition as stored: base offset and leader epoch set. */
+  /** The stored record batches of a partition, with their base offset and leader epoch assigned. */
   batches(topic: string, partition: number): readonly Uint8Array[] {
     return this.#state.partition(topic, partition).log.batches
   }
@@ -267,27 +277,30 @@ export class FakeCluster implements AsyncDisposable {
     return appended.baseOffset
   }
 
-  /** Records before the offset are gone. */
+  /** Advances the log start offset, as retention does. */
   trim(topic: string, partition: number, logStartOffset: number): void {
     this.#state.partition(topic, partition).log.logStartOffset = logStartOffset
   }
 
-  /** The brokers do not know any more what producers sent before. */
+  /** Discards the partition's producer state (epochs and sequence numbers). */
   forgetProducers(topic: string, partition: number): void {
     this.#state.partition(topic, partition).log.forgetProducers()
   }
 
-  /** What was committed: the next offset to read; undefined when nothing was. */
+  /** The group's committed offset (the next offset to read), or undefined if there is none. */
   committed(groupId: string, topic: string, partition: number): number | undefined {
     return this.#state.committed.get(groupId)?.get(`${topic}-${partition}`)?.offset
   }
 
-  /** Timers that the client has set: 0 after a proper close. */
+  /** The number of the client's pending timers. It is 0 after a clean close. */
   get pendingTimers(): number {
     return this.#counting.pendingTimers
   }
 
-  /** Connections to brokers that live. The brokers see a close a moment after the client. */
+  /**
+   * The number of open connections to running brokers. A broker sees a close shortly after the
+   * client does.
+   */
   get openConnections(): number {
     return this.#connections.size
   }

@@ -1,4 +1,4 @@
-// A process that writes to a store is killed, again and again, and the store is opened by another.
+// Repeatedly kills a process that writes to a store, then opens the store from another process.
 
 import { spawn } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -34,7 +34,9 @@ for (const durability of ['fsync', 'os'] as const) {
   }, 60_000)
 }
 
-/** Runs the writer until it has reported so many times. Gives the durable ends it reported. */
+/**
+ * Kills the writer after `reports` reports. Returns each log's last reported durable end offset.
+ */
 async function writeAndKill(
   directory: string,
   durability: string,

@@ -4,7 +4,7 @@ import { BatchIndex } from './batch-index.ts'
 import type { LogState } from './log-state.ts'
 import { Appended } from './queue-entries.ts'
 
-test('a batch that has left memory keeps none of it, and still knows its size', () => {
+test('an evicted batch releases its buffer but still reports its size', () => {
   const { bytes, header } = makeBatch({ baseOffset: 0, sizeBytes: 1_000 })
   const index = new BatchIndex()
   const appended = new Appended({} as LogState, index.append(header), bytes)

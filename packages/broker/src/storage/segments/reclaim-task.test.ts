@@ -9,7 +9,7 @@ import type { SegmentStore } from './segment-store.ts'
 
 const mebibyte = 1024 * 1024
 
-test('room is made step by step, with pauses, as long as there is something to do', async () => {
+test('reclaims disk space in steps, with pauses, until no work is left', async () => {
   const clock = new TestClock()
   const failures: unknown[] = []
   let steps = 0
@@ -36,7 +36,7 @@ test('room is made step by step, with pauses, as long as there is something to d
   expect([clock.pendingTimers, failures]).toEqual([0, []])
 })
 
-test('a long round notices that appends have resumed, and does not count its own', async () => {
+test('a long reclaim round detects resumed appends and ignores its own writes', async () => {
   const clock = new TestClock()
   const verdicts: boolean[] = []
   const store = {
@@ -61,7 +61,7 @@ test('a long round notices that appends have resumed, and does not count its own
   expect(verdicts).toEqual([true, true, false])
 })
 
-test('the dead part of the active segment is freed once appends have stopped', async () => {
+test('deleted data in the active segment is reclaimed once appends have stopped', async () => {
   const engine = new CrashEngine()
   const store = await open(engine, { segmentBytes: 256 * mebibyte, commitBytes: mebibyte })
   const [clock, log] = [new TestClock(), store.log('queue-0')]
@@ -84,7 +84,7 @@ test('the dead part of the active segment is freed once appends have stopped', a
   expect([log.read(119, mebibyte, 120, true).sizeBytes, failures]).toEqual([100_000, []])
 })
 
-/** What is wanted of it is spread over all of its segments. */
+/** Opens a store in which the two logs, `kept-0` and `gone-0`, each fill half of every segment. */
 async function half(engine: CrashEngine): Promise<SegmentStore> {
   const store = await open(engine, { segmentBytes: 20 * mebibyte, commitBytes: 100_000 })
   for (let round = 0; round < 20; round++) {
@@ -95,7 +95,7 @@ async function half(engine: CrashEngine): Promise<SegmentStore> {
 }
 
 test.each(seeds(3))(
-  'brokers that share a full disk do not fill it by making room (%i)',
+  'brokers sharing a nearly full disk do not fill it while reclaiming (%i)',
   async seed => {
     const engines = [1, 2, 3].map(() => new CrashEngine())
     const stores = await Promise.all(engines.map(half))

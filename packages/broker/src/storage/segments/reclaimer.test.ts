@@ -1,4 +1,4 @@
-// Segments that are kept for little are emptied, and go.
+// Segments that hold few live batches are emptied and then deleted.
 
 import { StorageError } from '@klamm/base/env'
 import { splitBatches } from '@klamm/protocol'
@@ -13,14 +13,14 @@ function segment(id: number, bytes: number, liveBytes: number): Segment {
   return { id, bytes, liveBytes } as Segment
 }
 
-test('a segment is worth emptying when less than half of all is wanted: the emptiest first', () => {
+test('picks the emptiest segment when less than half of all bytes are live', () => {
   expect(worstSegment([])).toBeUndefined()
   expect(worstSegment([segment(1, 100, 100)])).toBeUndefined()
   expect(worstSegment([segment(1, 100, 1), segment(2, 100, 99)])).toBeUndefined()
   expect(worstSegment([segment(1, 100, 2), segment(2, 100, 1), segment(3, 100, 99)])?.id).toBe(2)
 })
 
-test('what goes next is not moved just before', async () => {
+test('does not move batches that retention is about to delete', async () => {
   expect(worstSegment([segment(1, 100, 1)])).toBeUndefined()
   expect(worstSegment([segment(1, 100, 1), segment(2, 100, 98)])?.id).toBe(1)
   const store = await open(new CrashEngine(), { segmentBytes: 3_000 })
@@ -32,7 +32,7 @@ test('what goes next is not moved just before', async () => {
   }
 })
 
-/** One log keeps everything and writes little, another writes much and keeps nothing. */
+/** One log writes little and retains everything; the other writes a lot and retains nothing. */
 async function pinned(engine: CrashEngine) {
   const store = await open(engine, { segmentBytes: 3_000 })
   const [kept, passing] = [store.log('kept-0'), store.log('passing-0')]
@@ -52,7 +52,7 @@ async function reclaimAll(store: SegmentStore): Promise<number> {
   return steps
 }
 
-test('a log with long retention does not keep the segments that it wrote to', async () => {
+test('a log with long retention does not pin the segments that it wrote to', async () => {
   const engine = new CrashEngine()
   const { store, kept } = await pinned(engine)
   const before = await contents(store)
@@ -65,7 +65,7 @@ test('a log with long retention does not keep the segments that it wrote to', as
   expect(await reclaimAll(store)).toBe(0)
 })
 
-test('what is wanted for the most part stays where it is', async () => {
+test('does not empty segments whose data is mostly live', async () => {
   const engine = new CrashEngine()
   const store = await open(engine, { segmentBytes: 3_000 })
   const logs = ['a-0', 'b-0'].map(id => store.log(id)) as [PartitionLog, PartitionLog]
@@ -76,12 +76,12 @@ test('what is wanted for the most part stays where it is', async () => {
   expect(engine.list()).toEqual(names)
 })
 
-test('a segment with something damaged is left alone, and others are emptied', async () => {
+test('skips a segment with a corrupt batch and empties the other segments', async () => {
   const engine = new CrashEngine()
   const { store } = await pinned(engine)
   await store.close()
   const [name = ''] = engine.list()
-  // The value after the first record is the block with the first batch of the log that is kept.
+  // Value 1 follows the first index record, and holds the first batch of `kept-0`.
   await replace(engine, name, 1, value => value.fill(0))
   const again = await open(engine, { segmentBytes: 3_000 })
   await reclaimAll(again)
@@ -92,7 +92,7 @@ test('a segment with something damaged is left alone, and others are emptied', a
   expect(log.read(1, 1e6, 10, true).chunks.flatMap(splitBatches)).toHaveLength(9)
 })
 
-test('a log that is known to be damaged keeps its segments until it is deleted', async () => {
+test('a log marked as corrupt pins its segments until the log is deleted', async () => {
   const engine = new CrashEngine()
   const { store } = await pinned(engine)
   const count = engine.list().length

@@ -14,14 +14,14 @@ import {
 import type { PartitionLog } from './segment-store.ts'
 import { sequenceKey, sequenceOfKey } from './segments.ts'
 
-test('keys ascend as numbers do, beyond 32 bits too', () => {
+test('sequence keys sort in numeric order, even beyond 32 bits', () => {
   const sequences = [0, 1, 255, 256, 2 ** 31, 2 ** 32 - 1, 2 ** 32, 2 ** 40 + 5, 2 ** 53 - 1]
   expect(sequences.map(sequence => sequenceOfKey(sequenceKey(sequence)))).toEqual(sequences)
   const keys = sequences.map(sequence => Buffer.from(sequenceKey(sequence)).toString('hex'))
   expect([...keys].sort()).toEqual(keys)
 })
 
-test('what was durable is there after a restart, and nothing else', async () => {
+test('a restart recovers exactly the durable data', async () => {
   const engine = new CrashEngine()
   const store = await open(engine)
   const [a, b] = [store.log('a-0'), store.log('b-0')]
@@ -40,7 +40,7 @@ test('what was durable is there after a restart, and nothing else', async () => 
   await log.whenDurable(10)
 })
 
-test('a full segment is followed by another, and recovery reads all of them', async () => {
+test('a full segment rolls to a new one, and recovery reads all segments', async () => {
   const engine = new CrashEngine()
   const store = await open(engine, { segmentBytes: 10_000 })
   const log = store.log('a-0')
@@ -58,7 +58,7 @@ test('a full segment is followed by another, and recovery reads all of them', as
   expect((await open(engine)).log('a-0').logEndOffset).toBe(210)
 })
 
-test('a segment goes when the start of every log has passed it', async () => {
+test('a segment is deleted once every log start offset has passed it', async () => {
   const engine = new CrashEngine()
   const store = await open(engine, { segmentBytes: 5_000 })
   const [a, b] = [store.log('a-0'), store.log('b-0')]
@@ -70,14 +70,14 @@ test('a segment goes when the start of every log has passed it', async () => {
   expect(engine.list()).toEqual(names)
   await b.setLogStartOffset(b.logEndOffset)
   await settled()
-  // The one that is written to stays, with the record of the last change.
+  // The active segment remains, and holds the record of the last change.
   expect(engine.list()).toEqual(names.slice(-1))
   const again = await open(await crashed(engine))
   expect(again.log('a-0').logStartOffset).toBe(a.logEndOffset)
   expect(again.log('b-0').logEndOffset).toBe(b.logEndOffset)
 })
 
-test('a segment in the middle goes while older ones stay', async () => {
+test('a segment can be deleted while older segments remain', async () => {
   const engine = new CrashEngine()
   const store = await open(engine, { segmentBytes: 5_000 })
   const kept = store.log('kept-0')
@@ -94,7 +94,7 @@ test('a segment in the middle goes while older ones stay', async () => {
   expect(again.corruptLogs.size).toBe(0)
 })
 
-test('what was cut off does not come back when the segment that said so is gone', async () => {
+test('a truncation survives deletion of the segment that recorded it', async () => {
   const engine = new CrashEngine()
   const store = await open(engine, { segmentBytes: 3_000 })
   const kept = store.log('kept-0')
@@ -117,7 +117,7 @@ test('what was cut off does not come back when the segment that said so is gone'
   await again.log('log-0').whenDurable(8)
 })
 
-test('a deleted log does not come back when the segment that said so is gone', async () => {
+test('a log’s deletion survives deletion of the segment that recorded it', async () => {
   const engine = new CrashEngine()
   const store = await open(engine, { segmentBytes: 3_000 })
   const kept = store.log('kept-0')
@@ -135,7 +135,7 @@ test('a deleted log does not come back when the segment that said so is gone', a
   expect(again.logIds()).toEqual(['kept-0'])
 })
 
-test('a segment goes when what was wanted of it has moved', async () => {
+test('a segment is deleted once its live batches have been moved', async () => {
   const engine = new CrashEngine()
   const store = await open(engine, { segmentBytes: 3_000 })
   const [kept, filler] = [store.log('kept-0'), store.log('filler-0')]
@@ -152,7 +152,7 @@ test('a segment goes when what was wanted of it has moved', async () => {
   expect(await contents(await open(await crashed(engine)))).toEqual(before)
 })
 
-test('what was compacted does not come back when the segment that said so is gone', async () => {
+test('a compaction survives deletion of the segment that recorded it', async () => {
   const engine = new CrashEngine()
   const store = await open(engine, { segmentBytes: 3_000 })
   const [log, kept, filler] = ['log-0', 'kept-0', 'filler-0'].map(id => store.log(id)) as [
@@ -165,7 +165,8 @@ test('what was compacted does not come back when the segment that said so is gon
   await fillSegments(store, [filler], 10)
   await keepOnly(log, 0, 20, [3, 19])
   await fillSegments(store, [filler], 20)
-  // Now they lie elsewhere, each by itself, and the record that left only them goes.
+  // Move the two remaining batches separately, so that the segment that recorded the first
+  // compaction can be deleted.
   await keepOnly(log, 0, 4, [3])
   await keepOnly(log, 4, 20, [19])
   await fillSegments(store, [filler], 20)
@@ -178,7 +179,7 @@ test('what was compacted does not come back when the segment that said so is gon
   expect([...again.log('log-0').batches(0, 20)].map(b => b.baseOffset)).toEqual([3, 19])
 })
 
-test('what was replaced and cut off right after is never found half done', async () => {
+test('a crash never leaves a replacement followed by a truncation half applied', async () => {
   const engine = new CrashEngine()
   const store = await open(engine, { commitBytes: 100 })
   const [log, other] = [store.log('log-0'), store.log('other-0')]
@@ -189,7 +190,7 @@ test('what was replaced and cut off right after is never found half done', async
     fill(other, 1)
     await settled()
   }
-  // These wait behind two commits, and are too much for one.
+  // These operations queue behind two commits, and are too large for a single commit.
   void keepOnly(log, 0, 3, [0, 1, 2])
   fill(other, 1)
   void log.truncate(2)
@@ -203,7 +204,7 @@ test('what was replaced and cut off right after is never found half done', async
   expect([...ends]).toEqual([3, 2])
 })
 
-test('a segment that was opened ahead and not used is used after the restart', async () => {
+test('a segment that was opened in advance but is still empty is used after a restart', async () => {
   const engine = new CrashEngine()
   const store = await open(engine, { segmentBytes: 10_000 })
   const log = store.log('a-0')
@@ -217,7 +218,7 @@ test('a segment that was opened ahead and not used is used after the restart', a
   expect(second.read(0, 1e6, 145, false).sizeBytes).toBe(second.sizeBytes)
 })
 
-test('the high watermark is remembered as it was last noted, within the log', async () => {
+test('persists the last high watermark checkpoint, clamped to the log’s offsets', async () => {
   const engine = new CrashEngine()
   const store = await open(engine, { segmentBytes: 5_000 })
   const ids = ['plain-0', 'cut-0', 'begun-0', 'anew-0']
@@ -237,13 +238,13 @@ test('the high watermark is remembered as it was last noted, within the log', as
   const marks = (from: typeof store) => ids.map(id => from.log(id).checkpointedHighWatermark)
   expect(marks(store)).toEqual([9, 5, 11, 3])
   expect(marks(await open(await crashed(engine)))).toEqual([9, 5, 11, 3])
-  // Now from the checkpoint of a later segment.
+  // This time the values are recovered from the checkpoint in a later segment.
   await fillSegments(store, [store.log('filler-0')], 40)
   await store.close()
   expect(marks(await open(engine))).toEqual([9, 5, 11, 3])
 })
 
-test('how far a log is compacted is remembered, until it is cut off before that', async () => {
+test('persists the compacted end offset, and lowers it on truncation', async () => {
   const engine = new CrashEngine()
   const store = await open(engine, { segmentBytes: 3_000 })
   const [log, cut, anew] = ['log-0', 'cut-0', 'anew-0'].map(id => store.log(id)) as [

@@ -1,5 +1,6 @@
-// Random histories of operations, crashes and restarts against a model of the logs. What a crash
-// may leave is what CrashEngine says: per environment, all that was promised and some of the rest.
+// Checks random histories of operations, crashes and restarts against a model of the logs.
+// CrashEngine defines what survives a crash: in each environment, all acknowledged commits and a
+// prefix of the others.
 
 import { type Random, seededRandom } from '@klamm/base'
 import { expect, test } from 'vitest'
@@ -13,7 +14,7 @@ import { openSegmentStore, type SegmentStore } from './segment-store.ts'
 const seeds = Number(process.env.STORE_SEEDS ?? 60)
 const firstSeed = Number(process.env.STORE_SEED ?? 1)
 
-test('after any history and any crash, the logs are as they once were, and nothing durable is lost', async () => {
+test('after any crash, the logs match an earlier state and no durable data is lost', async () => {
   let crashes = 0
   let drops = 0
   let replacements = 0
@@ -31,7 +32,7 @@ test('after any history and any crash, the logs are as they once were, and nothi
     moves += history.moves
     resumes += history.resumes
   }
-  // A history without them proves little.
+  // The histories prove little unless these events occurred often enough.
   expect(crashes).toBeGreaterThan(seeds)
   expect(drops).toBeGreaterThan(seeds)
   expect(replacements).toBeGreaterThan(seeds * 2)
@@ -39,7 +40,7 @@ test('after any history and any crash, the logs are as they once were, and nothi
   expect(resumes).toBeGreaterThan(seeds * 2)
 })
 
-test('a disk that forgets what it promised is found out', async () => {
+test('the model detects a disk that loses acknowledged commits', async () => {
   let problems = 0
   for (let seed = 1; seed <= 10; seed++) {
     const history = new History(seededRandom(`liar ${seed}`), true)
@@ -61,13 +62,13 @@ class History {
   #store: SegmentStore | undefined
   #problem: string | undefined
   #epoch = 0
-  /** Logs with a replacement that is not durable yet; `any`: some are being moved. */
+  /** The logs with a replacement that is not durable yet. Contains `any` during a reclaim. */
   #replacing = new Set<string>()
   crashes = 0
   drops = 0
   replacements = 0
   moves = 0
-  /** Starts from an index checkpoint. */
+  /** How many times the store was opened from an index checkpoint. */
   resumes = 0
 
   constructor(random: Random, diskLies = false) {
@@ -99,7 +100,7 @@ class History {
     else await this.#close()
   }
 
-  /** Says what is wrong, if anything. */
+  /** Crashes and restarts once more. Returns the problem that was found, if any. */
   async end(): Promise<string | undefined> {
     await this.#crash()
     await this.#close()
@@ -135,7 +136,7 @@ class History {
     })
   }
 
-  /** Changes nothing that a reader could see. */
+  /** Reclaiming has no effect that is visible to readers, so the model is not updated. */
   #reclaim(): void {
     if (this.#replacing.size > 0) return
     const moving = this.#replacing
@@ -146,7 +147,7 @@ class History {
     done.finally(() => moving.delete('any')).catch(() => {})
   }
 
-  /** Some batches stay as they are, some become others, some go. */
+  /** Replaces a range of batches: each batch is kept unchanged, rewritten or removed. */
   #replace(id: string): void {
     const random = this.#random
     const log = this.#log(id)
@@ -213,11 +214,11 @@ class History {
     done.then(this.#model.set(id, undefined), () => {})
   }
 
-  /** The model follows the bounds of the log: which of its batches are left. */
+  /** Updates the model to the log's new start and end offsets, dropping batches outside them. */
   #changed(id: string, done: Promise<void>, remembered?: readonly MadeBatch[]): void {
     const { logStartOffset: startOffset, logEndOffset: endOffset } = this.#log(id)
     const model = this.#model.log(id) ?? empty
-    // A change of nothing is durable at once, whatever else is waiting.
+    // A no-op resolves immediately, even if earlier changes are not durable yet.
     const isSame = model.startOffset === startOffset && model.endOffset === endOffset
     if (isSame && remembered === undefined) return
     const batches = model.batches.filter(({ header }) => {

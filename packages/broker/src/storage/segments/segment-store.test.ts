@@ -41,14 +41,14 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     newEngine = disk === 'memory' ? async () => new MemoryEngine() : lmdb
   })
 
-  test('a log begins empty, at offset 0', async () => {
+  test('a new log is empty and starts at offset 0', async () => {
     const log = (await open()).log('t-0')
     expect([log.logStartOffset, log.logEndOffset, log.durableEndOffset]).toEqual([0, 0, 0])
     expect(log.read(0, 1000, 100, true)).toEqual({ chunks: [], sizeBytes: 0, nextOffset: 0 })
     expect(log.lastBatch()).toBeUndefined()
   })
 
-  test('an append is readable at once and durable later', async () => {
+  test('an append is readable immediately and durable later', async () => {
     const log = (await open()).log('t-0')
     const batch = append(log, { baseOffset: 0, count: 3 })
     expect(log.logEndOffset).toBe(3)
@@ -58,7 +58,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect(log.durableEndOffset).toBe(3)
   })
 
-  test('growth of the durable end is told after each commit, once per log', async () => {
+  test('reports the new durable end offset once per log after each commit', async () => {
     const store = await open()
     const [a, b] = [store.log('a-0'), store.log('b-0')]
     const told: string[] = []
@@ -70,7 +70,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect(told).toEqual(['a 3, b is at 2', 'b 2, a is at 3'])
   })
 
-  test('a fetch inside a batch gives the whole batch', async () => {
+  test('a read at an offset inside a batch returns the whole batch', async () => {
     const log = (await open()).log('t-0')
     const batches = [0, 10, 20].map(baseOffset => append(log, { baseOffset, count: 10 }))
     expect(log.read(15, 150, 30, false)).toEqual({
@@ -80,7 +80,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     })
   })
 
-  test('a batch with a record at or after the upper offset is not given', async () => {
+  test('a batch with a record at or after the upper offset is not returned', async () => {
     const log = (await open()).log('t-0')
     for (const baseOffset of [0, 10, 20]) append(log, { baseOffset, count: 10 })
     expect(log.read(0, 1000, 29, false).nextOffset).toBe(20)
@@ -88,7 +88,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect(log.read(25, 1000, 29, true)).toEqual({ chunks: [], sizeBytes: 0, nextOffset: 25 })
   })
 
-  test('a read stops at the byte limit, except for the first batch when one is wanted', async () => {
+  test('a read stops at the byte limit, unless it must return at least one batch', async () => {
     const log = (await open()).log('t-0')
     appendMany(log, 3)
     expect(log.read(0, 250, 3, false).nextOffset).toBe(2)
@@ -96,7 +96,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect(log.read(0, 50, 3, true).nextOffset).toBe(1)
   })
 
-  test('what has left the cache is read from the segment, as one chunk', async () => {
+  test('batches evicted from the cache are read from the segment as one chunk', async () => {
     const log = (await open({ cacheBytes: 0 })).log('t-0')
     const sizes = [61, 100, 20_000, 100, 16_384, 16_383, 70_000]
     const batches = sizes.map((sizeBytes, baseOffset) => append(log, { baseOffset, sizeBytes }))
@@ -106,7 +106,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect(sizeBytes).toBe(log.sizeBytes)
   })
 
-  test('a cached batch is not read from the disk, and does not pin what it came in', async () => {
+  test('a cached batch is not read from disk and does not pin its request buffer', async () => {
     const log = (await open()).log('t-0')
     const frame = new Uint8Array(1_000_000)
     const { bytes, header } = makeBatch({ baseOffset: 0 })
@@ -118,7 +118,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect(chunk?.buffer.byteLength).toBeLessThan(1000)
   })
 
-  test('what nobody will read leaves memory, as far as it is durable', async () => {
+  test('uncache() evicts the batches below an offset, but only durable ones', async () => {
     const log = (await open()).log('t-0')
     const large = (baseOffset: number) => append(log, { baseOffset, count: 2, sizeBytes: 20_000 })
     const batches = [large(0), large(2)]
@@ -132,7 +132,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect(log.read(0, 1e6, 6, false).chunks.flatMap(splitBatches)).toEqual(batches)
   })
 
-  test('a truncation cuts whole batches off and is seen at once', async () => {
+  test('a truncation removes whole batches and is visible immediately', async () => {
     const log = (await open()).log('t-0')
     for (const baseOffset of [0, 10, 20]) append(log, { baseOffset, count: 10 })
     await log.whenDurable(30)
@@ -145,7 +145,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     await log.whenDurable(11)
   })
 
-  test('the durability of what was cut off is not counted for what came instead', async () => {
+  test('committing truncated batches does not mark their replacements as durable', async () => {
     const engine = new CrashEngine()
     const log = (await open({ engine })).log('t-0')
     const ends: number[] = []
@@ -161,7 +161,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect(ends).toEqual([2, 5])
   })
 
-  test('who waits for an offset that is cut off is told so', async () => {
+  test('whenDurable() rejects when its offset is truncated', async () => {
     const log = (await open()).log('t-0')
     appendMany(log, 3)
     const lost = expect(log.whenDurable(3)).rejects.toBeInstanceOf(LogTruncatedError)
@@ -179,7 +179,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect(log.logEndOffset).toBe(3)
   })
 
-  test('a truncation below the start makes the log begin there', async () => {
+  test('a truncation below the log start offset lowers the log start offset', async () => {
     const store = await open()
     const log = store.log('t-0')
     appendMany(log, 10)
@@ -191,7 +191,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     await log.whenDurable(5)
   })
 
-  test('a restarted log is empty and begins at any offset', async () => {
+  test('restart() empties the log and starts it at the given offset', async () => {
     const log = (await open()).log('t-0')
     const ends: number[] = []
     log.onDurable = end => ends.push(end)
@@ -203,7 +203,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect(ends.at(-1)).toBe(101)
   })
 
-  test('nothing before the start is given, but the batch that holds it is', async () => {
+  test('hides batches before the log start offset, but not the batch containing it', async () => {
     const log = (await open()).log('t-0')
     for (const baseOffset of [0, 10, 20]) append(log, { baseOffset, count: 10 })
     await log.setLogStartOffset(15)
@@ -217,7 +217,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect(log.logStartOffset).toBe(15)
   })
 
-  test('a start beyond what is durable is kept in order with the appends', async () => {
+  test('a log start offset past the durable end is persisted in order with appends', async () => {
     const engine = await newEngine()
     const log = (await open({ engine })).log('t-0')
     appendMany(log, 4)
@@ -229,7 +229,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect([again.logStartOffset, again.logEndOffset]).toEqual([4, 6])
   })
 
-  test('headers of batches before the start are kept as long as they are asked for', async () => {
+  test('retains the headers of deleted batches for as long as the caller lists them', async () => {
     const engine = await newEngine()
     const log = (await open({ engine })).log('t-0')
     for (let i = 0; i < 6; i++) append(log, { baseOffset: i * 10, count: 10, producerId: i })
@@ -247,7 +247,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect(known(again)).toEqual([])
   })
 
-  test('a batch may begin after the end of the log, and what lies between is no error', async () => {
+  test('a batch may start past the log end offset, leaving an offset gap', async () => {
     const engine = await newEngine()
     const log = (await open({ engine })).log('t-0')
     const first = append(log, { baseOffset: 0, count: 10 })
@@ -262,7 +262,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect((await reopen(engine)).log('t-0')).toMatchObject({ logEndOffset: 10, sizeBytes: 100 })
   })
 
-  test('batches give their place to others, at once for readers', async () => {
+  test('replace() swaps batches, and readers see the new ones immediately', async () => {
     const engine = await newEngine()
     const log = (await open({ engine, cacheBytes: 0 })).log('t-0')
     const batches = [0, 10, 20, 30].map(baseOffset => append(log, { baseOffset, count: 10 }))
@@ -280,7 +280,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect(again.read(0, 1000, 40, false).chunks.flatMap(splitBatches)).toEqual(expected)
   })
 
-  test('only what is as it was read is replaced', async () => {
+  test('replace() applies only if the batches have not changed since they were read', async () => {
     const log = (await open()).log('t-0')
     appendMany(log, 4)
     await log.whenDurable(4)
@@ -308,7 +308,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
         return done
       },
     },
-  ])('who waits to replace a batch while $what replaces nothing', async ({ change }) => {
+  ])('a queued replace() does nothing if $what', async ({ change }) => {
     const store = await open()
     const log = store.log('t-0')
     for (const baseOffset of [0, 1]) append(log, { baseOffset })
@@ -317,13 +317,13 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
       const [bytes = new Uint8Array()] = log.read(header.baseOffset, 1, 2, true).chunks
       return log.replace([header], [{ header, bytes }])
     })
-    // The commit of the first is under way: what comes now is in the next one.
+    // The first replacement is being committed, so the change below goes into the next commit.
     await Promise.resolve()
     await change(store)
     expect(await Promise.all(replaced)).toEqual([true, false])
   })
 
-  test('a deleted log is gone, and its id makes a new one', async () => {
+  test('a deleted log is closed, and reusing its id creates a new log', async () => {
     const store = await open()
     const log = store.log('t-0')
     appendMany(log, 3)
@@ -351,7 +351,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect(log.firstBatchAtOrAfterTimestamp(71)).toBeUndefined()
   })
 
-  test('an index entry has what the header had', async () => {
+  test('an index entry contains the fields of the batch header', async () => {
     const engine = await newEngine()
     const log = (await open({ engine })).log('t-0')
     append(log, {
@@ -383,7 +383,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect((await reopen(engine)).log('t-0').lastBatch()).toMatchObject(info)
   })
 
-  test('appends of one stretch of code share a commit', async () => {
+  test('appends in the same synchronous block share a commit', async () => {
     const engine = new CrashEngine()
     const store = await open({ engine })
     const logs = ['a-0', 'b-0', 'c-0'].map(id => store.log(id))
@@ -392,7 +392,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect(engine.commitCount).toBe(1)
   })
 
-  test('bytes that wait for a commit are counted', async () => {
+  test('queuedBytes counts the bytes that are waiting for a commit', async () => {
     const store = await open()
     const log = store.log('t-0')
     appendMany(log, 3)
@@ -401,7 +401,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect(store.queuedBytes).toBe(0)
   })
 
-  test('a batch that does not fit the end of the log is a bug of the caller', async () => {
+  test('append() throws for an overlapping, mismatched or incomplete batch', async () => {
     const log = (await open()).log('t-0')
     append(log, { baseOffset: 0, count: 3 })
     expect(() => append(log, { baseOffset: 2 })).toThrow('must not start before the log end')
@@ -414,7 +414,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect(() => log.append(cut, makeBatch({ baseOffset: 3 }).header)).toThrow('one whole batch')
   })
 
-  test('after close everything is refused', async () => {
+  test('every operation fails after close()', async () => {
     const store = await open()
     const log = store.log('t-0')
     appendMany(log, 1)
@@ -426,7 +426,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     await expect(log.whenDurable(1)).rejects.toEqual(closed)
   })
 
-  test('a failed commit stops the store: told once, refused everywhere', async () => {
+  test('a failed commit is reported once and fails all pending and later operations', async () => {
     const engine = new CrashEngine()
     const failures: unknown[] = []
     const store = await open({ engine, onFailure: error => failures.push(error) })

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { layOut, type PackableBatch } from './value-layout.ts'
 
-/** Each by its log and its size; filled with its own number. */
+/** Builds a batch for each [log, size] pair, filled with the batch's 1-based position. */
 function batchesOf(shapes: readonly (readonly [log: number, bytes: number])[]): PackableBatch[] {
   const states = new Map(shapes.map(([number]) => [number, { number }]))
   return shapes.map(([number, length], i) => ({
@@ -13,7 +13,7 @@ function batchesOf(shapes: readonly (readonly [log: number, bytes: number])[]): 
   }))
 }
 
-test('every batch is where it is said to be, and nothing else is in the values', () => {
+test('every batch is at its recorded position, and the values contain nothing else', () => {
   const shape = fc.tuple(fc.nat(5), fc.integer({ min: 61, max: 20_000 }))
   fc.assert(
     fc.property(fc.array(shape, { maxLength: 200, size: 'max' }), shapes => {
@@ -30,7 +30,7 @@ test('every batch is where it is said to be, and nothing else is in the values',
   )
 })
 
-test('logs with little share a value, one with much has its own', () => {
+test('logs with little data share a value, and a log with a lot gets its own', () => {
   const logs = [1, 2, 3, 2, 1]
   const values = layOut(batchesOf(logs.map(log => [log, log === 2 ? 8_000 : 100])))
   expect(values.map(({ length }) => length)).toEqual([16_000, 300])

@@ -1,4 +1,4 @@
-// Batches for tests of the store: real headers, real checksums, and noise for records.
+// Batches for the store's tests: valid headers and checksums, and random bytes as records.
 
 import { seededRandom } from '@klamm/base'
 import { batchField, batchHeaderBytes, crc32c } from '@klamm/protocol'
@@ -6,7 +6,7 @@ import { type BatchHeader, readBatchHeader } from '@klamm/protocol/batch-header'
 
 export interface BatchFields {
   readonly baseOffset: number
-  /** Records: the batch ends this many offsets after its base. */
+  /** The number of records, and so of offsets, in the batch. */
   readonly count?: number
   readonly leaderEpoch?: number
   readonly maxTimestamp?: number
@@ -14,9 +14,9 @@ export interface BatchFields {
   readonly producerEpoch?: number
   readonly baseSequence?: number
   readonly attributes?: number
-  /** Of the whole batch. */
+  /** The size of the whole batch, including the header. */
   readonly sizeBytes?: number
-  /** What the records are made of. */
+  /** The seed for the random record bytes. */
   readonly seed?: number
 }
 

@@ -1,5 +1,5 @@
-// An engine in memory for tests: what a crash leaves of it can be asked for at any time, commits
-// can be made to fail, and stored values can be damaged.
+// An in-memory storage engine for tests. A test can simulate a crash at any time, make commits
+// fail, and corrupt stored values.
 
 import { present, type Random } from '@klamm/base'
 import {
@@ -14,7 +14,7 @@ import { sequenceKey } from '../segments/segments.ts'
 
 interface History {
   readonly commits: (readonly Put[])[]
-  /** How many of them the caller knows to be durable. */
+  /** How many of `commits` have been acknowledged to the caller as durable. */
   resolvedCount: number
   isDropping: boolean
 }
@@ -32,7 +32,7 @@ export class CrashEngine implements StorageEngine {
   #held: PromiseWithResolvers<void> | undefined
   #freeBytes = Number.MAX_SAFE_INTEGER
 
-  /** Begins with what another engine holds. */
+  /** The arguments provide the initial contents, such as the data that survived a crash. */
   constructor(
     memory = new MemoryEngine(),
     history: ReadonlyMap<string, readonly Put[][]> = new Map(),
@@ -52,7 +52,9 @@ export class CrashEngine implements StorageEngine {
     return this.#dropCount
   }
 
-  /** From now on a crash may lose what was promised: a disk that lies about flushes. */
+  /**
+   * Simulates a disk that lies about flushes: from now on a crash may lose acknowledged commits.
+   */
   lie(): void {
     this.#isLying = true
   }
@@ -62,17 +64,17 @@ export class CrashEngine implements StorageEngine {
     this.#failure = error
   }
 
-  /** From now on the disk has so much room, whatever is written. */
+  /** Sets the free disk space that the engine reports. Writes do not reduce it. */
   setFreeBytes(freeBytes: number): void {
     this.#freeBytes = freeBytes
   }
 
-  /** From now on removing an environment fails, or no longer does. */
+  /** Makes dropping an environment fail with `error`. Pass undefined to let it succeed again. */
   failDrops(error: Error | undefined): void {
     this.#dropFailure = error
   }
 
-  /** Commits do not resolve until the function returned is called. */
+  /** Commits do not resolve until the returned function is called. */
   holdCommits(): () => void {
     const held = Promise.withResolvers<void>()
     this.#held = held
@@ -83,8 +85,9 @@ export class CrashEngine implements StorageEngine {
   }
 
   /**
-   * What a crash now may leave: of each environment all that was promised and some of what came
-   * after, in order. Environments do not know of each other.
+   * Returns an engine with the data that could survive a crash now: for each environment, all
+   * acknowledged commits and a random prefix of the later ones. Each environment's prefix is chosen
+   * independently.
    */
   async crash(random: Random): Promise<CrashEngine> {
     const kept = this.#survivors(random)
@@ -97,7 +100,7 @@ export class CrashEngine implements StorageEngine {
     return new CrashEngine(memory, kept)
   }
 
-  /** At once: what happens while the new engine is filled does not count. */
+  /** Synchronous, so that commits made while the new engine is being filled are excluded. */
   #survivors(random: Random): Map<string, readonly Put[][]> {
     const kept = new Map<string, readonly Put[][]>()
     for (const [name, { commits, resolvedCount, isDropping }] of this.#history) {
@@ -116,7 +119,7 @@ export class CrashEngine implements StorageEngine {
     return this.#memory.list()
   }
 
-  /** From now on an environment cannot be opened, only dropped: its file is damaged. */
+  /** Simulates a corrupt file: from now on the environment can be dropped but not opened. */
   refuse(name: string): void {
     this.#refused.add(name)
   }
@@ -170,13 +173,13 @@ export class CrashEngine implements StorageEngine {
   }
 }
 
-/** Where something was damaged. */
+/** The location of an injected corruption. */
 export interface Damage {
   readonly environment: string
   readonly key: Uint8Array
 }
 
-/** Flips one bit of one stored value. Nothing may be open. */
+/** Flips one bit of one stored value. All environments must be closed. */
 export async function flipBit(engine: StorageEngine, random: Random): Promise<Damage> {
   return damage(engine, random, value => {
     const at = random.below(value.length)
@@ -185,7 +188,7 @@ export async function flipBit(engine: StorageEngine, random: Random): Promise<Da
   })
 }
 
-/** Loses one key. Nothing may be open. */
+/** Deletes one random key. All environments must be closed. */
 export async function dropKey(engine: StorageEngine, random: Random): Promise<Damage> {
   return damage(engine, random, () => null)
 }
@@ -210,7 +213,7 @@ async function damage(
   return { environment: name, key }
 }
 
-/** Changes one stored value. Nothing may be open. */
+/** Changes one stored value. The environment must be closed. */
 export async function replace(
   engine: StorageEngine,
   name: string,

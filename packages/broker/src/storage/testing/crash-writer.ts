@@ -1,6 +1,6 @@
-// The child process of crash tests: appends to a segment store on LMDB until it is killed, and says
-// on stdout what became durable: one line `log end` each time. What it appends is a function of log
-// and offset, so whoever reads the store afterwards knows what must be there.
+// The child process of the crash tests. It appends to a segment store on LMDB until it is killed,
+// and prints `<log id> <offset>` to stdout whenever a log's durable end offset advances. Each batch
+// is a function of its log and offset, so the test can compute the expected contents afterwards.
 
 import { pathToFileURL } from 'node:url'
 import { silentLogger } from '@klamm/base/env'
@@ -11,7 +11,7 @@ import { type MadeBatch, makeBatch } from './batches.ts'
 export const crashLogs = ['log-0', 'log-1', 'log-2']
 export const crashSegmentBytes = 2 * 1024 * 1024
 
-/** The batch that begins at an offset of a log. */
+/** Builds the batch that log `id` has at `baseOffset`. */
 export function crashBatch(id: string, baseOffset: number): MadeBatch {
   const isLarge = baseOffset % 20 === 7
   return makeBatch({
@@ -36,7 +36,7 @@ async function write(directory: string, durability: 'fsync' | 'os'): Promise<voi
   for (const log of logs) log.onDurable = end => process.stdout.write(`${log.id} ${end}\n`)
   for (let round = 0; ; round++) {
     for (const log of logs) append(log)
-    // Retention: old segments go while new ones are written.
+    // Simulates retention, so that old segments are deleted while new ones are written.
     if (round % 50 === 0) for (const log of logs) advance(log)
     while (store.queuedBytes > 500_000) await logs[0]?.whenDurable(logs[0].logEndOffset)
     if (round % 10 === 0) await new Promise<void>(resolve => setImmediate(resolve))

@@ -1,4 +1,4 @@
-// A store with something in it, for the tests of recovery.
+// Helpers that open, fill and read a store for the recovery tests.
 
 import { seededRandom } from '@klamm/base'
 import { type StorageEngine, silentLogger } from '@klamm/base/env'
@@ -29,7 +29,7 @@ export async function open(
   })
 }
 
-/** What a crash leaves when everything was durable. */
+/** Simulates a crash with a fixed seed. Intended for use when all writes are durable. */
 export function crashed(engine: CrashEngine): Promise<CrashEngine> {
   return engine.crash(seededRandom('crash'))
 }
@@ -41,7 +41,10 @@ export function fill(log: PartitionLog, count: number, sizeBytes = 100): void {
   }
 }
 
-/** Compacts: of the batches that begin in [from, to) only those with these offsets are left. */
+/**
+ * Simulates compaction of the batches in [from, to): only those whose base offset is in `offsets`
+ * remain.
+ */
 export function keepOnly(
   log: PartitionLog,
   from: number,
@@ -91,5 +94,3 @@ export async function contents(store: SegmentStore): Promise<Contents> {
   }
   return found
 }
-
-/** Logs of all kinds: large and small batches, cut off, advanced, deleted. */

@@ -1,5 +1,5 @@
-// A program for batch-index.test.ts: looks for batches in an index before and after a log has
-// reached offset 2^31, which numbers in V8 are no longer small at.
+// A program for batch-index.test.ts: looks up batches in an index before and after a log reaches
+// offset 2^31, where V8 stops representing numbers as small integers (Smis).
 
 import { BatchIndex } from '../segments/batch-index.ts'
 

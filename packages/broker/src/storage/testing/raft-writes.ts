@@ -1,4 +1,4 @@
-// Random writes of a raft node, and the state that each of them leaves.
+// Generates random storage writes of a Raft node, and computes the state after each write.
 
 import { type Random, seededRandom } from '@klamm/base'
 import { bootstrapState, type Entry, type PersistedState, type Write } from '@klamm/raft'
@@ -10,7 +10,7 @@ export function normals(term: number, first: number, count: number): Entry[] {
   })
 }
 
-/** One that the state allows. */
+/** Returns a random write that is valid for the given state. */
 export function randomWrite(
   random: Random,
   { hardState, logStart, entries }: PersistedState,
@@ -29,7 +29,7 @@ export function randomWrite(
   }
 }
 
-/** What `Write` says, done to the state. */
+/** Returns the state that results from applying `write`. */
 export function applied(state: PersistedState, write: Write): PersistedState {
   const { truncateFrom = Number.POSITIVE_INFINITY, logStart = state.logStart } = write
   const kept = state.entries.filter(({ index }) => index < truncateFrom && index > logStart.index)
@@ -45,7 +45,7 @@ export const firstRaftState = bootstrapState({
   voters: [{ nodeId: 1, directoryId: 'AAAAAAAAAAAAAAAAAAAAAA' }],
 })
 
-/** Always the same writes, from the first state on. */
+/** Yields a deterministic sequence of writes, starting from `firstRaftState`. */
 export function* raftHistory(): Generator<
   { readonly write: Write; readonly after: PersistedState },
   never

@@ -3,7 +3,10 @@
 
 import { type Logger, silentLogger } from '@klamm/base/env'
 
-/** The index was being built, or a segment was removed before a checkpoint had passed it. */
+/**
+ * The rebuild reasons that are expected after a crash: the index was still being built, or a
+ * segment was removed before a checkpoint had passed it.
+ */
 const afterCrash = /has no checkpoint|which no longer exists|does not start at the expected key/
 
 export class RebuildLog implements Logger {

@@ -1,6 +1,6 @@
-// What the logs of a store must be after a history of operations, in the simplest form:
-// arrays. It remembers every past state too, for a crash may go back to any that nobody
-// was promised to be past.
+// A simple array-based model of the expected contents of a store's logs after a history of
+// operations. It also keeps past states, because a crash may roll a log back to any state since the
+// last operation that was acknowledged as durable.
 
 import { splitBatches } from '@klamm/protocol'
 import type { BatchInfo, PartitionLog, SegmentStore } from '../segments/segment-store.ts'
@@ -10,14 +10,14 @@ export interface ModelLog {
   readonly startOffset: number
   readonly endOffset: number
   readonly batches: readonly MadeBatch[]
-  /** Batches before the start, of which it knows the headers. */
+  /** The batches before the log start offset whose headers the log retains. */
   readonly remembered: readonly MadeBatch[]
 }
 
 interface Version {
-  /** Number of the operation that made it. */
+  /** The number of the operation that created this version. */
   readonly operation: number
-  /** Undefined: there is no such log. */
+  /** Undefined if the log does not exist in this version. */
   readonly log: ModelLog | undefined
 }
 
@@ -36,7 +36,7 @@ export class StoreModel {
     return this.#versions.get(id)?.at(-1)?.log
   }
 
-  /** A log becomes this. Gives what to call when that is durable. */
+  /** Records a new version of a log. Returns a callback to call when that version is durable. */
   set(id: string, log: ModelLog | undefined): () => void {
     this.#operation += 1
     const operation = this.#operation
@@ -52,12 +52,15 @@ export class StoreModel {
     }
   }
 
-  /** What the store says from here on is said by a dead process. */
+  /** Records a crash. Durability callbacks that were created before the crash are now ignored. */
   crashed(): void {
     this.#incarnation += 1
   }
 
-  /** After a crash: takes over what is there, or says in words why it must not be there. */
+  /**
+   * Adopts the state that the store recovered after a crash. If that state is invalid, returns a
+   * description of the problem.
+   */
   adopt(store: SegmentStore): string | undefined {
     for (const id of store.logIds()) {
       if (!this.#versions.has(id)) return `log ${id} was never made`
@@ -77,8 +80,8 @@ export class StoreModel {
 }
 
 /**
- * Whether a log may be found like this when it was once like `version` and at the crash like
- * `newest`: batches at its end may be missing if they had been cut off again by then.
+ * Whether `found` is a valid recovery of `version`, given that the log was `newest` at the time of
+ * the crash. Batches at the end of `version` may be missing if they had been truncated by then.
  */
 function isPossible(
   found: PartitionLog | undefined,

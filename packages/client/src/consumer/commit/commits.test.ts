@@ -1,5 +1,5 @@
-// What is committed, when, in whose name, and what becomes of it when the coordinator has changed
-// its mind.
+// Tests which offsets are committed, when, and with which member id and generation, including after
+// the coordinator has changed the group's membership.
 
 import {
   errorCodes,
@@ -13,7 +13,7 @@ import type { Message } from '../message.ts'
 import { ConsumerBench } from '../testing/consumer-bench.ts'
 import { refuse } from '../testing/refusals.ts'
 
-test('a message that is at work on revoke is waited for, then committed, then given up', async () => {
+test('waits for a message in progress and commits it before revoking its partition', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster, group } = bench
   bench.produce(0, ['a', 'b'])
@@ -38,7 +38,7 @@ test('a message that is at work on revoke is waited for, then committed, then gi
   await cluster.until(() => seen === 2)
 })
 
-test('a handler that never returns holds a rebalance up for its time-out only', async () => {
+test('a handler that never returns delays a rebalance only until the rebalance timeout', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster, group } = bench
   bench.produce(0, ['a'])
@@ -58,12 +58,12 @@ test('a handler that never returns holds a rebalance up for its time-out only', 
   await cluster.until(() => group.generationId > generationId, 25_000)
   work.resolve()
   await cluster.until(() => late !== undefined)
-  // It says so: whoever has the partition now will see the message again.
+  // The late commit fails, because the partition's current owner will receive the message again.
   const error = await cluster.rejection(late ?? Promise.resolve())
   expect(error.code).toBe('ILLEGAL_GENERATION')
 })
 
-test('a commit to a topic that does not exist is refused within moments, not minutes', async () => {
+test('a commit to a topic that does not exist fails within seconds', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   const consumer = bench.consumer()
@@ -77,7 +77,7 @@ test('a commit to a topic that does not exist is refused within moments, not min
   expect(cluster.nowMs - atMs).toBeLessThan(5_000)
 })
 
-test('a member that the coordinator forgot loses its partitions and commits nothing', async () => {
+test('a member removed by the coordinator loses its partitions and commits nothing', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster, group } = bench
   bench.produce(0, ['a'])
@@ -103,7 +103,7 @@ test.each([
   'NOT_COORDINATOR',
   'REQUEST_TIMED_OUT',
   'UNKNOWN_TOPIC_OR_PARTITION',
-] as const)('a commit that is answered %s is sent again', async error => {
+] as const)('retries a commit that fails with %s', async error => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   bench.produce(0, ['a'])
@@ -121,7 +121,7 @@ test.each([
   'ILLEGAL_GENERATION',
   'UNKNOWN_MEMBER_ID',
   'FENCED_INSTANCE_ID',
-] as const)('a commit that is answered %s rejects with it', async error => {
+] as const)('rejects a commit that fails with %s', async error => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   bench.produce(0, ['a'])
@@ -133,7 +133,7 @@ test.each([
   expect(rejection.code).toBe(error)
 })
 
-test('a lost answer to a commit is made good, and an older message takes nothing back', async () => {
+test('retries a commit whose response is lost, and an older message does not rewind it', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   bench.produce(0, ['a', 'b'])
@@ -147,7 +147,7 @@ test('a lost answer to a commit is made good, and an older message takes nothing
   expect(cluster.committed('g', 't', 0)).toBe(2)
 })
 
-test('of messages that are committed in any order the last one counts', async () => {
+test('commits the highest offset when messages are committed out of order', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   const [first, second] = await read(bench, ['a', 'b'])
@@ -156,7 +156,7 @@ test('of messages that are committed in any order the last one counts', async ()
   expect(cluster.requests(OffsetCommit)).toHaveLength(1)
 })
 
-test('after a seek back, commits go back as well; those of before it say nothing', async () => {
+test('a backward seek lets commits rewind, and ignores commits of pre-seek messages', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   const consumer = bench.consumer({ autoCommit: false })
@@ -170,7 +170,7 @@ test('after a seek back, commits go back as well; those of before it say nothing
   expect(cluster.committed('g', 't', 0)).toBe(1)
 })
 
-test('a message can be committed after the loop was left, and does not come again', async () => {
+test('a message can be committed after the loop exits, and is not redelivered', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   const consumer = bench.consumer({ autoCommit: false })
@@ -181,7 +181,7 @@ test('a message can be committed after the loop was left, and does not come agai
   expect(value?.value).toBe('c')
 })
 
-test('a commit that cannot be sent is given up after a minute', async () => {
+test('a commit that cannot be sent fails after a minute', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster, group } = bench
   const consumer = bench.consumer({ autoCommit: false })
@@ -199,7 +199,7 @@ test('a commit that cannot be sent is given up after a minute', async () => {
   })
 })
 
-test('a commit says nothing of one that was sent when the partition was another member’s', async () => {
+test('a commit is independent of one still in flight under the previous member id', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster, group } = bench
   bench.produce(0, ['a'])
@@ -213,7 +213,7 @@ test('a commit says nothing of one that was sent when the partition was another 
   before?.commit().catch(() => {})
   await cluster.run(100)
   group.forget()
-  // It finds out by joining: heartbeats are answered behind the commit.
+  // Force a rejoin to detect the removal, because heartbeat responses queue behind the commit.
   await cluster.settle(consumer.subscribe({ topics: ['t', 'u'] }))
   const again = (await cluster.settle(stream.next())).value
   expect(again?.offset).toBe(0)
@@ -221,7 +221,7 @@ test('a commit says nothing of one that was sent when the partition was another 
   expect(cluster.committed('g', 't', 0)).toBe(1)
 })
 
-test('a commit that is overtaken by the next generation is sent again in that', async () => {
+test('a commit that is overtaken by a rebalance is retried in the new generation', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   const consumer = bench.consumer({ autoCommit: false })
@@ -232,13 +232,13 @@ test('a commit that is overtaken by the next generation is sent again in that', 
   })
   const committed = message?.commit() ?? Promise.reject(new Error('no message'))
   await cluster.run(100)
-  // The partition stays where it is.
+  // Triggers a rebalance in which the consumer keeps its partition.
   await cluster.settle(consumer.subscribe({ topics: ['t', 'u'] }))
   await cluster.settle(committed)
   expect(cluster.committed('g', 't', 0)).toBe(1)
 })
 
-test('heartbeats go on while a handler works', async () => {
+test('heartbeats continue while a handler is running', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   bench.produce(0, ['a'])
@@ -256,7 +256,7 @@ test('heartbeats go on while a handler works', async () => {
   expect(cluster.requests(Heartbeat).length - before).toBeGreaterThanOrEqual(19)
 })
 
-/** Produces, and reads so many of them by a loop that is left then. */
+/** Produces `values`, reads `count` of them from `messages()`, and then exits the loop. */
 async function read(
   bench: ConsumerBench,
   values: readonly string[],
@@ -292,7 +292,7 @@ function codeOf(error: keyof typeof errorCodes): number {
   return errorCodes[error]
 }
 
-test('groupMetadata is refused for a message of a lost partition, even after rejoining', async () => {
+test('groupMetadata() rejects for a message of a lost partition, even after rejoining', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster, group } = bench
   bench.produce(0, ['a'])

@@ -1,4 +1,4 @@
-// Who waits for something to be handed out, and when it is woken.
+// Tests when a caller that waits for records to deliver is woken.
 
 import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
@@ -6,7 +6,7 @@ import { FetchPartition } from '../fetch/core/fetch-partition.ts'
 import { OwnedPartition } from '../owned-partition.ts'
 import { Delivery } from './delivery.ts'
 
-/** A partition of which something was fetched. */
+/** Creates a partition that has fetched data ready for delivery. */
 function partitionWithRecords(partition: number): OwnedPartition<unknown, unknown> {
   const fetch = new FetchPartition('orders', partition)
   fetch.seek(0)
@@ -16,7 +16,7 @@ function partitionWithRecords(partition: number): OwnedPartition<unknown, unknow
   return new OwnedPartition(fetch, deserializers, owner)
 }
 
-test('who waits while nothing may be handed out is woken when it may again, not before', async () => {
+test('whenReady() does not resolve until suspended delivery is resumed', async () => {
   const delivery = new Delivery(new TestClock())
   const partitions = [partitionWithRecords(0), partitionWithRecords(1)]
   for (const partition of partitions) delivery.ready(partition)

@@ -12,7 +12,7 @@ const cases = [
   ['a wrong checksum', wrongChecksum] as const,
 ]
 
-/** `first`, the batch, `last`. Returns the offset of `last`. */
+/** Appends a record `first`, then `batch`, then a record `last`. Returns the offset of `last`. */
 function fill(bench: ConsumerBench, batch: Uint8Array): number {
   bench.produce(0, ['first'])
   bench.cluster.append('t', 0, new Uint8Array(batch))

@@ -1,4 +1,5 @@
-// Records that cannot be read: what the program chose, and that nothing is lost by accident.
+// Tests the `onRecordError` policies for unreadable records, and that no record is lost by
+// accident.
 
 import { errorCodes, openRecords, Produce, readBatchHeader } from '@klamm/protocol'
 import { expect, test } from 'vitest'
@@ -9,7 +10,7 @@ import type { ConsumerOptions } from '../consumer-options.ts'
 import { ConsumerBench } from '../testing/consumer-bench.ts'
 import type { RecordFailure } from './record-failure.ts'
 
-/** Takes everything but `bad`. */
+/** A deserializer that throws for the value `bad`. */
 const picky: Deserializer<string> = {
   deserialize(bytes) {
     const text = new TextDecoder().decode(bytes)
@@ -18,7 +19,7 @@ const picky: Deserializer<string> = {
   },
 }
 
-/** `a`, `bad`, `b` in one partition, and a consumer that keeps what it has seen. */
+/** Produces `a`, `bad` and `b`, and runs a consumer that collects the values it receives. */
 function pickyConsumer(
   bench: ConsumerBench,
   options: Pick<ConsumerOptions, 'onRecordError' | 'deadLetterTopic'>,
@@ -39,7 +40,7 @@ test.each([
   ['when told so', 'fail'],
   ['when the function says nothing', (() => undefined) as never],
 ] as const)(
-  '%s a record that cannot be read ends the consumption, in front of it',
+  '%s, the consumer fails at an unreadable record and does not commit it',
   async (_, on) => {
     await using bench = new ConsumerBench({ topics: { t: 1 } })
     const { cluster } = bench
@@ -57,7 +58,7 @@ test.each([
   },
 )
 
-test('a record that is skipped is told of, and counts as done', async () => {
+test('a skipped record is reported with a recordError event and committed', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   const { consumer, seen } = pickyConsumer(bench, { onRecordError: 'skip' })
@@ -70,10 +71,10 @@ test('a record that is skipped is told of, and counts as done', async () => {
   expect(cluster.committed('g', 't', 0)).toBe(3)
 })
 
-test('a dead letter has the record as it was, and where it is from', async () => {
+test('a dead letter has the original value, and headers that identify its source', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1, dead: 1 } })
   const { cluster } = bench
-  // It is stored before the consumer goes on, whatever it takes.
+  // The consumer must retry until the dead letter is stored, and only then continue.
   cluster.once(Produce, 'close')
   cluster.once(Produce, produced('NOT_LEADER_OR_FOLLOWER'))
   const options = { onRecordError: 'deadLetter', deadLetterTopic: 'dead' } as const
@@ -93,7 +94,7 @@ test('a dead letter has the record as it was, and where it is from', async () =>
   ])
 })
 
-test('a dead letter that is refused for good ends the consumption', async () => {
+test('a non-retriable error from the dead letter topic is fatal to the consumer', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1, dead: 1 } })
   const { cluster } = bench
   cluster.on(Produce, () => produced('TOPIC_AUTHORIZATION_FAILED'))
@@ -104,7 +105,7 @@ test('a dead letter that is refused for good ends the consumption', async () => 
   expect(seen).toEqual(['a'])
 })
 
-test('a choice that is none is refused at once', async () => {
+test('rejects invalid onRecordError options when the consumer is created', async () => {
   await using bench = new ConsumerBench()
   const options = { onRecordError: 'Skip' as 'skip' }
   expect(() => bench.consumer(options)).toThrow(KafkaError)

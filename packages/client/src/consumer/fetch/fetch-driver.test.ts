@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { ConsumerBench } from '../testing/consumer-bench.ts'
 
 test.each(['close', 'cut'] as const)(
-  'an answer that ends by %s costs nothing: everything is seen once, in order',
+  'delivers each record once and in order after a fetch connection fault (%s)',
   async trouble => {
     await using bench = new ConsumerBench({ topics: { t: 1 } })
     const { cluster } = bench
@@ -20,7 +20,7 @@ test.each(['close', 'cut'] as const)(
   },
 )
 
-test('an answer that is none is asked for again', async () => {
+test('retries a fetch after a malformed response', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   bench.produce(0, ['a'])
@@ -29,7 +29,7 @@ test('an answer that is none is asked for again', async () => {
   await cluster.until(() => seen.length === 1)
 })
 
-test('answers that are none again and again end the consumption', async () => {
+test('repeated malformed responses are fatal to the consumer', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   cluster.on(Fetch, () => 'garbage')
@@ -37,7 +37,7 @@ test('answers that are none again and again end the consumption', async () => {
   expect(error.code).toBe('ERR_PROTOCOL')
 })
 
-test('a leader that moves or dies is followed, and nothing is seen twice', async () => {
+test('follows a leader change or crash without delivering duplicates', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   cluster.setCoordinator('g', 3)
@@ -53,7 +53,7 @@ test('a leader that moves or dies is followed, and nothing is seen twice', async
   expect(seen).toEqual(['a', 'b', 'c'])
 })
 
-test('records that retention removed are passed over', async () => {
+test('records that retention removed are skipped', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   bench.produce(0, ['a'])

@@ -1,4 +1,4 @@
-// A consumer on the fake cluster, for tests: topics with text in them, and the group.
+// A test fixture for consumers: a fake cluster with topics of text records, and a fake group.
 
 import { BatchBuilder } from '@klamm/protocol'
 import { openCore } from '../../core.ts'
@@ -22,7 +22,7 @@ export class ConsumerBench implements AsyncDisposable {
     this.group = new FakeGroup(this.cluster)
   }
 
-  /** A member of the group `g`, of topic `t`, from the beginning, unless told otherwise. */
+  /** Creates a consumer. By default it joins group `g` and reads topic `t` from the beginning. */
   consumer(
     options: Partial<ConsumerOptions<string, string>> = {},
     kafka: Partial<KafkaOptions> = {},

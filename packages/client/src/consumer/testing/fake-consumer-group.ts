@@ -17,7 +17,7 @@ type Partitions = readonly { readonly topicId: string; readonly partitions: read
 export class FakeConsumerGroup {
   memberId: string | undefined
   memberEpoch = 0
-  /** As in the member's last heartbeat that listed them. */
+  /** The owned partitions that the member last reported in a heartbeat. */
   owned: Partitions = []
   /** Whether the target is kept from the member, as if other members still had to revoke it. */
   isWithheld = false

@@ -59,13 +59,13 @@ export class FakeGroup {
     })
   }
 
-  /** Everybody has to join again, as if another member had come. */
+  /** Makes all members rejoin, as if a new member had joined. */
   rebalance(): void {
     if (this.state !== 'joining') this.#beginJoin()
     this.#completeJoin()
   }
 
-  /** The coordinator forgets the members. */
+  /** Removes all members from the coordinator's state, without notifying them. */
   forget(): void {
     this.members.clear()
     this.state = 'stable'

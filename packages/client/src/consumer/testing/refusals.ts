@@ -1,5 +1,4 @@
-// What a broker answers when it refuses: for each API that a consumer uses, the response with the
-// error in its place.
+// Builders of error responses for each API that a consumer uses.
 
 import {
   type ApiSchema,
@@ -34,7 +33,7 @@ const throttleTimeMs = 0
 const noBytes = new Uint8Array(0)
 const noLeader = { leaderId: -1, leaderEpoch: -1 }
 
-/** By a name for the place where the error is told: of the whole answer, or of each partition. */
+/** Keyed by the API and the position of the error: at the top level, or per partition or member. */
 export const refusals = {
   FindCoordinator: refusal(FindCoordinator, ({ coordinatorKeys }, errorCode) => {
     const nowhere = { errorCode, errorMessage: null, nodeId: -1, host: '', port: -1 }
@@ -128,7 +127,7 @@ export const refusals = {
 
 export type RefusalName = keyof typeof refusals
 
-/** The response of that API by which the error is told. */
+/** Builds the response that reports `error` at the position that `name` identifies. */
 export function refuse(name: RefusalName, request: unknown, error: ErrorName): never {
   return refusals[name].refuse(request as never, errorCodes[error]) as never
 }

@@ -1,5 +1,5 @@
-// What KafkaJS's admin asks of brokers and makes of their answers, on the scripted cluster: ACLs,
-// reassignments and deleted records.
+// Tests the requests and results of the KafkaJS-compatible admin client against the fake cluster:
+// ACLs, reassignments and record deletion.
 
 import {
   AlterPartitionReassignments,
@@ -41,7 +41,7 @@ const resource = { resourceType: AclResourceTypes.TOPIC, resourceName: 't' }
 const resourcePatternType = ResourcePatternTypes.LITERAL
 const refused = errorCodes.SECURITY_DISABLED
 
-test('ACLs are created, and the first refusal is the error of the call', async () => {
+test('createAcls() creates ACLs, and rejects with the first broker error', async () => {
   await using cluster = new FakeCluster()
   const admin = await connected(cluster)
   cluster.once(CreateAcls, {
@@ -62,7 +62,7 @@ test('ACLs are created, and the first refusal is the error of the call', async (
   await cluster.settle(admin.disconnect())
 })
 
-test('ACLs are described and deleted by filters, where what is left out may be anything', async () => {
+test('describes and deletes ACLs by filter, where an omitted field matches anything', async () => {
   await using cluster = new FakeCluster()
   const admin = await connected(cluster)
   const stored = { ...resource, patternType: resourcePatternType }
@@ -95,7 +95,7 @@ test('ACLs are described and deleted by filters, where what is left out may be a
   await cluster.settle(admin.disconnect())
 })
 
-test('reassignments begin, those that cannot are told together, and all are listed', async () => {
+test('starts and lists reassignments, and reports failures in an aggregate error', async () => {
   await using cluster = new FakeCluster({ topics: { t: 2 } })
   const admin = await connected(cluster)
   const answer = (second: number) => ({
@@ -138,7 +138,7 @@ test('reassignments begin, those that cannot are told together, and all are list
   await cluster.settle(admin.disconnect())
 })
 
-test('records that were not deleted are told with the offsets that were asked for', async () => {
+test('a failed record deletion reports the partitions and their requested offsets', async () => {
   await using cluster = new FakeCluster({ topics: { t: 2 } })
   const admin = await connected(cluster)
   cluster.on(DeleteRecords, ({ topics }) => ({

@@ -1,4 +1,4 @@
-// Handlers of KafkaJS's kind on the fake cluster.
+// Tests KafkaJS-style handlers against the fake cluster.
 
 import { expect, test } from 'vitest'
 import { ConsumerBench } from '../../consumer/testing/consumer-bench.ts'
@@ -25,7 +25,7 @@ const handlers: readonly [string, (onMessage: Turns) => ConsumerRunConfig][] = [
   ],
 ]
 
-test.each(handlers)('an %s that only calculates lets heartbeats leave', async (_, runWith) => {
+test.each(handlers)('a CPU-bound %s yields so that heartbeats can be sent', async (_, runWith) => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   bench.produce(0, values)

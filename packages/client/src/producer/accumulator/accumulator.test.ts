@@ -1,4 +1,4 @@
-// What a script would tell at too great a length: every error code, the end of the epochs.
+// Cases that would be too long as scripts: every error code, and producer epoch exhaustion.
 
 import { seededRandom } from '@klamm/base'
 import { type ErrorName, errorCodes } from '@klamm/protocol/errors'
@@ -61,7 +61,7 @@ function answer(
   return to.onBatchResponse(queue, batch, full, nowMs)
 }
 
-test('after every answer a broker may give, the record is settled once and the next one goes on', () => {
+test('for every error code, the record is settled once and the next record is stored', () => {
   for (const error of Object.keys(errorCodes) as ErrorName[]) {
     const made = accumulator()
     send(made, 'a')
@@ -86,7 +86,7 @@ test('after every answer a broker may give, the record is settled once and the n
   }
 })
 
-test('what is refused for the leader’s sake makes the metadata stale, what is not does not', () => {
+test('leadership errors mark the metadata as stale, and other errors do not', () => {
   const stale = (Object.keys(errorCodes) as ErrorName[]).filter(error => {
     const made = accumulator()
     send(made, 'a')
@@ -100,7 +100,7 @@ test('what is refused for the leader’s sake makes the metadata stale, what is 
   expect(stale).not.toContain('NONE')
 })
 
-test('when the epochs of a producer id are used up, another id is asked for', () => {
+test('requests a new producer id when its epochs are exhausted', () => {
   const made = accumulator()
   made.setProducerId({ producerId: 7, producerEpoch: 32_760 })
   for (let gap = 32_760; gap < 32_767; gap++) {

@@ -1,5 +1,5 @@
-// Behaviour as text: every file in scripts/ says what the accumulator does. REWRITE=1 writes down
-// what it does now.
+// Each file in scripts/ lists commands for the accumulator and their expected output. REWRITE=1
+// replaces the expected output with the actual output.
 
 import { readdirSync } from 'node:fs'
 import { runScript } from '@klamm/base/testing'
@@ -9,7 +9,7 @@ import { accumulatorScript } from './testing/accumulator-script.ts'
 const folder = new URL('./scripts/', import.meta.url)
 
 for (const name of readdirSync(folder).sort()) {
-  test(`the script ${name} tells what happens`, () => {
+  test(`script ${name} produces its expected output`, () => {
     runScript(new URL(name, folder), accumulatorScript())
   })
 }

@@ -1,4 +1,5 @@
-// Where records go: the same places as Java's client and KafkaJS for keys, even shares without.
+// Tests partitioning: keyed records go to the same partitions as with the Java client and KafkaJS,
+// and records without a key are spread evenly.
 
 import { legacyMurmur2, murmur2, seededRandom } from '@klamm/base'
 import { Partitioners } from 'kafkajs'
@@ -23,7 +24,7 @@ function named(name: PartitionerName, runBytes = 1000): Partitioner {
   return partitioner
 }
 
-// The values that Kafka's own tests have for its Utils.murmur2.
+// The test vectors of Kafka's own Utils.murmur2.
 const fromJava: readonly (readonly [string, number])[] = [
   ['21', -973932308],
   ['foobar', -790332482],
@@ -33,7 +34,7 @@ const fromJava: readonly (readonly [string, number])[] = [
   ['abc', 479470107],
 ]
 
-test('murmur2 gives what Java’s client gives', () => {
+test('murmur2 matches the Java client', () => {
   for (const [text, hash] of fromJava) expect([text, murmur2(encode(text))]).toEqual([text, hash])
 })
 
@@ -77,7 +78,7 @@ test('keys go where KafkaJS’s legacy partitioner puts them', () => {
   expect(keys.some(key => legacyMurmur2(key) !== murmur2(key))).toBe(true)
 })
 
-test('a key has its place whether or not its partition has a leader; an empty key is a key', () => {
+test('a key maps to its partition even without a leader, and an empty key is hashed', () => {
   const partitioner = named('murmur2')
   const key = encode('21')
   const anywhere = partitioner.partition(record({ key }), view(5))
@@ -89,7 +90,7 @@ test('a key has its place whether or not its partition has a leader; an empty ke
   expect(new Set(empty).size).toBe(1)
 })
 
-test('without a key a run of bytes goes to one partition, the next run to another', () => {
+test('keyless records stick to a partition for a fixed number of bytes, then switch', () => {
   const partitioner = named('murmur2', 1000)
   const places = Array.from({ length: 60 }, () => partitioner.partition(record(), view(4)))
   for (let run = 0; run < 6; run++) {
@@ -99,13 +100,13 @@ test('without a key a run of bytes goes to one partition, the next run to anothe
   }
 })
 
-test('sticky looks at no key', () => {
+test('sticky ignores keys', () => {
   const partitioner = named('sticky', 1000)
   const places = keys.slice(0, 10).map(key => partitioner.partition(record({ key }), view(4)))
   expect(new Set(places).size).toBe(1)
 })
 
-test('runs are shared evenly, and a partition with much waiting gets fewer', () => {
+test('sticky spreads records evenly, but sends fewer to a partition with a backlog', () => {
   const even = new Array<number>(4).fill(0)
   const partitioner = named('sticky', 100)
   for (let i = 0; i < 4000; i++) (even[partitioner.partition(record(), view(4))] as number) += 1
@@ -119,27 +120,27 @@ test('runs are shared evenly, and a partition with much waiting gets fewer', () 
   expect(slow[0]).toBeGreaterThan(0)
 })
 
-test('without a key a partition that lost its leader is left at once, a new one is used', () => {
+test('sticky leaves a leaderless partition immediately, and uses all partitions', () => {
   const partitioner = named('sticky', 1_000_000)
   const first = partitioner.partition(record(), view(3))
   const others = [0, 1, 2].filter(partition => partition !== first)
   const second = partitioner.partition(record(), view(3, { available: others }))
   expect(others).toContain(second)
-  // None has a leader: it stays, for the records have to wait anyway.
+  // If no partition has a leader, the choice is unchanged, because the records must wait anyway.
   expect(partitioner.partition(record(), view(3, { available: [] }))).toBe(second)
   const grown = named('sticky', 100)
   const places = Array.from({ length: 200 }, () => grown.partition(record(), view(6)))
   expect(new Set(places).size).toBe(6)
 })
 
-test('topics do not disturb each other', () => {
+test('sticky tracks each topic separately', () => {
   const partitioner = named('sticky', 1000)
   const first = partitioner.partition(record(), view(50))
   partitioner.partition(record({ topic: 'other' }), view(50))
   expect(partitioner.partition(record(), view(50))).toBe(first)
 })
 
-test('round robin goes around those that have a leader', () => {
+test('round robin cycles through the partitions that have a leader', () => {
   const partitioner = named('roundRobin')
   const places = Array.from({ length: 6 }, () => partitioner.partition(record(), view(3)))
   expect(places.slice(3)).toEqual(places.slice(0, 3))
@@ -151,6 +152,6 @@ test('round robin goes around those that have a leader', () => {
   expect(partitioner.partition(record(), view(3, { available: [] }))).toBeLessThan(3)
 })
 
-test('there is no partitioner of another name', () => {
+test('an unknown name yields no partitioner', () => {
   expect(partitionerNamed('toString' as PartitionerName, 1, seededRandom(1))).toBeUndefined()
 })

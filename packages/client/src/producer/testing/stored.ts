@@ -1,4 +1,4 @@
-// Tools of the producer's tests: what the fake cluster has stored, and answers made by hand.
+// Helpers for the producer's tests that read the fake cluster's logs and build Produce responses.
 
 import {
   type ErrorName,
@@ -24,14 +24,14 @@ export const text = (bytes: Uint8Array | null): string => {
   return new TextDecoder().decode(bytes ?? undefined)
 }
 
-/** `v0`, `v1` … */
+/** Builds messages with the values `v0`, `v1` and so on. */
 export function numbered(count: number, more: Partial<ProducerMessage> = {}): ProducerMessage[] {
   return Array.from({ length: count }, (_, i) => ({ value: `v${i}`, ...more }))
 }
 
 type PartitionAnswer = ProduceResponse['responses'][number]['partitionResponses'][number]
 
-/** The same answer for every batch of the request. */
+/** Builds a response with the same error for every partition in the request. */
 export function refusal(
   request: ProduceRequest,
   error: ErrorName,
@@ -61,13 +61,13 @@ export function refusal(
   }
 }
 
-/** Stores what the request brings to a partition, as its leader would; the answer gets lost. */
+/** Appends the request's batches as the leader would, to simulate a lost response. */
 export async function storeSilently(
   fake: FakeCluster,
   topic: string,
   request: ProduceRequest,
 ): Promise<void> {
-  // Behind what came before and is stored by default.
+  // Wait until the default handler has appended the earlier requests.
   await Promise.resolve()
   for (const { partitionData } of request.topicData) {
     for (const { index, records } of partitionData) {

@@ -83,7 +83,7 @@ class Member {
 
 const idOf = (partition: number) => ({ topic: 't', topicId: 'id', partition })
 
-/** Holds these offsets at broker 1, which has no more. */
+/** Creates a member that has acquired `offsets` from broker 1, which has no more records. */
 function holding(offsets: readonly number[], endsWaitOnRequest = true): Member {
   const member = new Member([1], endsWaitOnRequest)
   member.requests(100)
@@ -115,7 +115,7 @@ test('leaders with a backlog take turns for a single slot', () => {
   expect(member.requests(1)).toEqual(['2@1 take 1'])
 })
 
-test('acknowledgements are merged into ascending ranges and go before a waiting fetch', () => {
+test('acknowledgements are merged into ascending ranges and sent before a long poll', () => {
   const member = holding([0, 1, 2, 3, 5])
   member.acknowledge('accept', 5, 1, 0, 3)
   member.acknowledge('release', 2)
@@ -167,7 +167,7 @@ test('a lock is renewed after a third of its duration, and expires without a res
   expect([member.nowMs, member.finished()]).toEqual([4_000, ['0 EXPIRED']])
 })
 
-test('a lost connection ends all locks, and the next fetch opens a new session', () => {
+test('a lost connection invalidates all locks, and the next fetch opens a new session', () => {
   const member = holding([0, 1])
   member.acknowledge('accept', 0)
   member.requests(1)
@@ -178,7 +178,7 @@ test('a lost connection ends all locks, and the next fetch opens a new session',
   expect(member.requests(1)).toEqual(['1@0 wait 1'])
 })
 
-test('a new leader ends the locks at the old one, whose session is closed', () => {
+test('a leader change invalidates the locks at the old leader and closes its session', () => {
   const member = holding([0])
   member.fetcher.assign([idOf(1)], () => 2)
   expect(member.finished()).toEqual(['0 NOT_LEADER_OR_FOLLOWER'])
@@ -194,7 +194,7 @@ test('an acknowledgement is never sent for a later delivery of the same offset',
   expect(member.requests(0)).toEqual([])
 })
 
-test('without an assignment, the waiting fetch is ended and the session closes after its locks', () => {
+test('losing the assignment ends the long poll, and the session closes once no locks remain', () => {
   const member = holding([0])
   member.requests(1)
   member.fetcher.assign([], ({ partition }) => partition)

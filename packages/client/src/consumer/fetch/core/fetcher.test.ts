@@ -1,4 +1,5 @@
-// Stories of what a consumer asks for, and each error with what it does about it.
+// Scripted scenarios of the requests that a consumer's fetcher sends, and its action for each error
+// code.
 
 import { readdirSync } from 'node:fs'
 import { runScript, ScriptCommand } from '@klamm/base/testing'
@@ -12,13 +13,13 @@ import { testBatch } from './testing/test-batch.ts'
 const folder = new URL('./scripts/', import.meta.url)
 
 for (const name of readdirSync(folder)) {
-  test(`${name} happens as it is written`, () => {
+  test(`script ${name} produces its expected output`, () => {
     const script = new FetcherScript(line => new ScriptCommand(line, [], name))
     runScript(new URL(name, folder), command => script.run(command))
   })
 }
 
-/** Error → what Fetch, ListOffsets and OffsetForLeaderEpoch do about it. */
+/** For each error, the expected action after a Fetch, ListOffsets and OffsetForLeaderEpoch. */
 const expected: Partial<Record<ErrorName, readonly FetchAction[]>> = {
   NONE: ['succeed', 'succeed', 'succeed'],
   OFFSET_OUT_OF_RANGE: ['reset', 'fail', 'fail'],
@@ -42,13 +43,13 @@ const expected: Partial<Record<ErrorName, readonly FetchAction[]>> = {
 }
 
 for (const [error, actions] of Object.entries(expected)) {
-  test(`${error} means ${[...new Set(actions)].join(' or ')}, by the API`, () => {
+  test(`the action for ${error} is ${[...new Set(actions)].join(' or ')}`, () => {
     const apis = ['fetch', 'listOffsets', 'validate'] as const
     expect(apis.map(api => fetchActionFor(api, error as ErrorName))).toEqual(actions)
   })
 }
 
-test('an error in no table is tried again when Kafka calls it retriable', () => {
+test('an unlisted error is retried if Kafka defines it as retriable', () => {
   for (const error of Object.keys(errorCodes) as ErrorName[]) {
     if (expected[error] !== undefined) continue
     expect(fetchActionFor('fetch', error)).toBe(isRetriable(error) ? 'retry' : 'fail')
@@ -67,7 +68,7 @@ function seen(
     .join(' ')
 }
 
-test('a transaction that was aborted is passed over up to its marker, others are not', () => {
+test('skips an aborted transaction up to its marker, but not other transactions', () => {
   const log = [
     testBatch({ baseOffset: 0, producerId: 1 }),
     testBatch({ baseOffset: 1, producerId: 2 }),
@@ -79,16 +80,16 @@ test('a transaction that was aborted is passed over up to its marker, others are
   ]
   const aborted = [{ producerId: 1, firstOffset: 0 }]
   expect(seen(log, { aborted })).toBe('-1 1..1 2..2 -4 4..4 -7')
-  // The same producer twice, told in any order.
+  // Two aborted transactions of the same producer, listed out of order.
   const twice = [{ producerId: 1, firstOffset: 4 }, ...aborted]
   expect(seen(log, { aborted: twice })).toBe('-1 1..1 2..2 -7')
-  // A fetch that begins inside of the transaction is told of it as well.
+  // The broker also lists the transaction for a fetch that starts inside it.
   expect(seen(log.slice(1), { aborted, from: 1 })).toBe('1..1 2..2 -4 4..4 -7')
-  // Who reads uncommitted records sees all but the markers.
+  // With read_uncommitted, every batch except the markers is visible.
   expect(seen(log)).toBe('0..0 1..1 2..2 -4 4..4 -7')
 })
 
-test('batches before the offset asked for are left out, empty ones are a stretch of nothing', () => {
+test('drops batches before the fetch offset, and an empty batch only advances the offset', () => {
   const log = [
     testBatch({ baseOffset: 0, records: 5 }),
     testBatch({ baseOffset: 5, records: 5 }),
@@ -97,18 +98,18 @@ test('batches before the offset asked for are left out, empty ones are a stretch
   expect(seen(log, { from: 7 })).toBe('5..9 -14')
 })
 
-test('a small part of a large answer keeps nothing of the rest', () => {
+test('a small slice of a large response does not pin the response buffer', () => {
   const answer = new Uint8Array(100_000)
   const batch = testBatch({ baseOffset: 0, bytes: 1_000 })
   answer.set(batch, 5_000)
   const { batches } = fetchedRecords([answer.subarray(5_000, 6_000)], 0, null)
   expect(batches[0]?.bytes).toEqual(batch)
   expect(batches[0]?.bytes?.buffer.byteLength).toBe(1_000)
-  // Most of it is not copied.
+  // A batch that fills most of its buffer is not copied.
   expect(fetchedRecords([batch], 0, null).batches[0]?.bytes?.buffer).toBe(batch.buffer)
 })
 
-test('an answer that ends in the middle of a batch has the whole ones before it', () => {
+test('a response that ends in a partial batch yields the complete batches before it', () => {
   const whole = testBatch({ baseOffset: 0 })
   const cut = testBatch({ baseOffset: 1, bytes: 500 })
   expect(fetchedRecords([Buffer.concat([whole, cut.subarray(0, 80)])], 0, null)).toMatchObject({
@@ -121,7 +122,7 @@ test('an answer that ends in the middle of a batch has the whole ones before it'
   expect(fetchedRecords([], 1, null).batches).toEqual([])
 })
 
-test('bytes that are no batches are told, with what came before them', () => {
+test('reports an invalid batch, and still returns the batches before it', () => {
   const old = testBatch({ baseOffset: 1 })
   old[16] = 1
   const both = fetchedRecords([Buffer.concat([testBatch({ baseOffset: 0 }), old])], 0, null)

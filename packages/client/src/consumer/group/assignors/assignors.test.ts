@@ -1,4 +1,4 @@
-// What each assignor hands out, and what all of them promise whoever is in the group.
+// Tests each assignor's results, and the guarantees that all assignors give for any group.
 
 import type { Random } from '@klamm/base'
 import { seededTest } from '@klamm/base/testing'
@@ -32,7 +32,7 @@ function member(memberId: string, options: Partial<GroupMember> = {}): GroupMemb
   }
 }
 
-/** `own('t-0 t-2')`. */
+/** Parses a list of partitions, such as `own('t-0 t-2')`. */
 function own(text: string): Partitions {
   return partitionsOf(
     text.split(' ').map(item => {
@@ -64,7 +64,7 @@ function isNearAll(assignment: GroupAssignment, layout: readonly (readonly strin
   )
 }
 
-test.each([range, sticky, cooperativeSticky])('$name keeps within racks (KIP-881)', assignor => {
+test.each([range, sticky, cooperativeSticky])('$name assigns partitions that have a replica in the member’s rack (KIP-881)', assignor => {
   const partitionCounts = new Map([
     ['t', 6],
     ['u', 6],
@@ -77,14 +77,14 @@ test.each([range, sticky, cooperativeSticky])('$name keeps within racks (KIP-881
   expect([...assignment.values()].map(countOf)).toEqual([4, 4, 4])
   expect(isNearAll(assignment, racks)).toBe(true)
   if (assignor !== range) return
-  // Topics that are split alike stay so.
+  // Co-partitioned topics stay co-partitioned.
   for (const partitions of assignment.values()) {
     expect(partitions.get('t')).toEqual(partitions.get('u'))
   }
 })
 
 test.each([range, sticky])(
-  '$name: evenness goes before racks, and racks that are everywhere',
+  '$name puts balance before racks, and ignores racks if each has every partition',
   assignor => {
     const members = threeRacks.map(each => ({ ...each, topics: ['t'] }))
     const partitionCounts = new Map([['t', 6]])
@@ -98,7 +98,7 @@ test.each([range, sticky])(
   },
 )
 
-test('a partition moves to a nearer member once, and then stays', () => {
+test('a partition moves to a member in a replica’s rack once, and then stays', () => {
   const partitionCounts = new Map([['t', 6]])
   const partitionRacks = new Map([['t', racks]])
   const away = { a: 't-1 t-4', b: 't-2 t-5', c: 't-0 t-3' }
@@ -112,7 +112,7 @@ test('a partition moves to a nearer member once, and then stays', () => {
   expect(balance({ ...input, members: owning(texts(moved), 2) })).toEqual(moved)
 })
 
-test('range gives each member a run of neighbours, topic by topic', () => {
+test('range gives each member a contiguous range of each topic’s partitions', () => {
   const members = [member('b', { topics: ['t', 'u'] }), member('a', { topics: ['t', 'u'] })]
   expect(assign(range, members, { t: 3, u: 3 })).toEqual({
     a: 't-0 t-1 u-0 u-1',
@@ -125,7 +125,7 @@ test('range leaves members without partitions when there are too few', () => {
   expect(assign(range, members, { t: 2 })).toEqual({ a: 't-0', b: 't-1', c: 'none' })
 })
 
-test('static members come first, by their instance', () => {
+test('static members are assigned first, ordered by group instance id', () => {
   const members = [
     member('a'),
     member('z', { groupInstanceId: '2' }),
@@ -134,7 +134,7 @@ test('static members come first, by their instance', () => {
   expect(assign(range, members, { t: 3 })).toEqual({ y: 't-0', z: 't-1', a: 't-2' })
 })
 
-test('round robin deals across topics and passes over those who do not subscribe', () => {
+test('round robin continues across topics and skips members that are not subscribed', () => {
   const members = [member('a', { topics: ['t', 'u'] }), member('b', { topics: ['u'] })]
   expect(assign(roundRobin, members, { t: 2, u: 3 })).toEqual({
     a: 't-0 t-1 u-1',
@@ -146,7 +146,7 @@ test('round robin deals across topics and passes over those who do not subscribe
   })
 })
 
-test('topics that do not exist and members without any get nothing', () => {
+test('ignores nonexistent topics, even if a member subscribes to no others', () => {
   for (const assignor of [range, roundRobin, sticky, cooperativeSticky]) {
     const members = [
       member('a', { topics: ['removed', 't'] }),
@@ -156,7 +156,7 @@ test('topics that do not exist and members without any get nothing', () => {
   }
 })
 
-test('sticky moves no more than evenness needs', () => {
+test('sticky moves only as many partitions as balance requires', () => {
   const userData = encodeStickyUserData(own('t-0 t-1 t-2 t-3'), 4)
   expect(assign(sticky, [member('a', { userData }), member('b')], { t: 4 })).toEqual({
     a: 't-0 t-1',
@@ -164,7 +164,7 @@ test('sticky moves no more than evenness needs', () => {
   })
 })
 
-test('sticky believes the later generation, and nobody when two claim it in the same', () => {
+test('sticky honours the claim of the later generation, and neither claim in a tie', () => {
   const old = encodeStickyUserData(own('t-0 t-1'), 3)
   const recent = encodeStickyUserData(own('t-0'), 4)
   expect(
@@ -175,7 +175,7 @@ test('sticky believes the later generation, and nobody when two claim it in the 
   expect(assign(sticky, members, { t: 2 })).toEqual({ a: 't-0', b: 't-1' })
 })
 
-test('user data of another program is as if it were not there', () => {
+test('ignores user data in an unknown format', () => {
   for (const userData of [new Uint8Array(0), new Uint8Array([1, 2]), new Uint8Array(9).fill(255)]) {
     const result = assign(sticky, [member('a', { userData }), member('b')], { t: 2 })
     expect(result).toEqual({ a: 't-0', b: 't-1' })
@@ -185,17 +185,17 @@ test('user data of another program is as if it were not there', () => {
   }
 })
 
-test('the user data of sticky has the bytes of the Java client', () => {
+test('sticky encodes its user data exactly as the Java client does', () => {
   const bytes = encodeStickyUserData(own('ab-1 ab-7'), 5)
   const hex = '00000001' + '0002' + '6162' + '00000002' + '00000001' + '00000007' + '00000005'
   expect(Buffer.from(bytes).toString('hex')).toBe(hex)
   expect(decodeStickyUserData(bytes)).toEqual({ owned: own('ab-1 ab-7'), generationId: 5 })
-  // Before v1 the generation is not there.
+  // Before v1 the user data has no generation.
   expect(decodeStickyUserData(bytes.subarray(0, -4))?.generationId).toBe(-1)
   expect(Buffer.from(encodeGeneration(5)).toString('hex')).toBe('00000005')
 })
 
-test('a cooperative partition that changes hands is nobody’s until its owner gave it up', () => {
+test('cooperative-sticky reassigns a partition only after its owner has revoked it', () => {
   const a = member('a', { owned: own('t-0 t-1 t-2 t-3'), generationId: 1 })
   expect(assign(cooperativeSticky, [a, member('b')], { t: 4 })).toEqual({
     a: 't-0 t-1',
@@ -208,7 +208,7 @@ test('a cooperative partition that changes hands is nobody’s until its owner g
   })
 })
 
-test('a member before subscription v2 tells its generation in user data', () => {
+test('reads the generation from user data for subscriptions older than v2', () => {
   const a = member('a', { owned: own('t-0 t-1'), userData: encodeGeneration(7) })
   const b = member('b', { owned: own('t-0'), generationId: 6 })
   expect(assign(cooperativeSticky, [a, b], { t: 3 })).toEqual({ a: 't-0 t-1', b: 't-2' })
@@ -220,7 +220,7 @@ test('a partition that a stale member still claims is withheld from all but its 
   expect(assign(cooperativeSticky, [stale, owner], { t: 2 })).toEqual({ a: 'none', b: 't-0' })
 })
 
-test('a list with an eager assignor is eager, whatever else is in it', () => {
+test('one eager assignor in the list makes the rebalance protocol eager', () => {
   expect(isCooperative([cooperativeSticky])).toBe(true)
   expect(isCooperative([cooperativeSticky, range])).toBe(false)
   expect(assignorNamed('sticky')).toBe(sticky)
@@ -242,7 +242,9 @@ function randomGroup(random: Random, isUniform: boolean): Group {
   return { members, partitionCounts }
 }
 
-/** Somebody joins, leaves, or topics grow; everybody else keeps what it was given. */
+/**
+ * Randomly adds and removes members and adds partitions. Remaining members own their assignment.
+ */
 function changed(random: Random, group: Group, assignment: GroupAssignment): Group {
   const generationId = 1 + Math.max(...group.members.map(each => each.generationId))
   const kept = group.members.filter(() => random.chance(0.8))
@@ -260,7 +262,10 @@ function changed(random: Random, group: Group, assignment: GroupAssignment): Gro
   return { members, partitionCounts }
 }
 
-/** Everything that can be assigned is, once, to somebody who subscribes. Returns the counts. */
+/**
+ * Checks that each subscribed partition is assigned to exactly one subscriber. Returns the number
+ * of partitions of each member.
+ */
 function checkComplete(group: Group, assignment: GroupAssignment): number[] {
   const owners = new Map<string, string>()
   for (const [memberId, partitions] of assignment) {

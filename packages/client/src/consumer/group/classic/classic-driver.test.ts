@@ -1,4 +1,5 @@
-// A member and its group on the fake cluster: what it notices, and what it does not survive.
+// Tests a classic group member against the fake cluster: the changes that it reacts to, and the
+// errors that are fatal to it.
 
 import {
   DescribeGroups,
@@ -17,7 +18,7 @@ import type { Assignor, AssignorInput } from '../assignors/assignor.ts'
 import { range } from '../assignors/range.ts'
 import type { PatientAssignor } from './leader.ts'
 
-test('the leader has the group assign again when a topic grows', async () => {
+test('the group leader triggers a rebalance when a topic gains partitions', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   const consumer = bench.consumer({}, { metadataMaxAgeMs: 1_000 })
@@ -27,7 +28,7 @@ test('the leader has the group assign again when a topic grows', async () => {
   await cluster.until(() => consumer.assignment().length === 3)
 })
 
-test('growth that is found while the leader assigns costs no second rebalance', async () => {
+test('new partitions discovered during a rebalance do not cause a second one', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster, group } = bench
   const consumer = bench.consumer()
@@ -40,7 +41,7 @@ test('growth that is found while the leader assigns costs no second rebalance', 
   expect(group.generationId).toBe(generationId + 1)
 })
 
-test('growth that is learned while a slow assignor works is assigned afterwards', async () => {
+test('partitions added while a slow assignor is running are assigned afterwards', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   let isGrown = false
@@ -59,10 +60,10 @@ test('growth that is learned while a slow assignor works is assigned afterwards'
   await cluster.until(() => consumer.assignment().length === 3)
 })
 
-test('a static leader that comes back without assigning still sees topics grow', async () => {
+test('a static leader that rejoins with skipAssignment still detects new partitions', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
-  // As the coordinator answers a known instance: the assignment stands (KIP-814).
+  // The coordinator's response to a known static member: the assignment is unchanged (KIP-814).
   cluster.once(JoinGroup, ({ protocols }) => {
     const [{ name = '', metadata = new Uint8Array(0) } = {}] = protocols
     const members = [{ memberId: 'i-1', groupInstanceId: 'i', metadata }]
@@ -97,7 +98,7 @@ test('a static leader that comes back without assigning still sees topics grow',
   await cluster.until(() => cluster.requests(JoinGroup).length === 2)
 })
 
-/** As the coordinator answers the leader, with somebody else who says that it owns t-1. */
+/** A JoinGroup response for the group leader, with a second member that claims t-0 and t-1. */
 function leading(memberId: string, { protocols }: JoinGroupRequest, skipAssignment: boolean) {
   const [{ name = '', metadata = new Uint8Array(0) } = {}] = protocols
   const other = encodeSubscription({
@@ -120,7 +121,7 @@ test.each([
   ['has made it', false, [0], true],
   ['comes back as the leader who did', true, [0], true],
   ['comes back, and all is assigned,', true, [0, 1], false],
-])('the leader that %s sees to the second half of a rebalance', async (...row) => {
+])('a leader that %s starts the second cooperative round only if needed', async (...row) => {
   const [, isBack, assigned, joinsAgain] = row
   await using bench = new ConsumerBench({ topics: { t: 2 } })
   const { cluster } = bench
@@ -147,7 +148,7 @@ test.each([
   expect(cluster.requests(JoinGroup).length > 1).toBe(joinsAgain)
 })
 
-test('an assignor is told where members and replicas are (KIP-881)', async () => {
+test('an assignor receives the racks of members and replicas (KIP-881)', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 }, racks: ['a', 'b', 'c'] })
   const { cluster } = bench
   const inputs: AssignorInput[] = []
@@ -175,7 +176,7 @@ test('topics that match a pattern are subscribed to when they are created', asyn
   expect(consumer.assignment().map(({ topic }) => topic)).toEqual(['orders-a', 'orders-b'])
 })
 
-test('two cooperative members end with half each, and neither consumes what the other has', async () => {
+test('two cooperative members split the partitions evenly and never share one', async () => {
   await using bench = new ConsumerBench({ topics: { t: 4 } })
   const { cluster } = bench
   const [a, b] = [bench.consumer(), bench.consumer()]
@@ -189,7 +190,7 @@ test('two cooperative members end with half each, and neither consumes what the 
   })
 })
 
-test('a static member that is fenced fails for good, and one that closes does not leave', async () => {
+test('fencing is fatal to a static member, and closing one sends no LeaveGroup', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   const consumer = bench.consumer({ groupInstanceId: 'i' })
@@ -234,7 +235,7 @@ test('a coordinator that cannot be reached stalls heartbeats, then delivery, and
   expect(consumer.health()).toMatchObject({ state: 'running', lag: 0 })
 })
 
-test('who joined tells by whose word, and is told when it has to join again', async () => {
+test('the join event names the leader and assignor, and rebalancing precedes a rejoin', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster, group } = bench
   const consumer = bench.consumer()
@@ -250,7 +251,7 @@ test('who joined tells by whose word, and is told when it has to join again', as
   expect(events).toEqual([joined, 'member-1', joined])
 })
 
-test("an assignor of the program's own may take its time, and hears what members tell", async () => {
+test("a custom assignor may be asynchronous, and receives the members' user data", async () => {
   await using bench = new ConsumerBench({ topics: { t: 2 } })
   const { cluster } = bench
   const reported: string[] = []

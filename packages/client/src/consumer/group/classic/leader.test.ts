@@ -1,4 +1,4 @@
-// What the leader of a group reads of its members, and makes of it.
+// Tests how the group leader decodes the members' subscriptions and assigns partitions to them.
 
 import { decodeAssignment, encodeSubscription } from '@klamm/protocol'
 import { expect, test } from 'vitest'
@@ -9,13 +9,13 @@ import { assignGroup } from './leader.ts'
 
 const nothing = { userData: null, ownedPartitions: [], generationId: -1, rackId: null }
 
-test('members whose subscription has another layout than its version says are assigned to', async () => {
+test('assigns partitions to a member whose subscription has a wrong version number', async () => {
   await using cluster = new FakeCluster({ topics: { t: 4 } })
   await using core = openCore(cluster.options())
   const member = (memberId: string, metadata: Uint8Array) => {
     return { memberId, groupInstanceId: undefined, metadata }
   }
-  // KafkaJS writes the version of a program's assigner in front of the first layout.
+  // KafkaJS writes the version of a custom assigner in front of the version 0 layout.
   const first = encodeSubscription({ topics: ['t'], ...nothing }, 0)
   const mislabelled = first.slice()
   mislabelled[1] = 1

@@ -53,7 +53,7 @@ test('a member consumes, commits with its epoch, leaves, and leaves nothing runn
   expect([cluster.requests(JoinGroup).length, cluster.pendingTimers]).toEqual([0, 0])
 })
 
-test('a revocation is acknowledged after the handler has returned and its commit', async () => {
+test('a revocation is acknowledged after the handler returns and its offset is committed', async () => {
   await using bench = new Bench()
   const { cluster, coordinator } = bench
   bench.produce(1, ['slow'])
@@ -98,7 +98,7 @@ test('a commit that fails with STALE_MEMBER_EPOCH is resent with the new epoch',
   expect([epochs, cluster.committed('g', 't', 0)]).toEqual([[2, 3], 1])
 })
 
-test('joined waits for partitions that other members have yet to revoke', async () => {
+test('joined() waits for partitions that other members have yet to revoke', async () => {
   await using bench = new Bench()
   const { cluster, coordinator } = bench
   coordinator.isWithheld = true
@@ -110,7 +110,7 @@ test('joined waits for partitions that other members have yet to revoke', async 
   expect(cluster.committed('g', 't', 1)).toBe(0)
 })
 
-test('closing rejects a joined that is waiting for partitions', async () => {
+test('close() rejects a joined() call that is waiting for partitions', async () => {
   await using bench = new Bench()
   bench.coordinator.isWithheld = true
   const consumer = bench.member()
@@ -119,7 +119,7 @@ test('closing rejects a joined that is waiting for partitions', async () => {
   await bench.cluster.settle(closing)
 })
 
-test('a pattern matches as in JavaScript, also topics that are created later', async () => {
+test('a pattern uses JavaScript regex syntax, and matches topics created later', async () => {
   await using bench = new Bench({ topics: { t: 2, 'my-orders-eu': 1 } })
   const { cluster } = bench
   const options = { groupProtocol: 'consumer', topics: [/ORDERS(?!-us)/i] } as const
@@ -132,7 +132,7 @@ test('a pattern matches as in JavaScript, also topics that are created later', a
   expect(sent).toEqual(['my-orders-eu', 'my-orders-eu,orders'])
 })
 
-test('a cluster without the API is reported with the remedy', async () => {
+test('fails with a helpful error if the cluster lacks ConsumerGroupHeartbeat', async () => {
   await using bench = new Bench()
   bench.cluster.versions(ConsumerGroupHeartbeat, undefined)
   const error = await bench.cluster.rejection(bench.member().joined())
@@ -148,7 +148,7 @@ test.each([
   ['GROUP_MAX_SIZE_REACHED', 'GROUP_MAX_SIZE_REACHED', 'said the broker'],
   ['GROUP_AUTHORIZATION_FAILED', 'GROUP_AUTHORIZATION_FAILED', 'group g'],
   ['UNKNOWN_SERVER_ERROR', 'UNKNOWN_SERVER_ERROR', 'said the broker'],
-] as const)('a lasting %s stops the consumer', async (error, code, text) => {
+] as const)('a persistent %s stops the consumer', async (error, code, text) => {
   await using bench = new Bench()
   bench.cluster.on(ConsumerGroupHeartbeat, () => heartbeatError(error, 'said the broker'))
   const consumer = bench.member({ groupRemoteAssignor: 'fair', groupInstanceId: 'i' })

@@ -1,4 +1,4 @@
-// The accumulator driven by a script: records have letters, batches are told apart by the order in
+// Drives the accumulator from a script. Records are named by letters, and batches by the order in
 // which they were first sent (B1, B2 …).
 
 import { seededRandom } from '@klamm/base'
@@ -11,7 +11,7 @@ import type { PartitionQueue } from '../partition-queue.ts'
 import type { LeaderView, RequestBatches } from '../request-grouper.ts'
 import type { Settlement } from '../settlement.ts'
 
-/** Records as sizes. */
+/** A sink that stores only the size of each record. */
 export class FakeSink {
   readonly sizes: number[] = []
   sizeInBytes = 0
@@ -55,7 +55,7 @@ interface State {
   places: number
 }
 
-/** Answers one command after the other. */
+/** Returns a function that executes one script command and returns its output. */
 export function accumulatorScript(): (command: ScriptCommand) => string {
   const state: State = {
     accumulator: newAccumulator({}),

@@ -1,11 +1,11 @@
-// Plays a script against the fetching of one consumer and says what it asks for.
+// Runs a script against one consumer's fetcher and prints the requests that it plans. Commands:
 //
 //   consumer [policy=latest] [committed] [buffer=bytes] [partition-bytes=n]
-//   topic t leaders=(1,2) [epochs=(0,0)] [ids=false] [made=2]     what metadata says; -1: no leader
+//   topic t leaders=(1,2) [epochs=(0,0)] [ids=false] [made=2]     sets metadata; -1: no leader
 //   add t-0 [committed=offset] [epoch=n]     remove t-0     seek t-0 offset=n     reset t-0 to=n
 //   pause t-0     resume t-0     take t-0     finish t-0
 //   fetch     answer plan=n [error=E] [session=n]     lost plan=n
-//     below `answer` a line per partition: `t-0 hw=9 batches=(4:2,6:1) [error=E]`, a batch being
+//     `answer` takes a line per partition: `t-0 hw=9 batches=(4:2,6:1) [error=E]`, where a batch is
 //     base:records[:bytes], or [abort=producer@offset] [replica=n] [leader=id@epoch] [garbage]
 //   questions     listed t-0 [error=E] offset=n [epoch=n]     validated t-0 [error=E] epoch=n end=n
 //   advance ms=n     show
@@ -29,7 +29,7 @@ interface Command {
   unknown(): never
 }
 
-/** Makes a command of a line below another one. */
+/** Parses one of the input lines below a command as a command of its own. */
 type Parse = (line: string) => Command
 
 export class FetcherScript {

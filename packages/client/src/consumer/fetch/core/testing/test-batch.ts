@@ -1,22 +1,25 @@
-// Record batches for tests of what decides about them: true headers, records that nobody reads.
+// Record batches for tests that inspect only headers: the headers are real, the records are filler.
 
 import { batchAttribute, batchField, batchHeaderBytes } from '@klamm/protocol/batch-header'
 
 interface TestBatch {
   readonly baseOffset: number
   readonly records?: number
-  /** Offsets it covers; as many as records when left out. */
+  /** The number of offsets that the batch spans. Defaults to `records`. */
   readonly offsets?: number
   readonly leaderEpoch?: number
-  /** Whole, header included. */
+  /** The size of the whole batch, including the header. */
   readonly bytes?: number
-  /** Makes it transactional. */
+  /** If set, the batch is transactional. */
   readonly producerId?: number
-  /** The end of a transaction. */
+  /** If set, the batch is the control batch that ends a transaction. */
   readonly marker?: 'commit' | 'abort'
 }
 
-/** Length 16, attributes, timestamp and offset delta 0, key of 4 bytes: version, then type. */
+/**
+ * Encodes a control record: length 16, then zero attributes, timestamp delta and offset delta, then
+ * a 4-byte key (version and type).
+ */
 const markerRecord = (type: number) => [32, 0, 0, 0, 8, 0, 0, 0, type, 12, 0, 0, 0, 0, 0, 0, 0]
 
 export function testBatch(options: TestBatch): Uint8Array {

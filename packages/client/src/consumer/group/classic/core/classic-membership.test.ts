@@ -1,4 +1,4 @@
-// Stories of one member, and each error of each API with what a member does about it.
+// Scripted scenarios of one group member, and its action for each error of each API.
 
 import { readdirSync } from 'node:fs'
 import { runScript } from '@klamm/base/testing'
@@ -15,13 +15,15 @@ import { MembershipScript } from './testing/membership-script.ts'
 const folder = new URL('./scripts/', import.meta.url)
 
 for (const name of readdirSync(folder)) {
-  test(`${name} happens as it is written`, () => {
+  test(`script ${name} produces its expected output`, () => {
     const script = new MembershipScript()
     runScript(new URL(name, folder), command => script.run(command))
   })
 }
 
-/** Error → what join, sync, heartbeat, commit, fetchOffsets and leave do about it. */
+/**
+ * For each error, the expected action after join, sync, heartbeat, commit, fetchOffsets and leave.
+ */
 const expected: Record<string, readonly GroupAction[]> = {
   NONE: ['succeed', 'succeed', 'succeed', 'succeed', 'succeed', 'succeed'],
   UNKNOWN_SERVER_ERROR: [...Array(5).fill('retry'), 'fail'],
@@ -53,13 +55,13 @@ const expected: Record<string, readonly GroupAction[]> = {
 const apis = ['join', 'sync', 'heartbeat', 'commit', 'fetchOffsets', 'leave'] as const
 
 for (const [error, actions] of Object.entries(expected)) {
-  test(`${error} means ${[...new Set(actions)].join(' or ')}, by the API`, () => {
+  test(`the action for ${error} is ${[...new Set(actions)].join(' or ')}`, () => {
     const actual = apis.map((api: GroupApi) => actionFor(api, error as GroupError))
     expect(actual).toEqual(actions)
   })
 }
 
-test('an error in no table is tried again when Kafka calls it retriable', () => {
+test('an unlisted error is retried if Kafka defines it as retriable', () => {
   for (const error of Object.keys(errorCodes) as ErrorName[]) {
     if (expected[error] !== undefined) continue
     for (const api of apis) {

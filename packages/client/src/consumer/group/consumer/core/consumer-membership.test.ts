@@ -1,4 +1,5 @@
-// A member of a KIP-848 group, one input at a time: what it sends and what it has its consumer do.
+// Drives a member of a KIP-848 group one input at a time, and checks the requests that it sends and
+// the actions that it requests from its consumer.
 
 import { seededRandom } from '@klamm/base'
 import { expect, test } from 'vitest'
@@ -102,7 +103,7 @@ function byId(partitions: Record<string, number[]>) {
   return Object.entries(partitions).map(([topicId, partitions]) => ({ topicId, partitions }))
 }
 
-test('a member joins, acknowledges its assignment at once, and then sends only its epoch', () => {
+test('a member joins, acknowledges its assignment immediately, and then sends only its epoch', () => {
   const bench = new Bench()
   expect(bench.start({ t: 'T' })).toEqual(['heartbeat 0 topics(t) owned()'])
   expect(bench.membership.commitIdentity).toBeUndefined()
@@ -113,7 +114,7 @@ test('a member joins, acknowledges its assignment at once, and then sends only i
   expect(bench.membership.commitIdentity).toEqual({ memberId: 'm', generationId: 2 })
 })
 
-test('a revocation is acknowledged, and new partitions are taken, only when it has finished', () => {
+test('acknowledges a revocation and adds new partitions only once revoking has finished', () => {
   const bench = Bench.stable()
   bench.next()
   expect(bench.respond(1, { T: [0, 2] })).toEqual(['revoke t-1'])
@@ -125,7 +126,7 @@ test('a revocation is acknowledged, and new partitions are taken, only when it h
   expect(bench.membership.state).toBe('stable')
 })
 
-test('a partition that returns while it is being revoked is revoked first', () => {
+test('a partition that is reassigned while it is being revoked is revoked first', () => {
   const bench = Bench.stable()
   bench.next()
   bench.respond(1, { T: [0] })
@@ -134,7 +135,7 @@ test('a partition that returns while it is being revoked is revoked first', () =
   expect(bench.revoked()).toEqual(['add t-1', 'heartbeat 1 owned(T:0,1)'])
 })
 
-test('a topic id is looked up, and its partitions wait for the heartbeat in flight', () => {
+test('resolves an unknown topic id, and adds its partitions after the heartbeat in flight', () => {
   const bench = new Bench()
   bench.start({ t: 'T', u: undefined })
   expect(bench.respond(1, { T: [0], U: [0] })).toEqual([
@@ -142,7 +143,7 @@ test('a topic id is looked up, and its partitions wait for the heartbeat in flig
     'add t-0',
     'heartbeat 1 owned(T:0)',
   ])
-  // That heartbeat allows the coordinator to give u-0 away.
+  // The heartbeat in flight does not list u-0, so the coordinator may reassign that partition.
   expect(bench.subscribe({ t: 'T', u: 'U' })).toEqual([])
   expect(bench.fail('LOST')).toEqual(['forgetCoordinator'])
   expect(bench.subscribe({ t: 'T', u: 'U' })).toEqual([])
@@ -150,7 +151,7 @@ test('a topic id is looked up, and its partitions wait for the heartbeat in flig
   expect(bench.respond(1, { T: [0], U: [0] })).toEqual(['add u-0', 'heartbeat 1 owned(T:0 U:0)'])
 })
 
-test('the removal of a partition that was never taken is acknowledged too', () => {
+test('acknowledges the removal of a partition that the member never added', () => {
   const bench = new Bench()
   bench.start({ u: undefined })
   bench.respond(1, { U: [0] })
@@ -159,7 +160,7 @@ test('the removal of a partition that was never taken is acknowledged too', () =
   expect(bench.respond(1, {})).toEqual(['heartbeat 1 owned()'])
 })
 
-test('a dropped topic is revoked at once, and the member is unstable until the response', () => {
+test('unsubscribing revokes immediately, and the member reconciles until the response', () => {
   const bench = Bench.stable()
   expect(bench.subscribe({ u: 'U' })).toEqual(['revoke t-0 t-1', 'heartbeat 1 topics(u)'])
   expect(bench.revoked()).toEqual(['add none'])
@@ -176,7 +177,7 @@ test('the partitions of a re-created topic are lost; those of an unknown topic a
 })
 
 test.each(['FENCED_MEMBER_EPOCH', 'UNKNOWN_MEMBER_ID', 'GROUP_ID_NOT_FOUND'] as const)(
-  'after %s a member loses its partitions, also those being revoked, and rejoins',
+  'after %s a member loses its partitions, including those being revoked, and rejoins',
   error => {
     const bench = Bench.stable()
     bench.next()
@@ -185,7 +186,7 @@ test.each(['FENCED_MEMBER_EPOCH', 'UNKNOWN_MEMBER_ID', 'GROUP_ID_NOT_FOUND'] as 
     expect(bench.fail(error)).toEqual(['lose t-0 t-1', 'heartbeat 0 topics(t) owned()'])
     expect(bench.membership.commitIdentity).toBeUndefined()
     expect(bench.respond(5, { T: [1] })).toEqual(['add t-1', 'heartbeat 5 owned(T:1)'])
-    // The revocation from before must not remove t-1.
+    // The earlier revocation must not remove t-1.
     expect([bench.revoked(), bench.respond(5)]).toEqual([[], []])
   },
 )
@@ -209,7 +210,7 @@ test.each([
   expect(bench.respond(1)).toEqual(['resume'])
 })
 
-test('a shorter interval speeds up heartbeats without shortening the assumed session', () => {
+test('a shorter interval speeds up heartbeats without shortening the assumed session timeout', () => {
   const bench = Bench.stable()
   bench.next()
   bench.respond(1, undefined, 500)
@@ -228,7 +229,7 @@ test('a stale commit causes one early heartbeat, unless the epoch has changed si
   expect(rejected(1)).toEqual([])
 })
 
-test('a static member waits for its instance id for longer than a session, then fails', () => {
+test('a static member retries UNRELEASED_INSTANCE_ID past a session timeout, then fails', () => {
   const bench = new Bench('i')
   bench.start({ t: 'T' })
   expect(bench.fail('UNRELEASED_INSTANCE_ID')).toEqual(['instanceIdInUse'])

@@ -1,4 +1,4 @@
-// Plays a script against one membership and says what it asks of its driver.
+// Runs a script against one ClassicMembership and prints the effects for its driver. Commands:
 //
 //   member [cooperative] [instance=i] [topics=(t,u)] [session=ms] [heartbeat=ms]
 //   joined [error=E] [as=id] [generation=n] [leader=id] [members=(a,b)] [skip]
@@ -6,7 +6,7 @@
 //   revoked         leave        left [error=E]        commit-refused error=E
 //   subscribe topics=(t)        rejoin reason=word        advance ms=n
 //
-// Answers are to the last request of their kind. `advance` stops at each deadline.
+// A response applies to the last request of its kind. `advance` stops at each deadline.
 
 import { seededRandom } from '@klamm/base'
 import { partitionsOf, partitionsText } from '../../../assignors/partitions.ts'
@@ -14,7 +14,10 @@ import type { GroupError } from '../../../core/error-actions.ts'
 import { ClassicMembership } from '../classic-membership.ts'
 import type { ClassicEffect } from '../effects.ts'
 
-/** What is needed of a script's command: of ScriptCommand in the test tools, which are not pure. */
+/**
+ * The subset of the test tools' `ScriptCommand` that is used here. Pure code may import only pure
+ * code, and the test tools are not pure.
+ */
 interface Command {
   readonly name: string
   has(key: string): boolean
