@@ -1,5 +1,5 @@
-// What the compiler lets a program write, and what it does not: each `@ts-expect-error` stands
-// before a mistake that has to be one. The functions are compiled by the check, and never called.
+// Which uses of the API compile: each `@ts-expect-error` marks a mistake that must be a type error.
+// The functions are type-checked but never called.
 
 import type { Buffer } from 'node:buffer'
 import * as v from 'valibot'
@@ -29,7 +29,7 @@ interface Order {
 
 const kafka = new Kafka({ brokers: 'localhost:9092' })
 
-test('without serializers records are text or bytes, and messages Buffers', () => {
+test('without serializers, producers accept strings or bytes and consumers get Buffers', () => {
   expectTypeOf(() => kafka.producer()).returns.toEqualTypeOf<Producer<RawData, RawData>>()
   expectTypeOf(() => kafka.consumer({ groupId: 'g', topics: ['t'] })).returns.toEqualTypeOf<
     Consumer<Buffer, Buffer>
@@ -37,7 +37,7 @@ test('without serializers records are text or bytes, and messages Buffers', () =
   expectTypeOf<Message['value']>().toEqualTypeOf<Buffer | null>()
 })
 
-test('a serializer gives keys and values their types', () => {
+test('serializers determine the types of keys and values', () => {
   const producer = () => kafka.producer({ key: int64(), value: json<Order>() })
   expectTypeOf(producer).returns.toEqualTypeOf<Producer<number, Order>>()
   type One = ProducerMessage<number, Order>
@@ -46,12 +46,12 @@ test('a serializer gives keys and values their types', () => {
   expectTypeOf<{ value: Order; headers: Map<string, string> }>().toExtend<One>()
   expectTypeOf<{ key: string; value: Order }>().not.toExtend<One>()
   expectTypeOf<{ key: number; value: { id: string } }>().not.toExtend<One>()
-  // Forgotten is not the same as deleted.
+  // A missing value is a type error: a tombstone requires an explicit null.
   expectTypeOf<{ key: number }>().not.toExtend<One>()
   expectTypeOf<{ key: number; value: undefined }>().not.toExtend<One>()
 })
 
-test('a schema types both directions, each by what it takes and gives', () => {
+test('producers use a schema’s input type, and consumers use its output type', () => {
   const ofZod = z.object({
     at: z.string().transform(text => text.length),
     note: z.string().default(''),
@@ -72,7 +72,7 @@ test('a schema types both directions, each by what it takes and gives', () => {
   expectTypeOf(consumer).returns.toEqualTypeOf<Consumer<Buffer, { at: number }>>()
 })
 
-test('results tell places as numbers, in the order of the messages', () => {
+test('send() and enqueue() resolve to RecordMetadata, and offsets are numbers', () => {
   type Send = Producer<string, Order>['send']
   expectTypeOf<Send>().returns.resolves.toEqualTypeOf<RecordMetadata[]>()
   expectTypeOf<Producer['enqueue']>().returns.resolves.toEqualTypeOf<RecordMetadata>()
@@ -80,7 +80,7 @@ test('results tell places as numbers, in the order of the messages', () => {
   expectTypeOf<Message['offset']>().toEqualTypeOf<number>()
 })
 
-test('handlers and iterations see the types of the consumer', () => {
+test('handlers and iterators use the consumer’s key and value types', () => {
   type Orders = Consumer<string, Order>
   expectTypeOf<Orders['messages']>().returns.toExtend<AsyncIterable<Message<string, Order>>>()
   const compiled = (consumer: Orders) =>
@@ -96,9 +96,9 @@ test('handlers and iterations see the types of the consumer', () => {
   expectTypeOf(compiled).returns.resolves.toBeVoid()
 })
 
-test('an error is recognised, and its code is one of those that there are', () => {
+test('KafkaError.is() narrows an unknown error, whose code is a union of the known codes', () => {
   const compiled = (error: unknown): KafkaErrorCode | undefined => {
-    // @ts-expect-error: it may be anything
+    // @ts-expect-error: the type is still unknown
     if (error.code === 'ERR_CLOSED') return undefined
     if (!KafkaError.is(error)) return undefined
     expectTypeOf(error).toEqualTypeOf<KafkaError>()
@@ -109,27 +109,27 @@ test('an error is recognised, and its code is one of those that there are', () =
   expectTypeOf(compiled).parameter(0).toBeUnknown()
 })
 
-test('options that make no sense do not compile', () => {
+test('invalid options do not compile', () => {
   const compiled = [
-    // @ts-expect-error: nobody to ask
+    // @ts-expect-error: brokers is required
     () => new Kafka({ clientId: 'shop' }),
-    // @ts-expect-error: in milliseconds, and the name says so
+    // @ts-expect-error: the option is named requestTimeoutMs
     () => new Kafka({ brokers: [], requestTimeout: 1 }),
     // @ts-expect-error: all, 1 or 0
     () => kafka.producer({ acks: 2 }),
-    // @ts-expect-error: not a codec of Kafka's
+    // @ts-expect-error: not a Kafka codec
     () => kafka.producer({ compression: 'brotli' }),
     // @ts-expect-error: not a partitioner
     () => kafka.producer({ partitioner: 'random' }),
     // @ts-expect-error: serializers are objects
     () => kafka.producer({ value: JSON.stringify }),
-    // @ts-expect-error: a consumer reads something
+    // @ts-expect-error: a consumer requires options
     () => kafka.consumer(),
-    // @ts-expect-error: an assignor by another name
+    // @ts-expect-error: not a valid assignor name
     () => kafka.consumer({ groupId: 'g', topics: ['t'], assignors: ['roundRobin'] }),
-    // @ts-expect-error: the value is no text
+    // @ts-expect-error: the value must be an Order, not a string
     () => kafka.producer({ value: json<Order>() }).send({ topic: 't', messages: [{ value: '' }] }),
-    // @ts-expect-error: one topic per call; several go by sendBatch
+    // @ts-expect-error: one topic per call; use sendBatch for several
     () => kafka.producer().send({ topic: ['a', 'b'], messages: [] }),
   ]
   expectTypeOf(compiled).toBeArray()

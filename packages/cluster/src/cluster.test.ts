@@ -1,4 +1,4 @@
-// What the cluster does with its nodes, whatever they are.
+// How `Cluster` manages the lifecycle of its nodes, independently of the launcher.
 
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
@@ -10,17 +10,17 @@ import type { NodeFaultList } from './faults/fault.ts'
 import type { Launcher, NodeEvents } from './launch/launcher.ts'
 import type { NodeOptions } from './node/node-options.ts'
 
-/** A launcher whose nodes do nothing; what is done to them is written down. */
+/** A launcher whose nodes are stubs that record the calls they receive in `log`. */
 class Script implements Launcher {
   readonly clients = new LocalNetwork(nodeClock)
   readonly log: string[] = []
   readonly events = new Map<number, NodeEvents>()
-  /** Fails each node with this before it has started. */
+  /** If set, each node fails with this error before it has finished starting. */
   earlyFailure: Error | undefined
-  /** A killed node ends when this resolves. */
+  /** A killed node exits when this promise resolves. */
   killed: Promise<void> = Promise.resolve()
 
-  /** One that is in use. */
+  /** A port that is treated as already in use. */
   takenPort = -1
 
   async launch({ brokerId, listeners }: NodeOptions, events: NodeEvents) {
@@ -94,7 +94,7 @@ async function started(...brokerIds: number[]) {
   return { launcher, cluster }
 }
 
-test('a broker keeps the free port it was given, and its place in the list', async () => {
+test('a restarted broker keeps its ephemeral port and its position in bootstrapServers', async () => {
   const { launcher, cluster } = await started(1, 2)
   const addresses = ['127.0.0.1:40001', '127.0.0.1:40002']
   expect(cluster.bootstrapServers).toEqual(addresses)
@@ -105,7 +105,7 @@ test('a broker keeps the free port it was given, and its place in the list', asy
   expect(cluster.bootstrapServers).toEqual(addresses)
 })
 
-test('a broker that cannot start as it is to be now runs on as it was', async () => {
+test('a broker that cannot restart with its new config runs with the previous one', async () => {
   const launcher = new Script()
   let port = 9_000
   const options = () =>
@@ -127,7 +127,7 @@ test('a broker that cannot start as it is to be now runs on as it was', async ()
   expect(cluster.bootstrapServers).toEqual(['127.0.0.1:9001'])
 })
 
-test('only a broker that runs can be paused', async () => {
+test('only a running broker can be paused', async () => {
   const { launcher, cluster } = await started(1, 2)
   cluster.pause(1)
   cluster.resume(1)
@@ -137,14 +137,14 @@ test('only a broker that runs can be paused', async () => {
   expect(() => cluster.pause(3)).toThrow('broker 3 is not running')
 })
 
-test('one broker stops so that others take over, all of them without that', async () => {
+test('stopping one broker transfers its leadership, but closing the cluster does not', async () => {
   const { launcher, cluster } = await started(1, 2, 3)
   await cluster.stop(2)
   await cluster.close()
   expect(launcher.log).toEqual(['stop 2 alone', 'stop 1 all', 'stop 3 all'])
 })
 
-test('what is left of a broker that failed ends before it starts again', async () => {
+test('restart() waits until the failed broker has exited', async () => {
   const { launcher, cluster } = await started(1, 2)
   const { promise, resolve } = Promise.withResolvers<void>()
   launcher.killed = promise
@@ -158,14 +158,14 @@ test('what is left of a broker that failed ends before it starts again', async (
   expect(launcher.log).toEqual(['kill 1', '1 is gone', 'launch 1 on 40001'])
 })
 
-test('closing waits for what is left of a broker that failed', async () => {
+test('close() waits until a failed broker has exited', async () => {
   const { launcher, cluster } = await started(1)
   launcher.events.get(1)?.onFailure(1, new Error('the disk failed'))
   await cluster.close()
   expect(launcher.log).toEqual(['kill 1', '1 is gone'])
 })
 
-test('a broker that fails while it starts is ended, and the start rejects', async () => {
+test('a broker that fails during startup is killed, and start() rejects', async () => {
   const launcher = new Script()
   const cluster = new Cluster(launcher, membersOf(1))
   launcher.earlyFailure = new Error('a bug')
@@ -174,7 +174,7 @@ test('a broker that fails while it starts is ended, and the start rejects', asyn
   expect(cluster.brokers).toEqual([])
 })
 
-test('a start loads nothing of the client, which takes as long as the rest', async () => {
+test('importing the package does not load the client, which would double the load time', async () => {
   const program = `
     import { registerHooks } from 'node:module'
     const urls = []
@@ -187,7 +187,7 @@ test('a start loads nothing of the client, which takes as long as the rest', asy
   expect(stdout).toBe('true false\n')
 })
 
-test('a broker that was to be added and cannot start is not remembered', async () => {
+test('addBroker() removes the new broker again if it fails to start', async () => {
   const launcher = new Script()
   const removed: number[] = []
   const remove = async (brokerId: number) => void removed.push(brokerId)

@@ -1,4 +1,4 @@
-// Brokers that come and go are remembered.
+// Adding and removing brokers, and persisting those changes across restarts.
 
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -27,7 +27,7 @@ const told = (members: Members) =>
     .options()
     .map(({ brokerId, zone, listeners }) => `${brokerId} in ${zone} on ${listeners[0]?.port}`)
 
-test('a broker that was added is there after a restart, one that was removed is not', async () => {
+test('broker additions and removals survive a restart', async () => {
   const spec = { dataDirectory: path, zones: ['a', 'b'], port: 9092 }
   await opened(spec, async members => {
     expect(await members.add()).toMatchObject({ brokerId: 3, zone: 'a', voters: [{ nodeId: 1 }] })
@@ -38,7 +38,7 @@ test('a broker that was added is there after a restart, one that was removed is 
   })
   const left = ['1 in a on 9092', '3 in a on 9094', '4 in c on 9095']
   expect(await opened(spec, told)).toEqual(left)
-  // The id of the one that is gone is never used again.
+  // The id of a removed broker is never reused.
   const ids = await opened(spec, async members => {
     await members.remove(4)
     return (await members.add()).brokerId
@@ -46,7 +46,7 @@ test('a broker that was added is there after a restart, one that was removed is 
   expect(ids).toBe(5)
 })
 
-test('without a data directory brokers come and go as well', async () => {
+test('brokers can also be added and removed without a data directory', async () => {
   for (const mode of ['inline', 'worker'] as const) {
     const ids = await opened({ mode, zones: 1 }, async members => {
       await members.add()

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { emptiestZone, planCluster } from './plan.ts'
 import { checkSpec } from './spec.ts'
 
-test('a spec without anything is three zones of one broker in memory', () => {
+test('an empty spec yields three zones with one in-memory broker each', () => {
   const nodes = planCluster(checkSpec({}))
   expect(nodes).toEqual([
     { brokerId: 1, zone: 'zone-a', isVoter: true },
@@ -14,7 +14,7 @@ test('a spec without anything is three zones of one broker in memory', () => {
   expect(checkSpec({}).durability).toBe('memory')
 })
 
-test('brokers are dealt out zone by zone, so that the voters are in different zones', () => {
+test('brokers are assigned to zones round-robin, which spreads the voters across zones', () => {
   const nodes = planCluster(checkSpec({ zones: ['x', 'y'], brokersPerZone: 3 }))
   expect(nodes.map(({ zone }) => zone)).toEqual(['x', 'y', 'x', 'y', 'x', 'y'])
   expect(nodes.filter(({ isVoter }) => isVoter)).toHaveLength(5)
@@ -27,7 +27,7 @@ test('the number of voters is odd and never greater than the number of brokers',
   }
 })
 
-test('data in a directory is flushed before it is acknowledged unless asked otherwise', () => {
+test('durability defaults to fsync if a data directory is set', () => {
   expect(checkSpec({ dataDirectory: 'data' }).durability).toBe('fsync')
   expect(checkSpec({ dataDirectory: 'data', durability: 'os' }).durability).toBe('os')
 })
@@ -39,12 +39,12 @@ test.each([
   [{ durability: 'fsync' as const }, 'needs a data directory'],
   [{ port: 65_535 }, 'need consecutive ports'],
   [{ brokers: 3 } as object, 'brokers'],
-])('a spec that makes no sense is refused with its reason: %j', (spec, reason) => {
+])('rejects an invalid spec and gives the reason: %j', (spec, reason) => {
   expect(() => checkSpec(spec)).toThrow(ConfigError)
   expect(() => checkSpec(spec)).toThrow(reason)
 })
 
-test('a broker that is added goes where there are fewest', () => {
+test('a new broker is placed in the zone with the fewest brokers', () => {
   const brokers = ['a', 'b', 'c', 'a'].map(zone => ({ zone }))
   expect(emptiestZone(['a', 'b', 'c'], brokers)).toBe('b')
   expect(emptiestZone(['a', 'b', 'c'], [{ zone: 'a' }, { zone: 'b' }])).toBe('c')

@@ -1,9 +1,9 @@
-// What a spec means when parts of it are left out, and what is refused.
+// The defaults of a cluster spec, and the specs that are rejected.
 
 import { expect, test } from 'vitest'
 import { type ClusterSpec, checkSpec } from './spec.ts'
 
-test('nothing said: three zones in threads, in memory', () => {
+test('defaults to three zones, worker threads and in-memory storage', () => {
   const { mode, zones, brokersPerZone, durability } = checkSpec({})
   expect({ mode, zones, brokersPerZone, durability }).toEqual({
     mode: 'worker',
@@ -21,7 +21,7 @@ test.each([
   [{ zones: 1, brokersPerZone: 3 }, '3', '2'],
   [{ zones: 3, brokersPerZone: 3 }, '3', '2'],
 ] satisfies [ClusterSpec, string, string][])(
-  'topics of %j have %s replicas and need %s in sync, unless said otherwise',
+  'with %j, topics default to %s replicas and min.insync.replicas=%s',
   (spec, replicas, inSync) => {
     const { config } = checkSpec(spec)
     expect(config.get('default.replication.factor')).toBe(replicas)
@@ -39,11 +39,11 @@ test.each([
   [{ durability: 'fsync' }, "durability: 'fsync' needs a data directory"],
   [{ host: '0.0.0.0' }, "that clients can reach, got '0.0.0.0'"],
   [{ host: '10.0.0.1' }, 'or set allowUnauthenticated: true'],
-] satisfies [ClusterSpec, string][])('%j is refused', (spec, reason) => {
+] satisfies [ClusterSpec, string][])('%j is rejected', (spec, reason) => {
   expect(() => checkSpec(spec)).toThrow(reason)
 })
 
-test('who names users wants clients to log in, unless he says where they need not', () => {
+test('configuring users enables SASL, unless the listeners are set explicitly', () => {
   const users = [{ name: 'alice', password: 'secret' }]
   const protocolsOf = (config: Record<string, string>) =>
     checkSpec({ users, config }).listeners.map(({ protocol }) => protocol)

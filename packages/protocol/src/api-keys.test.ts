@@ -1,10 +1,10 @@
-// Keys and names agree with the tables, and versions with the clients that are known to ask.
+// API keys and names match the message schemas, and the version ranges cover the known clients.
 
 import { expect, test } from 'vitest'
 import { apiKeys, apiNameOf, isFlexible } from './api-keys.ts'
 import { apiSchemas } from './apis/index.ts'
 
-test('every message table has the key and the first flexible version of the table of keys', () => {
+test('every schema’s API key and first flexible version match the API key table', () => {
   for (const { key, name, flexibleSince } of apiSchemas) {
     expect(apiNameOf(key)).toBe(name)
     const first = Number.isFinite(flexibleSince) ? flexibleSince : 100
@@ -13,19 +13,19 @@ test('every message table has the key and the first flexible version of the tabl
   }
 })
 
-test('keys are unique and the tables in their order', () => {
+test('API keys are unique, and the schemas are sorted by key', () => {
   const keys = Object.values(apiKeys).map(({ key }) => key)
   expect(new Set(keys).size).toBe(keys.length)
   const tables = apiSchemas.map(({ key }) => key)
   expect(tables).toEqual(tables.toSorted((a, b) => a - b))
 })
 
-test('a key that Kafka does not know has no name', () => {
+test('an unknown API key has no name', () => {
   expect(apiNameOf(12_345)).toBeUndefined()
   expect(isFlexible(12_345, 0)).toBe(false)
 })
 
-/** The newest version that the oldest living client sends: no table may begin above it. */
+/** The highest version that the oldest client in use sends. No schema may start above it. */
 const oldestClients: Record<string, number> = {
   Produce: 7,
   Fetch: 11,
@@ -54,15 +54,16 @@ const oldestClients: Record<string, number> = {
   DeleteGroups: 1,
 }
 
-test('no table begins above what KafkaJS, librdkafka and aiokafka can send', () => {
+test('no schema’s lowest version is too new for KafkaJS, librdkafka or aiokafka', () => {
   for (const [name, version] of Object.entries(oldestClients)) {
     const schema = apiSchemas.find(candidate => candidate.name === name)
     expect(schema?.versions[0], name).toBeLessThanOrEqual(version)
   }
 })
 
-test('Produce is described from 0 and JoinGroup from 0 to 9', () => {
-  // KAFKA-18659: older librdkafka turns compression off otherwise. KAFKA-19444: restored in 4.1.
+test('the Produce, JoinGroup and ApiVersions schemas start at version 0', () => {
+  // KAFKA-18659: older librdkafka disables compression unless Produce v0 is advertised.
+  // KAFKA-19444: Kafka 4.1 restored the oldest JoinGroup versions.
   const versionsOf = (name: string) => apiSchemas.find(schema => schema.name === name)?.versions
   expect(versionsOf('Produce')).toEqual([0, 13])
   expect(versionsOf('JoinGroup')).toEqual([0, 9])

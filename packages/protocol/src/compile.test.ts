@@ -1,5 +1,5 @@
-// What tables can say and messages of Kafka do not show all of: defaults, tags, nulls, counts that
-// lie.
+// Schema features that Kafka's messages do not fully exercise: defaults, tagged fields, nulls and
+// invalid element counts.
 
 import { expect, test } from 'vitest'
 import { codecOf, compile } from './compile.ts'
@@ -46,7 +46,7 @@ function encode<F extends Fields>(message: Message<F>, of: Case<F>): string {
 
 const hex = (golden: string) => hexOf([bytesOf(golden)])
 
-test('a field is carried from since to until and has its default elsewhere', () => {
+test('a field is encoded in versions `since` to `until`, and has its default in others', () => {
   const fields = { a: int8({ since: 1, until: 2, default: 5 }), b: int8() }
   const message = { a: 3, b: 4 }
   expect([0, 1, 2, 3].map(version => encode(message, { fields, version }))).toEqual([
@@ -75,7 +75,7 @@ test('a tagged field that holds its default is not written', () => {
   expect(decode(golden, { fields, flexible: true })).toEqual(others)
 })
 
-test('tagged fields are written by ascending tag, wherever they stand in the table', () => {
+test('tagged fields are written in ascending tag order, regardless of schema order', () => {
   const fields = { late: int8({ tag: 9 }), early: int8({ tag: 1 }), plain: int8() }
   const message = { late: 3, early: 2, plain: 1 }
   expect(encode(message, { fields, flexible: true })).toBe(hex('01 02 01 01 02 09 01 03'))
@@ -84,28 +84,28 @@ test('tagged fields are written by ascending tag, wherever they stand in the tab
   expect(Object.keys(read)).toEqual(['late', 'early', 'plain'])
 })
 
-test('a tag that is not known is passed over', () => {
+test('an unknown tag is skipped', () => {
   const fields = { known: int8({ tag: 1 }) }
   expect(decode('02 01 01 05 07 03 aabbcc', { fields, flexible: true })).toEqual({ known: 5 })
 })
 
-test('a tagged field whose size is not that of its value is a DecodeError', () => {
+test('a tagged field whose size does not match its value is a DecodeError', () => {
   const fields = { known: int8({ tag: 1 }) }
   for (const golden of ['01 01 02 0505', '01 01 00', '01 01 05 05', '01 01 ffffffff0f 05']) {
     expect(() => decode(golden, { fields, flexible: true }), golden).toThrow(DecodeError)
   }
 })
 
-test('a large value in the tagged section is copied, for its size stands before it', () => {
+test('a large value in the tagged section is copied, because its size precedes it', () => {
   const large = new Uint8Array(5000).fill(1)
   const fields = { large: bytes({ tag: 0 }) }
   const written = encode({ large }, { fields, flexible: true })
-  // 5001 as varint is 8927; the part is two bytes longer: 8a27 is 5002.
+  // The compact length 5001 is the varint 8927. The tagged field's size, 5002, is 8a27.
   expect(written).toBe(`01008a278927${hexOf([large])}`)
   expect(decode(written, { fields, flexible: true })).toEqual({ large })
 })
 
-test('null is -1 as a length, 0 as a compact one', () => {
+test('null is encoded as length -1, or as compact length 0', () => {
   const fields = {
     text: nullableString(),
     data: nullableBytes(),
@@ -120,7 +120,7 @@ test('null is -1 as a length, 0 as a compact one', () => {
   expect(decode('00 00 00 00 ff 00', { fields, flexible: true })).toEqual(nulls)
 })
 
-test('null where the version has none is a DecodeError, as is a length below it', () => {
+test('null in a non-nullable field is a DecodeError, as is a length below -1', () => {
   const nullable = { text: nullableString({ nullableSince: 1 }) }
   expect(decode('ffff', { fields: nullable, version: 1 })).toEqual({ text: null })
   expect(() => decode('ffff', { fields: nullable, version: 0 })).toThrow(DecodeError)
@@ -132,19 +132,19 @@ test('null where the version has none is a DecodeError, as is a length below it'
   expect(() => decode('fffffffe', { fields: { batches: records() } })).toThrow(DecodeError)
 })
 
-test('a null string is written as an empty one where the version has no null', () => {
+test('a null string is written as an empty one if the version does not allow null', () => {
   const fields = { text: nullableString({ nullableSince: 1 }) }
   expect(encode({ text: null }, { fields, version: 0 })).toBe('0000')
   expect(encode({ text: null }, { fields, version: 1 })).toBe('ffff')
 })
 
-test('a null array where the version has no null is a bug: it would mean something else', () => {
+test('writing a null array throws if the version does not allow null', () => {
   const fields = { list: nullableArray(int8(), { nullableSince: 1 }) }
   expect(encode({ list: null }, { fields, version: 1 })).toBe('ffffffff')
   expect(() => encode({ list: null }, { fields, version: 0 })).toThrow('array as null')
 })
 
-test('a count that the remaining bytes cannot hold is refused before the first element', () => {
+test('rejects an array length that exceeds the remaining bytes before reading elements', () => {
   const fields = { list: array({ id: int32(), name: string() }) }
   // Two elements of at least six bytes each, eleven bytes left.
   expect(() => decode(`00000002 ${'00'.repeat(11)}`, { fields })).toThrow(
@@ -154,25 +154,25 @@ test('a count that the remaining bytes cannot hold is refused before the first e
   expect(() => decode('ffffffff0f', { fields, flexible: true })).toThrow(DecodeError)
 })
 
-test('elements that take no bytes in this version cannot be asked for in any number', () => {
+test('rejects a huge array length even if the elements take no bytes in this version', () => {
   const fields = { list: array({ later: int8({ since: 5 }) }) }
   expect(() => decode('7fffffff', { fields })).toThrow(DecodeError)
 })
 
-test('an offset beyond exact numbers is clamped where it is only compared', () => {
+test('an int64Clamped field clamps an offset that exceeds MAX_SAFE_INTEGER', () => {
   const fields = { offset: int64Clamped() }
   const { offset } = decode('7fffffffffffffff', { fields })
   expect(offset).toBe(Number.MAX_SAFE_INTEGER)
 })
 
-test('an error deep inside names the way to it', () => {
+test('an error in a nested field includes the path of that field', () => {
   const fields = { topics: array({ partitions: array({ isr: bool(), name: string() }) }) }
   expect(() => decode('00000001 00000002 01 0000 01 0005 61', { fields })).toThrow(
     'topics[0].partitions[1].name: expected 5 bytes, only 1 left at byte 14',
   )
 })
 
-test('a codec is made once per table and version', () => {
+test('a codec is compiled once per schema and version', () => {
   const fields = { a: int8(), b: int8({ since: 1 }) }
   expect(codecOf(fields, 0, false)).toBe(codecOf(fields, 0, false))
   expect(codecOf(fields, 1, false)).not.toBe(codecOf(fields, 0, false))

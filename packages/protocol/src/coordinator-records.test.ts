@@ -1,4 +1,4 @@
-// Keys and values of __consumer_offsets by hand: other brokers and tools read them too.
+// Golden bytes of the keys and values in __consumer_offsets, which other brokers and tools read.
 
 import { expect, test } from 'vitest'
 import {
@@ -15,25 +15,25 @@ import { bytesOf, hexOf, sampleUuid, uuidHex } from './testing/golden.ts'
 
 const hex = (golden: string) => hexOf([bytesOf(golden)])
 
-test('a key begins with the version that says what it is', () => {
+test('a key starts with a version that identifies the record type', () => {
   const offset = { kind: 'offsetCommit', group: 'g', topic: 't', partition: 3 } as const
   expect(hexOf([encodeCoordinatorKey(offset)])).toBe(hex('0001 0001 "g" 0001 "t" 00000003'))
   expect(decodeCoordinatorKey(bytesOf('0001 0001 "g" 0001 "t" 00000003'))).toEqual(offset)
-  // As brokers before 0.9 wrote it.
+  // The key version that brokers before 0.9 wrote.
   expect(decodeCoordinatorKey(bytesOf('0000 0001 "g" 0001 "t" 00000003'))).toEqual(offset)
   const group = { kind: 'groupMetadata', group: 'g' } as const
   expect(hexOf([encodeCoordinatorKey(group)])).toBe(hex('0002 0001 "g"'))
   expect(decodeCoordinatorKey(bytesOf('0002 0001 "g"'))).toEqual(group)
 })
 
-test('a key of another kind of record is told by its version', () => {
+test('a key of an unknown record type is decoded as unknown, with its version', () => {
   expect(decodeCoordinatorKey(bytesOf('0005 0001 "g" 0001 "m"'))).toEqual({
     kind: 'unknown',
     version: 5,
   })
 })
 
-test('a key that is none is a DecodeError', () => {
+test('a malformed key is a DecodeError', () => {
   for (const golden of ['', '00', 'ffff', '0001 0005 "g"', '0002']) {
     expect(() => decodeCoordinatorKey(bytesOf(golden)), golden).toThrow(DecodeError)
   }
@@ -119,14 +119,14 @@ test('a group has the layout of its version', () => {
   expect(encodeGroupMetadataValue(group)).toEqual(encodeGroupMetadataValue(group, 3))
 })
 
-test('a value of a version that is not known is a DecodeError', () => {
+test('a value with an unknown version is a DecodeError', () => {
   expect(() => decodeOffsetCommitValue(bytesOf(`0005 ${'00'.repeat(40)}`))).toThrow(
     'OffsetCommitValue: unknown version 5',
   )
   expect(() => decodeGroupMetadataValue(bytesOf('ffff'))).toThrow(DecodeError)
 })
 
-test('large members survive: what is passed on by reference is joined again', () => {
+test('a member with a large subscription, which is written by reference, round-trips', () => {
   const large = { ...group, members: [{ ...member, subscription: new Uint8Array(9000).fill(7) }] }
   expect(decodeGroupMetadataValue(encodeGroupMetadataValue(large))).toEqual(large)
 })

@@ -1,19 +1,19 @@
-// The table of error codes, its two directions, and the error that carries one.
+// The error code table, lookups by name and by code, and `KafkaError`.
 
 import { expect, test } from 'vitest'
 import { type ErrorName, errorCodes, errorNameOf, isRetriable, KafkaError } from './errors.ts'
 
-test('every name has a code of its own, without gaps from -1 on', () => {
+test('error codes are unique and contiguous, starting at -1', () => {
   const codes = Object.values(errorCodes).sort((a, b) => a - b)
   expect(codes).toEqual(codes.map((_, i) => i - 1))
   expect(codes.at(-1)).toBeGreaterThanOrEqual(133)
 })
 
-test('a code leads back to its name', () => {
+test('every code maps back to its name', () => {
   for (const [name, code] of Object.entries(errorCodes)) expect(errorNameOf(code)).toBe(name)
 })
 
-test('codes are those of the protocol guide', () => {
+test('the codes match the Kafka protocol guide', () => {
   const known: [ErrorName, number][] = [
     ['UNKNOWN_SERVER_ERROR', -1],
     ['NONE', 0],
@@ -38,7 +38,7 @@ test('a code that is newer than the table is an unknown server error', () => {
   expect(errorNameOf(9999)).toBe('UNKNOWN_SERVER_ERROR')
 })
 
-test('an error knows its code and whether to try again', () => {
+test('a KafkaError exposes its code and whether it is retriable', () => {
   const error = new KafkaError('NOT_COORDINATOR', 'group g moved')
   expect(error).toMatchObject({
     name: 'KafkaError',

@@ -1,4 +1,4 @@
-// Frames out of a stream that is cut anywhere, and messages that are not what they say.
+// Reading frames from a stream that is split at arbitrary points, and decoding malformed messages.
 
 import { seededRandom } from '@klamm/base'
 import { expect, test } from 'vitest'
@@ -33,7 +33,7 @@ function take(reader: FrameReader): Uint8Array[] {
   return frames
 }
 
-test('frames come out whole and in order, however the stream is cut', () => {
+test('returns whole frames in order, however the stream is split', () => {
   for (const pieces of [1, 3, 100, 5000, 70_000]) {
     const random = seededRandom(`pieces ${pieces}`)
     const sent = [0, 1, 3, 4, 100, 4096, 20_000, 0, 60_000, 7].map(n => random.bytes(n))
@@ -51,7 +51,7 @@ test('frames come out whole and in order, however the stream is cut', () => {
   }
 })
 
-test('frames come out the same when they are read to where they belong', () => {
+test('returns the same frames if the bytes are read directly into room()', () => {
   for (const pieces of [1, 100, 5000, 1_000_000]) {
     const random = seededRandom(`room ${pieces}`)
     const sent = [0, 1, 3, 4, 100, 4096, 20_000, 0, 60_000, 16_384, 7, 300_000, 9, 12_288]
@@ -66,14 +66,14 @@ test('frames come out the same when they are read to where they belong', () => {
       reader.push(room.subarray(0, filled))
       received.push(...take(reader))
     }
-    // Looked at when all is read: no frame was written over.
+    // Checked after everything has been read, to show that no frame was overwritten.
     expect(received.map(({ length }) => length)).toEqual(sent)
     expect(Buffer.concat(received.map(framed)).equals(stream)).toBe(true)
     expect(reader.bufferedBytes).toBe(0)
   }
 })
 
-test('a large frame has memory of its own, into which it is read', () => {
+test('a large frame is read directly into a dedicated buffer', () => {
   const reader = new FrameReader()
   const frame = new Uint8Array(1_000_000).fill(7)
   const stream = framed(frame)
@@ -91,7 +91,7 @@ test('a large frame has memory of its own, into which it is read', () => {
   expect(Buffer.compare(read ?? first, frame)).toBe(0)
 })
 
-test('also when little is missing of it; and it is not kept for what comes after', () => {
+test('a nearly complete large frame also gets a dedicated buffer, which is not reused', () => {
   const reader = new FrameReader()
   const stream = framed(new Uint8Array(1_000_000))
   reader.push(stream.subarray(0, -10))
@@ -104,21 +104,21 @@ test('also when little is missing of it; and it is not kept for what comes after
   expect(reader.room().buffer).not.toBe(rest.buffer)
 })
 
-test('room for a frame that claims to be endless grows with what comes of it', () => {
+test('the buffer for a frame with a huge declared size grows only as data arrives', () => {
   const reader = new FrameReader({ maxFrameBytes: 0x7fffffff })
   reader.push(Uint8Array.of(0x7f, 0xff, 0xff, 0xff))
   expect(reader.next()).toBeUndefined()
   const room = reader.room()
   expect(room.length).toBe(32 * 1024 * 1024)
   reader.push(room.subarray(0, 1))
-  // Not moved for each piece.
+  // The buffer is not reallocated for each chunk.
   expect(reader.room().buffer === room.buffer).toBe(true)
   reader.push(room.subarray(1))
   expect(reader.next()).toBeUndefined()
   expect(reader.room().length).toBe(room.length)
 })
 
-test('chunks from elsewhere may come between those that were read into the room', () => {
+test('external chunks can be interleaved with chunks that were read into room()', () => {
   const reader = new FrameReader()
   const stream = Buffer.concat([framed(Uint8Array.of(1, 2, 3)), framed(Uint8Array.of(4, 5))])
   for (const [at, byte] of stream.entries()) {
@@ -135,10 +135,10 @@ test('chunks from elsewhere may come between those that were read into the room'
   ])
 })
 
-test('a frame handed out keeps its bytes when more arrives behind it', () => {
+test('a returned frame is not overwritten when more data arrives', () => {
   const reader = new FrameReader()
   const first = framed(Uint8Array.of(1, 2, 3))
-  // In small pieces, so that they are gathered, with the beginning of the next frame behind.
+  // Small chunks force the reader to copy them. The last one includes the start of the next frame.
   reader.push(first.slice(0, 2))
   reader.push(first.slice(2, 5))
   reader.push(Uint8Array.of(...first.slice(5), 0, 0))
@@ -149,7 +149,7 @@ test('a frame handed out keeps its bytes when more arrives behind it', () => {
   expect(reader.next()).toEqual(Buffer.from([8, 9]))
 })
 
-test('a frame that lies in one chunk is a view of it', () => {
+test('a frame within a single chunk is returned as a view of that chunk', () => {
   const chunk = new Uint8Array([...framed(Uint8Array.of(1)), ...framed(Uint8Array.of(2, 3))])
   const reader = new FrameReader()
   reader.push(chunk)
@@ -158,7 +158,7 @@ test('a frame that lies in one chunk is a view of it', () => {
   for (const frame of frames) expect(frame.buffer).toBe(chunk.buffer)
 })
 
-test('what was discarded is gone, and what comes after it begins with a frame', () => {
+test('discard() drops a partial frame, and the next chunk starts a new frame', () => {
   const reader = new FrameReader()
   const [first, second] = [framed(new Uint8Array(9_000)), framed(Uint8Array.of(1, 2, 3))]
   for (const end of [3, 100, 9_000]) {
@@ -171,7 +171,7 @@ test('what was discarded is gone, and what comes after it begins with a frame', 
   }
 })
 
-test('a claimed length allocates nothing', () => {
+test('a length prefix alone does not allocate memory for the frame', () => {
   const reader = new FrameReader({ maxFrameBytes: 0x7fffffff })
   reader.push(Uint8Array.of(0x7f, 0xff, 0xff, 0xff))
   const before = process.memoryUsage().arrayBuffers
@@ -192,12 +192,12 @@ test('a length that is negative or beyond the limit is a DecodeError', () => {
   expect(() => limited('00000011').next()).toThrow('frame size must be 0 to 16 bytes, got 17')
   expect(() => limited('ffffffff').next()).toThrow(DecodeError)
   expect(() => limited('80000000').next()).toThrow(DecodeError)
-  // A TLS greeting and an HTTP request, to the wrong port.
+  // A TLS ClientHello and an HTTP request, sent to the wrong port.
   expect(() => limited('16030102').next()).toThrow(DecodeError)
   expect(() => limited('"GET "').next()).toThrow(DecodeError)
 })
 
-test('records are passed on as the chunks they are, and read as one view', () => {
+test('large record chunks are encoded by reference, and decoded as a single view', () => {
   const chunks = [new Uint8Array(5000).fill(1), new Uint8Array(3).fill(2), new Uint8Array(4096)]
   const partition = { ...produceRequest(chunks) }
   const sent = encodeRequest(Produce, 9, 1, null, partition)
@@ -212,7 +212,7 @@ test('records are passed on as the chunks they are, and read as one view', () =>
   expect(records?.[0]?.buffer).toBe(frame.buffer)
 })
 
-test('records of no bytes are no chunks, and null is null', () => {
+test('empty records decode to an empty array, and null records to null', () => {
   for (const records of [[], null]) {
     const frame = Buffer.concat(encodeRequest(Produce, 9, 1, null, produceRequest(records)))
     const { bodyOffset } = peekRequestHeader(frame.subarray(4))
@@ -228,7 +228,7 @@ function produceRequest(records: readonly Uint8Array[] | null) {
   }
 }
 
-test('an error names the message, the field and the byte', () => {
+test('an error names the message, the field and the byte offset', () => {
   const frame = bytesOf('00000001 00000000 00000001 0001 "t" 00000002 00000003 ffff')
   expect(() => decodeResponse(Fetch, 4, frame)).toThrow(
     'Fetch response v4.responses[0].partitions: array of 2 elements exceeds the remaining 6 bytes at byte 15',
@@ -239,7 +239,7 @@ test('an error names the message, the field and the byte', () => {
   )
 })
 
-test('a request that would take many times its own memory is refused', () => {
+test('rejects a request that would decode to many times its own size', () => {
   const decoded = (count: number) => {
     const topics = Array.from({ length: count }, () => ({ topicId: zeroUuid, name: '' }))
     const request = { ...defaultsOf(Metadata.request), topics }
@@ -250,7 +250,7 @@ test('a request that would take many times its own memory is refused', () => {
   expect(() => decoded(maxListedItems + 1)).toThrow('topics: too many array elements')
 })
 
-test('numbers become much when they are answered, and have a bound as well', () => {
+test('arrays of numbers are also limited, because they expand in the response', () => {
   const decoded = (count: number) => {
     const topics = [{ name: 't', partitionIndexes: Array.from({ length: count }, () => 0) }]
     const request = { ...defaultsOf(OffsetFetch.request), topics }
@@ -262,12 +262,12 @@ test('numbers become much when they are answered, and have a bound as well', () 
   expect(() => decoded(most + 1)).toThrow('partitionIndexes: too many array elements')
 })
 
-test('bytes behind the body are passed over', () => {
+test('trailing bytes after the body are ignored', () => {
   const frame = bytesOf('0000002a 00000009 0000 ffff')
   expect(decodeResponse(Heartbeat, 1, frame).body).toEqual({ throttleTimeMs: 9, errorCode: 0 })
 })
 
-test('a version that the table does not describe is a bug of the caller', () => {
+test('throws if the caller passes a version that the schema does not cover', () => {
   const body = { throttleTimeMs: 0, errorCode: 0 }
   expect(() => encodeResponse(Heartbeat, 5, 1, body)).toThrow('Heartbeat v5')
   expect(() => decodeRequest(Fetch, 3, new Uint8Array(100), 0)).toThrow('Fetch v3')

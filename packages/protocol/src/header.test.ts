@@ -1,4 +1,4 @@
-// Headers by hand: which version applies is decided by key and version alone.
+// Golden bytes of headers. The header version depends only on the API key and the API version.
 
 import { expect, test } from 'vitest'
 import { ApiVersions } from './apis/api-versions.ts'
@@ -12,7 +12,7 @@ import { bytesOf, hexOf } from './testing/golden.ts'
 const heartbeat = { groupId: 'g', generationId: 7, memberId: 'm', groupInstanceId: null }
 const hex = (golden: string) => hexOf([bytesOf(golden)])
 
-test('a request of a version that is not flexible has header v1', () => {
+test('a non-flexible request has header v1', () => {
   const golden = '00000016 000c 0000 0000002a 0002 "me" 0001 "g" 00000007 0001 "m"'
   expect(hexOf(encodeRequest(Heartbeat, 0, 42, 'me', heartbeat))).toBe(hex(golden))
 })
@@ -22,12 +22,12 @@ test('a flexible request has header v2: the client id with a 16-bit length, then
   expect(hexOf(encodeRequest(Heartbeat, 4, 42, 'me', heartbeat))).toBe(hex(golden))
 })
 
-test('a request without client id says so by length -1', () => {
+test('a null client id is encoded as length -1', () => {
   const golden = '00000014 000c 0000 0000002a ffff 0001 "g" 00000007 0001 "m"'
   expect(hexOf(encodeRequest(Heartbeat, 0, 42, null, heartbeat))).toBe(hex(golden))
 })
 
-test('the header of a request is read up to its body', () => {
+test('peekRequestHeader() returns the header fields and the offset of the body', () => {
   expect(peekRequestHeader(bytesOf('000c 0004 0000002a 0002 "me" 00 02 "g"'))).toEqual({
     apiKey: 12,
     apiVersion: 4,
@@ -35,30 +35,30 @@ test('the header of a request is read up to its body', () => {
     clientId: 'me',
     bodyOffset: 13,
   })
-  // Tagged fields of the header are from the future: tag 5 with two bytes.
+  // An unknown tagged field in the header is skipped: here tag 5, with two bytes.
   expect(peekRequestHeader(bytesOf('000c 0004 0000002a ffff 01 05 02 abcd')).bodyOffset).toBe(15)
   expect(peekRequestHeader(bytesOf('000c 0003 ffffffff ffff')).correlationId).toBe(-1)
 })
 
-test('a header cut at any byte is a DecodeError', () => {
+test('a header truncated at any byte is a DecodeError', () => {
   const whole = bytesOf('000c 0004 0000002a 0002 "me" 01 05 02 abcd')
   for (let length = 0; length < whole.byteLength; length++) {
     expect(() => peekRequestHeader(whole.slice(0, length)), `${length}`).toThrow(DecodeError)
   }
 })
 
-test('a client id of an impossible length is a DecodeError', () => {
+test('a client id with an invalid length is a DecodeError', () => {
   expect(() => peekRequestHeader(bytesOf('000c 0000 00000001 fffe'))).toThrow(DecodeError)
 })
 
-test('the header of an API that is not served, or not known, can be read', () => {
-  // WriteTxnMarkers is flexible from 1 on.
+test('the header of an unsupported or unknown API can be read', () => {
+  // WriteTxnMarkers is flexible from version 1.
   expect(requestHeaderVersion(27, 1)).toBe(2)
   expect(requestHeaderVersion(12_345, 9)).toBe(1)
   expect(requestHeaderVersion(-1, 0)).toBe(1)
 })
 
-test('ControlledShutdown v0 alone has no client id', () => {
+test('only ControlledShutdown v0 has no client id', () => {
   expect(requestHeaderVersion(7, 0)).toBe(0)
   expect(peekRequestHeader(bytesOf('0007 0000 00000005 00000001'))).toEqual({
     apiKey: 7,

@@ -6,7 +6,7 @@ import { decodePrincipal, encodePrincipal } from './principal-data.ts'
 
 const alice = { type: 'User', name: 'alice', tokenAuthenticated: false }
 
-test('a principal is its version, two compact strings, a flag and no tags', () => {
+test('a principal is encoded as a version, two compact strings, a flag and no tags', () => {
   const bytes = Uint8Array.of(0, 0, 5, ...ascii('User'), 6, ...ascii('alice'), 0, 0)
   expect([...encodePrincipal(alice)]).toEqual([...bytes])
   expect(decodePrincipal(bytes)).toEqual(alice)

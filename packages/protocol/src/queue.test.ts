@@ -18,7 +18,7 @@ test('the topics of a queue derive from its name', () => {
   expect([scheduleTopicOf('q'), deadLetterTopicOf('q')]).toEqual(['q.later', 'dlq.q'])
 })
 
-test('every header is optional, and the last one of a name counts', () => {
+test('every header is optional, and the last of several with the same name wins', () => {
   expect(parse({})).toEqual({ key: null, priority: 'normal' })
   expect(parse({ 'klamm.cron': '* * * * *' })).toMatchObject({
     cron: { pattern: '* * * * *', timeZone: 'UTC', missed: 'once' },

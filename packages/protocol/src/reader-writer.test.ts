@@ -1,4 +1,4 @@
-// The writer and the reader against each other: whatever is written in whatever order comes back.
+// Round-trip properties of `Writer` and `Reader`: any sequence of values is read back unchanged.
 
 import fastCheck from 'fast-check'
 import { expect, test } from 'vitest'
@@ -7,7 +7,7 @@ import { minBytesByReference } from './limits.ts'
 import { Reader } from './reader.ts'
 import { Writer } from './writer.ts'
 
-/** One value of one kind, as what writes it and what reads it back. */
+/** A value, with the functions that write it and read it back. */
 interface Step {
   readonly value: unknown
   readonly write: (writer: Writer) => void
@@ -54,10 +54,10 @@ const step: fastCheck.Arbitrary<Step> = fastCheck.oneof(
   })),
 )
 
-/** Fixed: a failure stays one until it is understood. */
+/** The seed is fixed so that a failure is reproducible. */
 const parameters = { seed: 1, numRuns: 300 }
 
-test('what is written in any order is read back, and takes as many bytes as the writer says', () => {
+test('any sequence of values round-trips, and byteLength matches the output', () => {
   const property = fastCheck.property(fastCheck.array(step, { maxLength: 40 }), steps => {
     const writer = new Writer(1)
     for (const { write } of steps) write(writer)
@@ -71,7 +71,7 @@ test('what is written in any order is read back, and takes as many bytes as the 
   fastCheck.assert(property, parameters)
 })
 
-test('a uvarint read from any bytes is a value that is written as no more bytes, or a DecodeError', () => {
+test('arbitrary bytes yield a DecodeError or a uvarint that re-encodes to no more bytes', () => {
   const property = fastCheck.property(fastCheck.uint8Array({ maxLength: 7 }), bytes => {
     const reader = new Reader(bytes)
     let value: number

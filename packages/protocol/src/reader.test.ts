@@ -1,4 +1,4 @@
-// Values that a message test does not reach: extremes, lengths that lie, integers beyond 2^53.
+// Values that the message tests do not cover: extremes, invalid lengths, integers beyond 2^53.
 
 import { expect, test } from 'vitest'
 import { DecodeError } from './decode-error.ts'
@@ -50,7 +50,7 @@ test('a varint has seven bits per byte, lowest first', () => {
   for (const [hex, value] of known) expect(reader(hex).uvarint(), hex).toBe(value)
 })
 
-test('a varint beyond 32 bits or without end is a DecodeError', () => {
+test('a varint that exceeds 32 bits or is unterminated is a DecodeError', () => {
   for (const hex of ['ffffffff10', '808080808001', '80', '']) {
     expect(() => reader(hex).uvarint(), hex).toThrow(DecodeError)
   }
@@ -62,7 +62,7 @@ test('any byte but 0 is true', () => {
   expect(reader('02').bool()).toBe(true)
 })
 
-test('text is UTF-8, short or long', () => {
+test('decodes both short and long UTF-8 strings', () => {
   for (const text of [
     '',
     'a',
@@ -81,7 +81,7 @@ test('bytes that are not UTF-8 become the replacement character', () => {
   expect(reader('61 ff').utf8(2)).toBe('a\ufffd')
 })
 
-test('text of more than 32767 bytes is a DecodeError even when it is there', () => {
+test('a string over 32767 bytes is a DecodeError even if all its bytes are present', () => {
   const bytes = new Uint8Array(0x8000).fill(0x61)
   expect(new Reader(bytes).utf8(0x7fff)).toHaveLength(0x7fff)
   expect(() => new Reader(bytes).utf8(0x8000)).toThrow(DecodeError)
@@ -93,14 +93,14 @@ test('invalid UTF-8 that grows beyond 32767 bytes is a DecodeError', () => {
   expect(() => new Reader(bytes).utf8(10_923)).toThrow(DecodeError)
 })
 
-test('a view shares the memory of what is read', () => {
+test('a view shares memory with the input buffer', () => {
   const bytes = Uint8Array.of(9, 1, 2, 3)
   const view = new Reader(bytes, 1).view(2)
   bytes[1] = 7
   expect(view).toEqual(Uint8Array.of(7, 2))
 })
 
-test('reading starts and ends where it was told', () => {
+test('a Reader stays within the given start and end offsets', () => {
   const whole = Uint8Array.of(1, 2, 3, 4, 5)
   const part = new Reader(whole.subarray(1), 1, 3)
   expect(part.remaining).toBe(2)
@@ -108,7 +108,7 @@ test('reading starts and ends where it was told', () => {
   expect(() => part.int8()).toThrow(DecodeError)
 })
 
-test('a part that is read short or long is a DecodeError', () => {
+test('reading too few or too many bytes of a sized section is a DecodeError', () => {
   const short = reader('010203')
   const end = short.enter(2)
   short.int8()
@@ -120,7 +120,7 @@ test('a part that is read short or long is a DecodeError', () => {
   expect(() => reader('01').enter(2)).toThrow(DecodeError)
 })
 
-test('an error says what was wanted and where', () => {
+test('an error gives the number of bytes expected and the position', () => {
   const cut = reader('0000 00')
   cut.int16()
   expect(() => cut.int32()).toThrow('expected 4 bytes, only 1 left at byte 2')

@@ -1,4 +1,4 @@
-// Random messages of every API and version come back as they were sent.
+// Random messages of every API and version survive an encode and decode round trip.
 
 import { type Random, seededRandom } from '@klamm/base'
 import { expect, test } from 'vitest'
@@ -41,7 +41,7 @@ function roundTrip(schema: ApiSchema, version: number, random: Random): void {
 }
 
 for (const schema of apiSchemas) {
-  test(`${schema.name} comes back as it was sent, in every version`, () => {
+  test(`${schema.name} round-trips in every version`, () => {
     const random = seededRandom(schema.name)
     const [first, last] = schema.versions
     for (let version = first; version <= last; version++) {
@@ -58,7 +58,7 @@ const dataSchemas: readonly DataSchema[] = [
 ]
 
 for (const schema of dataSchemas) {
-  test(`${schema.name} comes back as it was written, in every version`, () => {
+  test(`${schema.name} round-trips in every version`, () => {
     const random = seededRandom(schema.name)
     const [first, last] = schema.versions
     for (let version = first; version <= last; version++) {
@@ -71,7 +71,7 @@ for (const schema of dataSchemas) {
   })
 }
 
-test('all messages of a table have one shape, whatever the version and the tags', () => {
+test('all decoded messages of a schema have the same shape, regardless of version and tags', () => {
   const random = seededRandom('shape')
   for (const schema of apiSchemas) {
     const names = Object.keys(schema.response)

@@ -25,7 +25,7 @@ function errorOf(codec: Codec<unknown>, bytes: Uint8Array) {
   throw new Error('truncated bytes were decoded')
 }
 
-test.each([Produce, Fetch, Metadata])('a busy codec of $name equals a new one', schema => {
+test.each([Produce, Fetch, Metadata])('a $name codec with generated code behaves like a fresh one', schema => {
   const random = seededRandom(schema.name)
   for (const fields of [schema.request, schema.response]) {
     for (const version of schema.versions) {

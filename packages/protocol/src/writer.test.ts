@@ -1,4 +1,4 @@
-// How the writer grows, what it copies and what it passes on.
+// How the writer grows its buffer, and which bytes it copies or passes on by reference.
 
 import { expect, test } from 'vitest'
 import { minBytesByReference } from './limits.ts'
@@ -24,13 +24,13 @@ test('integers are big-endian', () => {
   expect(hexWritten(w => w.int64(Number.MIN_SAFE_INTEGER))).toBe('ffe0000000000001')
 })
 
-test('an int64 that is no safe integer is never written', () => {
+test('int64() throws on a value that is not a safe integer', () => {
   for (const value of [2 ** 53, 0.5, Number.NaN, Number.POSITIVE_INFINITY]) {
     expect(() => new Writer().int64(value), `${value}`).toThrow('safe integer')
   }
 })
 
-test('a varint has seven bits per byte, lowest first, and is as short as can be', () => {
+test('a varint has seven bits per byte, lowest first, and is as short as possible', () => {
   const known: [number, string][] = [
     [0, '00'],
     [127, '7f'],
@@ -47,14 +47,14 @@ test('a varint has seven bits per byte, lowest first, and is as short as can be'
   }
 })
 
-test('a string counts bytes, not characters', () => {
+test('the length prefix of a string counts bytes, not characters', () => {
   expect(hexWritten(w => w.string('aé', false))).toBe(hexOf([bytesOf('0003 "a" c3a9')]))
   expect(hexWritten(w => w.string('aé', true))).toBe(hexOf([bytesOf('04 "a" c3a9')]))
   const long = 'é'.repeat(100)
   expect(hexWritten(w => w.string(long, true))).toBe(`c901${'c3a9'.repeat(100)}`)
 })
 
-test('a string of more than 32767 bytes is never written', () => {
+test('string() throws on a string of more than 32767 bytes', () => {
   expect(() => new Writer().string('é'.repeat(0x4000), true)).toThrow('32767')
 })
 
@@ -64,7 +64,7 @@ test('a uuid is 22 characters of base64url', () => {
   expect(() => new Writer().uuid('!'.repeat(22))).toThrow('base64url')
 })
 
-test('large byte strings are passed on, small ones are copied', () => {
+test('large byte strings are passed by reference, and small ones are copied', () => {
   const large = new Uint8Array(minBytesByReference)
   const small = new Uint8Array(minBytesByReference - 1)
   const writer = new Writer()
@@ -79,7 +79,7 @@ test('large byte strings are passed on, small ones are copied', () => {
   expect(chunks[2]?.buffer).not.toBe(small.buffer)
 })
 
-test('what was written before a growth is still there', () => {
+test('growing the buffer preserves the bytes already written', () => {
   const expected: number[] = []
   const writer = new Writer(1)
   for (let i = 0; i < 300; i++) {
@@ -94,7 +94,7 @@ test('what was written before a growth is still there', () => {
   expect(hexOf(writer.finish())).toBe(hexOf([Uint8Array.from(expected)]))
 })
 
-test('a part is preceded by its size, however many bytes the size takes', () => {
+test('closePart() prefixes a section with its size, however many bytes the size takes', () => {
   for (const size of [0, 1, 127, 128, 16383, 16384]) {
     const content = new Uint8Array(size).fill(7)
     const hex = hexWritten(writer => {
@@ -108,7 +108,7 @@ test('a part is preceded by its size, however many bytes the size takes', () => 
   }
 })
 
-test('a part inside a part moves with it', () => {
+test('nested sections each get the correct size prefix', () => {
   const hex = hexWritten(writer => {
     const outer = writer.openPart()
     const inner = writer.openPart()
@@ -121,7 +121,7 @@ test('a part inside a part moves with it', () => {
   expect(hex).toBe(`cb01c801${'05'.repeat(200)}09`)
 })
 
-test('a frame begins with the size of the rest, also when its bytes are passed on', () => {
+test('the size prefix of a frame includes the bytes that are passed by reference', () => {
   const writer = new Writer()
   writer.int32(0)
   writer.bytes(new Uint8Array(5000))

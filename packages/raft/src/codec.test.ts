@@ -21,7 +21,7 @@ import type { Entry } from './types.ts'
 const voter1 = '9201c410' + '01000000000000000000000000000001'
 const voter2 = '9202c410' + '02000000000000000000000000000001'
 
-describe('packets have the bytes written here by hand', () => {
+describe('packets match their golden bytes', () => {
   const from = testVoter(1)
   const to = testVoter(2)
   const cases: readonly { readonly packet: Packet; readonly hex: string }[] = [
@@ -68,7 +68,7 @@ describe('packets have the bytes written here by hand', () => {
   }
 })
 
-test('every packet comes back as it was', () => {
+test('every packet round-trips', () => {
   const random = seededRandom('packets')
   for (let i = 0; i < 2000; i++) {
     const packet = randomPacket(random)
@@ -76,13 +76,13 @@ test('every packet comes back as it was', () => {
   }
 })
 
-test('large numbers come back as they were', () => {
+test('large numbers round-trip', () => {
   const message = { kind: 'heartbeat', term: 2 ** 33, commit: 2 ** 53 - 1, round: 65_536 } as const
   const packet = { from: testVoter(1), to: testVoter(2), message }
   expect(decodePacket(encodePacket(packet))).toEqual(packet)
 })
 
-test('stored values come back as they were', () => {
+test('stored values round-trip', () => {
   const position = { term: 3, index: 12 }
   const entry: Entry = { ...position, kind: 'normal', data: new Uint8Array([1, 2, 3]) }
   const configuration = { voters: [testVoter(1), testVoter(2, 1)] }
@@ -96,7 +96,7 @@ test('stored values come back as they were', () => {
   expect(decodeHardState(encodeHardState(unvoted))).toEqual(unvoted)
 })
 
-test('decoded bytes are plain arrays of their own, not views of the packet', () => {
+test('decoded bytes are copied into a plain Uint8Array, not views of the packet', () => {
   const entry: Entry = { kind: 'normal', term: 1, index: 1, data: new Uint8Array([7]) }
   const encoded = encodeEntry(entry)
   const decoded = decodeEntry(encoded)
@@ -105,23 +105,23 @@ test('decoded bytes are plain arrays of their own, not views of the packet', () 
   expect(decoded.kind === 'normal' && decoded.data.constructor).toBe(Uint8Array)
 })
 
-describe('bytes that are no packet are refused with a RaftDecodeError:', () => {
+describe('invalid packets are rejected with a RaftDecodeError:', () => {
   const packet = randomPacket(seededRandom('refused'))
   const encoded = encodePacket(packet)
 
-  test('a packet cut at any byte', () => {
+  test('a packet truncated at any byte', () => {
     for (let length = 0; length < encoded.length; length++) {
       expect(() => decodePacket(encoded.subarray(0, length))).toThrow(RaftDecodeError)
     }
   })
 
-  test('a packet with a byte too many', () => {
+  test('a packet with a trailing byte', () => {
     const longer = new Uint8Array(encoded.length + 1)
     longer.set(encoded)
     expect(() => decodePacket(longer)).toThrow(RaftDecodeError)
   })
 
-  test('a packet above the limit', () => {
+  test('a packet above the size limit', () => {
     expect(() => decodePacket(encoded, encoded.length - 1)).toThrow(RaftDecodeError)
   })
 
@@ -152,7 +152,7 @@ describe('bytes that are no packet are refused with a RaftDecodeError:', () => {
     expect(() => decodePacket(new Uint8Array(100_000).fill(0x91))).toThrow(RaftDecodeError)
   })
 
-  test('packets with changed bytes, unless they are packets still', () => {
+  test('mutated packets, unless they are still valid', () => {
     const random = seededRandom('mutations')
     let refusedCount = 0
     for (let i = 0; i < 5000; i++) {

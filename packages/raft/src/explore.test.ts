@@ -1,5 +1,5 @@
-// Every run of a small cluster, within budgets, on the real code. EXPLORE=n lifts the bound on
-// states to n (a few millions take minutes and gigabytes).
+// Explores every execution of a small cluster on the real code, within budgets. EXPLORE=n raises
+// the limit on states to n (a few million states take minutes and gigabytes of memory).
 
 import { describe, expect, test } from 'vitest'
 import { type Budgets, type ExploreOptions, Explorer } from './testing/explore.ts'
@@ -19,15 +19,15 @@ function explore(budgets: Partial<Budgets>, options: Partial<ExploreOptions> = {
   }).run()
 }
 
-describe('no run of three nodes breaks an invariant', () => {
-  test('with two elections, completely', () => {
+describe('no execution of three nodes breaks an invariant', () => {
+  test('with two elections, explored exhaustively', () => {
     const seen = explore({ terms: 2 })
     expect(seen.isComplete).toBe(true)
     expect(seen.leadersSeen).toBeGreaterThan(100)
     expect(seen.commitsSeen).toBeGreaterThan(100)
   })
 
-  test('with one election, a proposal and a crash, completely', () => {
+  test('with one election, a proposal and a crash, explored exhaustively', () => {
     const seen = explore({ proposals: 1, crashes: 1 })
     expect(seen.isComplete).toBe(true)
     expect(seen.commitsSeen).toBeGreaterThan(100)
@@ -47,7 +47,7 @@ describe('no run of three nodes breaks an invariant', () => {
   })
 })
 
-describe('a short run shows that', () => {
+describe('a short exploration', () => {
   const instant = { writesAtOnce: true, budgets: { terms: 2, proposals: 1 } }
   const slow = { writesAtOnce: false, budgets: { terms: 2, crashes: 1 } }
   const cases = [
@@ -62,7 +62,7 @@ describe('a short run shows that', () => {
   ] as const
   for (const { budgets, name, writesAtOnce } of cases) {
     const { about, rules } = mutants[name]
-    test(`a node errs that ${about}`, () => {
+    test(`detects the injected bug: ${about}`, () => {
       expect(() => explore(budgets, { writesAtOnce, rules })).toThrow(/^RAFT-/)
     })
   }

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { RaftLog } from './log.ts'
 import { bootstrapState, type Entry, type Snapshot } from './types.ts'
 
-/** A log with entries of these terms from index 1 on. */
+/** A log whose entries have these terms, starting at index 1. */
 function log(...terms: number[]): RaftLog {
   const entries = terms.map((term, i): Entry => ({ kind: 'noop', term, index: i + 1 }))
   return new RaftLog({ ...bootstrapState(), entries })
@@ -17,7 +17,7 @@ function entries(from: number, ...terms: number[]): Entry[] {
 }
 
 describe('a log', () => {
-  test('knows the terms of what it keeps and of the place before it', () => {
+  test('returns the terms of retained entries and of the entry just before them', () => {
     const kept = log(1, 1, 2)
     kept.commitTo(3)
     expect(kept.compact(snapshot(2, 1), 0)).toBe(true)
@@ -26,7 +26,7 @@ describe('a log', () => {
     expect(kept.lastTerm).toBe(2)
   })
 
-  test('keeps a margin before the snapshot', () => {
+  test('retains a margin of entries before the snapshot index', () => {
     const kept = log(1, 1, 2, 2)
     kept.commitTo(4)
     expect(kept.compact(snapshot(4, 2), 3)).toBe(true)
@@ -35,7 +35,7 @@ describe('a log', () => {
     expect(kept.entriesFrom(0).map(entry => entry.index)).toEqual([2, 3, 4])
   })
 
-  test('gives at least one entry, then as many as fit the bytes', () => {
+  test('returns at least one entry, then as many as fit the byte limit', () => {
     const kept = log(1, 1, 1, 1)
     expect(kept.slice(2, 4, 1).length).toBe(1)
     expect(kept.slice(2, 4, 32).length).toBe(2)
@@ -51,7 +51,7 @@ describe('a log', () => {
     expect(kept.firstNew(0, [])).toBe(1)
   })
 
-  test('finds where it may still agree with another log, by whole terms', () => {
+  test('finds the last index that may match another log, skipping whole terms', () => {
     const kept = log(1, 1, 2, 2, 4)
     expect(kept.lastWithTermAtMost(3, 9, 0)).toBe(4)
     expect(kept.lastWithTermAtMost(1, 4, 0)).toBe(2)
@@ -59,7 +59,7 @@ describe('a log', () => {
     expect(kept.lastWithTermAtMost(0, 4, 3)).toBe(3)
   })
 
-  test('hands each entry to storage once, and again after a cut', () => {
+  test('passes each entry to storage once, and the replacements after a truncation', () => {
     const kept = log(1, 1)
     for (const entry of entries(3, 1, 1)) kept.append(entry)
     expect(kept.takeUnwritten()).toMatchObject({ changedFrom: 3 })
@@ -71,7 +71,7 @@ describe('a log', () => {
     expect(unwritten.map(({ index, term }) => `${index}/${term}`)).toEqual(['2/3', '3/3'])
   })
 
-  test('counts the bytes since the snapshot through appends, cuts and compactions', () => {
+  test('counts the bytes since the snapshot across appends, truncations and compactions', () => {
     const kept = log(1, 1, 1)
     expect(kept.bytesSinceSnapshot).toBe(48)
     kept.truncateFrom(3)
@@ -83,7 +83,7 @@ describe('a log', () => {
     expect(kept.bytesSinceSnapshot).toBe(0)
   })
 
-  test('becomes a snapshot of its leader whole, without anything of its own', () => {
+  test('discards all its entries when it restores a snapshot from the leader', () => {
     const kept = log(1, 1, 2)
     kept.commitTo(2)
     kept.restore(snapshot(5, 3))
@@ -93,7 +93,7 @@ describe('a log', () => {
     expect(kept.takeUnwritten()).toEqual({ entries: [], changedFrom: 3 })
   })
 
-  test('refuses gaps, terms that go back and snapshots that take something back', () => {
+  test('rejects gaps, decreasing terms and snapshots at or below the commit index', () => {
     const kept = log(1, 2)
     kept.commitTo(2)
     expect(() => kept.append({ kind: 'noop', term: 2, index: 4 })).toThrow('must be contiguous')

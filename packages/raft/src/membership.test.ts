@@ -11,7 +11,7 @@ function change(index: number, configuration: Configuration): Entry {
   return { kind: 'config', term: 1, index, configuration }
 }
 
-describe('the configuration in force', () => {
+describe('the effective configuration', () => {
   test('is the last one in the log, from the moment it is appended', () => {
     const membership = new Membership(bootstrapState(voters(1, 2, 3)))
     membership.appended(change(5, voters(1, 2)))
@@ -20,7 +20,7 @@ describe('the configuration in force', () => {
     expect(membership.at(4)).toEqual(voters(1, 2, 3))
   })
 
-  test('goes away with its entry', () => {
+  test('is reverted when its entry is truncated', () => {
     const membership = new Membership(bootstrapState(voters(1, 2, 3)))
     membership.appended(change(5, voters(1, 2)))
     membership.truncatedFrom(5)
@@ -42,7 +42,7 @@ describe('the configuration in force', () => {
     expect(new Membership(state).effective).toEqual(voters(1, 2))
   })
 
-  test('is followed by a voter that it removes as long as that is not certain', () => {
+  test('lets a removed voter campaign until its removal is committed', () => {
     const membership = new Membership(bootstrapState(voters(1, 2, 3)))
     membership.appended(change(5, voters(1, 2)))
     expect(membership.isElectable(testVoter(3), 4)).toBe(true)
@@ -59,7 +59,7 @@ describe('a change', () => {
     expect(removed).toEqual(voters(2))
   })
 
-  test('is refused when it changes nothing, or leaves nobody', () => {
+  test('is rejected if it changes nothing, duplicates a node or removes the last voter', () => {
     const refusals = [
       changedConfiguration(voters(1, 2), { kind: 'addVoter', voter: testVoter(2) }),
       changedConfiguration(voters(1, 2), { kind: 'addVoter', voter: testVoter(2, 1) }),

@@ -1,5 +1,5 @@
-// The checker proves something only if it notices what is wrong: each known bug, put into the real
-// code one at a time, must be found within a bounded number of seeds.
+// The invariant checker is useful only if it detects bugs. Each known bug is injected into the real
+// code, one at a time, and must be found within a bounded number of seeds.
 
 import { seededRandom } from '@klamm/base'
 import { describe, expect, test } from 'vitest'
@@ -11,10 +11,10 @@ import { testVoter } from './testing/ids.ts'
 import { failureOf, type Mutant, mutants } from './testing/mutants.ts'
 import { bootstrapState, type Entry, type PersistedState } from './types.ts'
 
-/** Rare ones take a few hundred, and another few hundred after a change of the code. */
+/** Rare bugs take a few hundred seeds to find, and a code change can add a few hundred more. */
 const seedsMax = 1000
 
-describe('the simulation finds a node that', () => {
+describe('the simulation detects the injected bug', () => {
   for (const [name, mutant] of Object.entries(mutants)) {
     test(`${name}: ${mutant.about}`, { timeout: 60_000 }, () => {
       expect(firstFailure(mutant)).toBeDefined()
@@ -22,7 +22,7 @@ describe('the simulation finds a node that', () => {
   }
 })
 
-/** The first seed that fails, and how. */
+/** The error of the first seed that fails, or undefined if none does. */
 function firstFailure(mutant: Mutant): Error | undefined {
   const { fromSeed = 1 } = mutant
   for (let seed = fromSeed; seed < fromSeed + seedsMax; seed++) {
@@ -32,7 +32,7 @@ function firstFailure(mutant: Mutant): Error | undefined {
   return undefined
 }
 
-test('a follower commits only what the message proves, not all that its leader committed', () => {
+test('a follower commits only up to the last entry that the append proves to match', () => {
   expect(commitAfterShortAppend(standardRules)).toBe(2)
   const careless = {
     ...standardRules,
@@ -41,7 +41,10 @@ test('a follower commits only what the message proves, not all that its leader c
   expect(commitAfterShortAppend(careless)).toBe(3)
 })
 
-/** A follower with a foreign third entry hears that three are committed, and gets two of them. */
+/**
+ * A follower whose third entry conflicts with the leader's log receives an append that has commit
+ * index 3 but ends at entry 2. Returns the follower's commit index.
+ */
 function commitAfterShortAppend(rules: Rules): number {
   const entry = (index: number, term: number): Entry => ({ kind: 'noop', index, term })
   const voters = [testVoter(1), testVoter(2), testVoter(3)]

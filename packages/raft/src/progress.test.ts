@@ -19,7 +19,7 @@ describe('a follower', () => {
     expect(follower.maySend).toBe(true)
   })
 
-  test('is sent ahead once it agrees, until its window is full', () => {
+  test('gets pipelined appends once its log matches, until its in-flight window is full', () => {
     const follower = progress(5)
     expect(follower.matched(4)).toBe(true)
     follower.becomeReplicate()
@@ -32,14 +32,14 @@ describe('a follower', () => {
     expect(follower.inflights.count).toBe(1)
   })
 
-  test('has no more than one message beyond its bytes', () => {
+  test('exceeds its in-flight byte limit by at most one message', () => {
     const follower = progress(1)
     follower.becomeReplicate()
     follower.sent(1, 1000)
     expect(follower.maySend).toBe(false)
   })
 
-  test('does not lose by a late answer what it is known to have', () => {
+  test('keeps its match index when a stale response arrives', () => {
     const follower = progress(5)
     follower.matched(9)
     expect(follower.matched(6)).toBe(false)
@@ -48,7 +48,7 @@ describe('a follower', () => {
     expect(follower.nextIndex).toBe(10)
   })
 
-  test('gets nothing else while it gets a snapshot, and goes on after it', () => {
+  test('gets no appends during a snapshot transfer, and resumes replication afterwards', () => {
     const follower = progress(5)
     follower.becomeSnapshot(snapshot, 0)
     expect(follower.maySend).toBe(false)
@@ -60,7 +60,7 @@ describe('a follower', () => {
     expect(follower.transfer).toBeUndefined()
   })
 
-  test('never gets a second snapshot on top of one', () => {
+  test('never gets a second snapshot while one is being transferred', () => {
     const follower = progress(5)
     follower.becomeSnapshot(snapshot, 0)
     expect(() => follower.becomeSnapshot(snapshot, 0)).toThrow('illegal follower state change')

@@ -2,7 +2,7 @@ import { exhaustive } from '@klamm/base/testing'
 import { describe, expect, test } from 'vitest'
 import { majority, quorumValue, voteOutcome } from './quorum.ts'
 
-describe('quorum arithmetic equals its definition', () => {
+describe('quorum arithmetic matches its definition', () => {
   test('two majorities always share a voter', () => {
     for (let count = 1; count <= 9; count++) {
       expect(majority(count) * 2).toBeGreaterThan(count)
@@ -20,7 +20,7 @@ describe('quorum arithmetic equals its definition', () => {
     })
   })
 
-  test('a vote is won when it cannot be lost any more, and lost when it cannot be won', () => {
+  test('a vote is won when it can no longer be lost, and lost when it cannot be won', () => {
     exhaustive(choices => {
       const votes = Array.from({ length: 1 + choices.choose(5) }, () =>
         [true, false, undefined].at(choices.choose(3)),

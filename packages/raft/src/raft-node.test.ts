@@ -9,7 +9,7 @@ import { testVoter } from './testing/ids.ts'
 import { randomPacket } from './testing/random-packet.ts'
 import { bootstrapState, type PersistedState } from './types.ts'
 
-/** A node with an instant disk. */
+/** A node whose disk writes complete immediately. */
 class Driven {
   readonly node: RaftNode
   state: PersistedState
@@ -62,7 +62,7 @@ function leader(config: Partial<RaftConfig> = {}): Driven {
 }
 
 describe('a single voter', () => {
-  test('leads at once, and commits what its own disk holds', () => {
+  test('becomes leader immediately, and commits entries once they are on its own disk', () => {
     const { node } = single()
     expect(node.status()).toMatchObject({ role: 'leader', term: 1, commitIndex: 1 })
     const result = node.propose(new Uint8Array([1]))
@@ -73,7 +73,7 @@ describe('a single voter', () => {
     expect(node.ready().apply).toMatchObject([{ kind: 'normal', index: 2 }])
   })
 
-  test('answers a read in the same step, having nobody to ask', () => {
+  test('confirms a read index immediately, because there are no other voters', () => {
     const { node } = single()
     expect(node.readIndex(5)).toEqual({ ok: true })
     expect(node.ready().reads).toEqual([{ requestId: 5, index: 1 }])
@@ -83,7 +83,7 @@ describe('a single voter', () => {
     expect(single().node.nextWakeMs()).toBeUndefined()
   })
 
-  test('comes back with what it wrote', () => {
+  test('recovers its persisted entries after a restart', () => {
     const before = single()
     before.node.propose(new Uint8Array([1]))
     before.run()
@@ -95,13 +95,13 @@ describe('a single voter', () => {
 })
 
 describe('limits', () => {
-  test('an entry that is too large is refused', () => {
+  test('an entry that is too large is rejected', () => {
     const { node } = single({ entryBytesMax: 10 })
     expect(node.propose(new Uint8Array(11))).toMatchObject({ ok: false, reason: 'tooLarge' })
     expect(node.propose(new Uint8Array(10))).toMatchObject({ ok: true })
   })
 
-  test('proposals are refused while too much is not committed, and taken again when it is', () => {
+  test('proposals are rejected while too many bytes are uncommitted, then accepted again', () => {
     const driven = single({ uncommittedBytesMax: 100 })
     const { node } = driven
     expect(node.propose(new Uint8Array(90))).toMatchObject({ ok: true })
@@ -110,12 +110,12 @@ describe('limits', () => {
     expect(node.propose(new Uint8Array(1))).toMatchObject({ ok: true })
   })
 
-  test('reads are refused while too many wait', () => {
+  test('reads are rejected while too many are pending', () => {
     const { node } = leader({ pendingReadsMax: 2 })
     expect([1, 2, 3].map(id => node.readIndex(id).ok)).toEqual([true, true, false])
   })
 
-  test('observers beyond the limit are not taken on', () => {
+  test('observers beyond the limit are not accepted', () => {
     const { node } = leader({ observersMax: 1 })
     for (const nodeId of [7, 8]) {
       const message = { kind: 'observe', term: 0 } as const
@@ -124,7 +124,7 @@ describe('limits', () => {
     expect(node.status().followers.map(({ id }) => id.nodeId)).toEqual([2, 3, 7])
   })
 
-  test('what is applied comes out in pieces', () => {
+  test('entries to apply are returned in batches limited by applyBytesMax', () => {
     const driven = single({ applyBytesMax: 40 })
     for (let i = 0; i < 5; i++) driven.node.propose(new Uint8Array(4))
     driven.readies.length = 0
@@ -133,7 +133,7 @@ describe('limits', () => {
     expect(sizes).toEqual([2, 2, 1])
   })
 
-  test('a follower that does not answer gets no more than its window', () => {
+  test('an unresponsive follower gets no more appends than its in-flight window allows', () => {
     const driven = leader({ inflightAppendsMax: 3 })
     driven.readies.length = 0
     for (let i = 0; i < 10; i++) {
@@ -146,7 +146,7 @@ describe('limits', () => {
     expect(appends.length).toBe(3)
   })
 
-  test('a snapshot that is too large is not taken', () => {
+  test('a snapshot that is too large is not installed', () => {
     const driven = new Driven(three, { snapshotBytesMax: 3 })
     const message = {
       kind: 'snapshotChunk',
@@ -163,7 +163,7 @@ describe('limits', () => {
     expect(driven.node.status().snapshotIndex).toBe(0)
   })
 
-  test('limits that contradict each other are refused at once', () => {
+  test('raftConfig() rejects invalid or contradictory limits', () => {
     expect(() => raftConfig({ heartbeatMs: 900 })).toThrow('twice heartbeatMs')
     expect(() => raftConfig({ checkQuorumMs: 10 })).toThrow('checkQuorumMs must be at least')
     expect(() => raftConfig({ appendBytesMax: 0 })).toThrow('must be an integer >= 1')
@@ -171,7 +171,7 @@ describe('limits', () => {
 })
 
 describe('time', () => {
-  test('a voter asks for votes after one to two election timeouts', () => {
+  test('a voter starts a pre-vote after one to two election timeouts', () => {
     const { node } = new Driven(three)
     const wakeMs = node.nextWakeMs() ?? 0
     expect(wakeMs).toBeGreaterThanOrEqual(1000)
@@ -193,7 +193,7 @@ describe('time', () => {
     expect(driven.node.nextWakeMs()).toBe(200)
   })
 
-  test('an observer that is silent for long is forgotten', () => {
+  test('the leader stops tracking an observer that has been silent for too long', () => {
     const { node } = leader({ checkQuorumMs: 60_000 })
     const message = { kind: 'observe', term: 0 } as const
     node.step({ from: testVoter(7), to: testVoter(1), message }, 0)
@@ -203,7 +203,7 @@ describe('time', () => {
     expect(node.status().followers.length).toBe(2)
   })
 
-  test('time that goes back is ignored', () => {
+  test('a clock that goes backwards is ignored', () => {
     const driven = leader()
     driven.node.tick(1000)
     driven.node.tick(10)
@@ -220,7 +220,7 @@ describe('a node with unusable state', () => {
     { name: 'a log ahead of the term', state: ahead, reason: 'later term than the stored' },
   ]
   for (const { name, reason, state } of cases) {
-    test(`takes no part: ${name}`, () => {
+    test(`does not participate: ${name}`, () => {
       const { node } = new Driven(state)
       expect(node.status()).toMatchObject({ role: 'unreadable', isVoter: false })
       expect(node.status().unreadableReason).toContain(reason)
@@ -237,7 +237,7 @@ describe('a node with unusable state', () => {
   }
 })
 
-test('an observer whose leader has ended asks around at once, one that follows another does not', () => {
+test('an observer looks for a new leader immediately, but only if its own leader exited', () => {
   const { node, run } = observing()
   const heartbeat = { kind: 'heartbeat', term: 1, commit: 0, round: 0 } as const
   node.step({ from: testVoter(2), to: testVoter(9), message: heartbeat }, 0)
@@ -251,7 +251,7 @@ test('an observer whose leader has ended asks around at once, one that follows a
   expect(run().flatMap(({ send }) => send)).toMatchObject([{ message: { kind: 'observe' } }])
 })
 
-/** Node 9 of the three voters' cluster, which is no voter. */
+/** Node 9, an observer of the three-voter cluster. */
 function observing() {
   const random = seededRandom(1)
   const options = { id: testVoter(9), config: raftConfig(), state: three, random, nowMs: 0 }
@@ -269,7 +269,7 @@ function observing() {
 }
 
 describe('packets', () => {
-  test('for another directory are not looked at', () => {
+  test('addressed to another directory id are ignored', () => {
     const { node } = new Driven(three)
     const message = { kind: 'vote', term: 9, lastIndex: 9, lastTerm: 9, transfer: false } as const
     node.step({ from: testVoter(2), to: testVoter(1, 1), message }, 0)
@@ -278,7 +278,7 @@ describe('packets', () => {
     expect(node.status().term).toBe(9)
   })
 
-  test('of any content never break a node', () => {
+  test('with arbitrary content never break a node', () => {
     for (let seed = 0; seed < 60; seed++) {
       const random = seededRandom(`packets ${seed}`)
       const driven = new Driven(three, { observersMax: 2 })
@@ -295,13 +295,13 @@ describe('packets', () => {
   })
 })
 
-test('a ready is confirmed once, and in order', () => {
+test('persisted() throws unless the id belongs to a pending write', () => {
   const { node } = new Driven(three)
   node.campaign()
   expect(() => node.persisted(1)).toThrow('id of a pending write')
 })
 
-test('the log is worth a snapshot once it has grown by so much, and something new is applied', () => {
+test('a snapshot is due once the log has grown enough and new entries are applied', () => {
   const driven = single()
   const { node } = driven
   node.campaign()

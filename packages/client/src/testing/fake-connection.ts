@@ -1,5 +1,5 @@
-// One connection to a broker of the fake cluster: reads requests, has them answered, and keeps the
-// order of answers, as real brokers do.
+// One connection to a broker of the fake cluster. It decodes requests, passes them to a handler,
+// and sends the responses in request order, as real brokers do.
 
 import { totalBytes } from '@klamm/base'
 import type { ByteStream } from '@klamm/base/env'
@@ -29,7 +29,7 @@ export interface Asked {
 }
 
 export interface FakeConnectionOptions {
-  /** The range that the broker says it speaks; undefined when it does not speak the API. */
+  /** The range of versions that the broker advertises; undefined if the API is unsupported. */
   readonly rangeOf: (schema: ApiSchema) => readonly [number, number] | undefined
   readonly answer: (asked: Asked) => Promise<AnyAnswer>
   readonly unsupported: () => ResponseOf<ApiSchema>
@@ -41,7 +41,7 @@ export class FakeConnection {
   readonly #stream: ByteStream
   readonly #options: FakeConnectionOptions
   readonly #frames = new FrameReader()
-  /** Resolves when everything before has been answered; never behind a dropped one. */
+  /** Resolves when all earlier responses have been sent. Never resolves after a dropped one. */
   #before: Promise<void> = Promise.resolve()
 
   constructor(stream: ByteStream, options: FakeConnectionOptions) {
@@ -76,7 +76,7 @@ export class FakeConnection {
     const isServed = range !== undefined && apiVersion >= range[0] && apiVersion <= range[1]
     if (schema === undefined || !isServed) {
       if (apiKey !== ApiVersions.key) throw new Error(`${schema?.name ?? apiKey} v${apiVersion}`)
-      // Answered in version 0 whatever was asked (KIP-511).
+      // This error response uses version 0, whichever version was requested (KIP-511).
       const refusal = encodeResponse(
         ApiVersions,
         0,
@@ -115,7 +115,7 @@ export class FakeConnection {
         this.#stream.destroy()
         return new Promise(() => {})
       case 'cut':
-        // The length says more than there is.
+        // The length prefix announces more bytes than are sent.
         this.#stream.write([Uint8Array.of(0, 0, 1, 0, 0, 0)])
         this.#stream.end()
         return new Promise(() => {})
@@ -128,7 +128,7 @@ export class FakeConnection {
   }
 }
 
-/** With acks 0 no answer could tell of an error, so that brokers close the connection. */
+/** With acks=0 there is no response to carry an error, so brokers close the connection. */
 function isRefusal(answer: AnyAnswer): boolean {
   if (typeof answer === 'string') return false
   const { responses } = answer as ProduceResponse

@@ -1,4 +1,4 @@
-// A partition's log as the fake cluster keeps it: batches in memory, offsets, sequences.
+// The in-memory log of a partition in the fake cluster: batches, offsets and sequence numbers.
 
 import {
   type ErrorName,
@@ -22,7 +22,7 @@ interface StoredBatch {
 interface ProducerState {
   epoch: number
   lastSequence: number
-  /** Of the last batches: base sequence and base offset, as brokers remember five. */
+  /** The sequence numbers and base offsets of the last five batches, which brokers also retain. */
   readonly batches: {
     readonly baseSequence: number
     readonly lastSequence: number
@@ -44,7 +44,7 @@ export class FakeLog {
   logStartOffset = 0
   logEndOffset = 0
 
-  /** `takesAnySequence`: from a producer that it does not know; only 0 otherwise. */
+  /** If `takesAnySequence` is false, an unknown producer must start at sequence number 0. */
   constructor(takesAnySequence: boolean) {
     this.#takesAnySequence = takesAnySequence
   }
@@ -53,7 +53,7 @@ export class FakeLog {
     return this.#batches.map(({ bytes }) => bytes)
   }
 
-  /** One batch; sequences are checked as a broker does (KIP-98). */
+  /** Appends one batch, and validates its sequence numbers as a broker does (KIP-98). */
   append(batch: Uint8Array, leaderEpoch: number): Appended {
     const bytes = batch.slice()
     const header = readBatchHeader(bytes)
@@ -72,8 +72,8 @@ export class FakeLog {
   }
 
   /**
-   * The batches from the one that holds the offset on, at least one, up to so many bytes, before
-   * `endOffset`.
+   * Returns the batches from the one that contains `offset` up to `endOffset`, limited to
+   * `maxBytes`. The first batch is returned even if it exceeds that limit.
    */
   read(offset: number, maxBytes: number, endOffset = this.logEndOffset): Uint8Array[] {
     const chunks: Uint8Array[] = []
@@ -88,7 +88,7 @@ export class FakeLog {
     return chunks
   }
 
-  /** How far readers of committed records may read, and what they have to leave out (KIP-98). */
+  /** The last stable offset and aborted transactions, for read_committed consumers (KIP-98). */
   transactions(): { lastStableOffset: number; aborted: AbortedTransaction[] } {
     const open = new Map<number, number>()
     const aborted: AbortedTransaction[] = []
@@ -121,7 +121,7 @@ export class FakeLog {
     return { offset: -1, timestamp: -1 }
   }
 
-  /** Forgets what producers wrote, as after retention of everything. */
+  /** Clears all producer state, as happens when retention has deleted every record. */
   forgetProducers(): void {
     this.#producers.clear()
   }

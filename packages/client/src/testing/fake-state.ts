@@ -1,4 +1,4 @@
-// What the brokers of the fake cluster know together: topics, leaders, logs, committed offsets.
+// The state that the fake cluster's brokers share: topics, leaders, logs and committed offsets.
 
 import { type Random, type Uuid, uuidFrom } from '@klamm/base'
 import { FakeLog } from './fake-log.ts'
@@ -20,7 +20,7 @@ export const clusterId = 'fake-cluster-0000000-w'
 
 export interface FakeStateOptions {
   readonly takesAnySequence?: boolean
-  /** Of each broker. */
+  /** The rack of each broker. */
   readonly racks?: readonly string[]
 }
 
@@ -30,7 +30,7 @@ export class FakeState {
   readonly frozen = new Set<number>()
   readonly topics = new Map<string, FakeTopic>()
   readonly coordinators = new Map<string, number>()
-  /** By group, then `topic-partition`: the next offset and its metadata. */
+  /** The committed offset and its metadata, keyed by group and then by `topic-partition`. */
   readonly committed = new Map<string, Map<string, { offset: number; metadata: string | null }>>()
   nextProducerId = 1_000
   readonly #random: Random
@@ -59,7 +59,7 @@ export class FakeState {
     return this.#racks[this.brokerIds.indexOf(brokerId)] ?? null
   }
 
-  /** Where its leader sends a reader in that rack; -1: nowhere else. */
+  /** The preferred read replica for a consumer in that rack, or -1 to stay with the leader. */
   nearerReplica(partition: FakePartition | undefined, rackId: string): number {
     if (partition === undefined || rackId === '' || !this.hasRacks) return -1
     if (this.rackOf(partition.leaderId) === rackId) return -1
@@ -72,7 +72,7 @@ export class FakeState {
     this.addPartitions(name, partitions)
   }
 
-  /** Up to so many in all. */
+  /** Adds partitions until the topic has `count` in total. */
   addPartitions(name: string, count: number): void {
     const { partitions } = this.topic(name)
     for (let p = partitions.length; p < count; p++) {
@@ -89,7 +89,7 @@ export class FakeState {
     return topic
   }
 
-  /** By name, or by id where the name is empty. */
+  /** Finds a topic by name, or by id if the name is empty. */
   find(name: string, topicId: Uuid): FakeTopic | undefined {
     if (name !== '') return this.topics.get(name)
     return [...this.topics.values()].find(topic => topic.topicId === topicId)
@@ -106,7 +106,7 @@ export class FakeState {
     partition.leaderEpoch += 1
   }
 
-  /** What it led is led by the next broker that lives. */
+  /** Moves leadership of each partition that this broker leads to its first live replica. */
   failOver(brokerId: number): void {
     for (const { partitions } of this.topics.values()) {
       for (const partition of partitions) {
@@ -128,7 +128,7 @@ export class FakeState {
     for (const listener of listeners) listener()
   }
 
-  /** Called once, at the next append to any partition. */
+  /** Calls the listener once, on the next append to any partition. */
   onAppend(listener: () => void): Disposable {
     this.#appendListeners.add(listener)
     return { [Symbol.dispose]: () => this.#appendListeners.delete(listener) }

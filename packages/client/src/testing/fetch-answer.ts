@@ -1,5 +1,5 @@
-// How the brokers of the fake cluster answer a Fetch: from the log of the leader, which may name a
-// nearer replica (KIP-392), with what readers of committed records have to know (KIP-98).
+// The fake cluster's Fetch handler. A response is read from the leader's log, may name a preferred
+// read replica (KIP-392), and includes the transaction data that read_committed needs (KIP-98).
 
 import { errorCodes, type FetchRequest, type FetchResponse, type ItemOf } from '@klamm/protocol'
 import type { AnswerContext } from './default-answers.ts'
@@ -7,7 +7,7 @@ import { endpointsOf, errorOf, hintOf } from './partition-errors.ts'
 
 const noTransactions = { lastStableOffset: -1, aborted: [] }
 
-/** Parked until there is enough, or time is over. */
+/** Waits until `minBytes` are available, a partition has an error, or `maxWaitMs` elapses. */
 export async function fetchAnswer(
   request: FetchRequest,
   context: AnswerContext,
@@ -21,7 +21,7 @@ export async function fetchAnswer(
     const remainingMs = endMs - context.nowMs()
     if (isDone || remainingMs <= 0) {
       const nodeEndpoints = endpointsOf(partitions.map(p => p.currentLeader))
-      // Session 0: this broker keeps none, each fetch names all of its partitions.
+      // Session id 0: fetch sessions are unsupported, so each fetch lists all its partitions.
       return { throttleTimeMs: 0, errorCode: 0, sessionId: 0, responses, nodeEndpoints }
     }
     const appended = Promise.withResolvers<void>()

@@ -1,4 +1,4 @@
-// What the brokers of the fake cluster say of partitions that are not theirs, and where to go.
+// The errors and leader hints that a fake broker returns for partitions that it does not lead.
 
 import { errorCodes } from '@klamm/protocol'
 import type { RequestContext } from './fake-cluster.ts'
@@ -9,7 +9,7 @@ export function endpointOf(brokerId: number): { host: string; port: number } {
   return { host: `broker-${brokerId}`, port: 9092 }
 }
 
-/** Which error a partition has for this broker; 0 for none. */
+/** The error code that this broker returns for a partition, or 0 if there is no error. */
 export function errorOf(
   topic: FakeTopic | undefined,
   partition: FakePartition | undefined,
@@ -35,7 +35,7 @@ export function hintOf(errorCode: number, partition: FakePartition | undefined) 
   return { leaderId: partition.leaderId, leaderEpoch: partition.leaderEpoch }
 }
 
-/** Where the leaders are that hints name. */
+/** The endpoints of the leaders that the hints refer to. */
 export function endpointsOf(hints: readonly { readonly leaderId: number }[]) {
   const ids = new Set(hints.map(({ leaderId }) => leaderId).filter(id => id >= 0))
   return [...ids].map(nodeId => ({ nodeId, ...endpointOf(nodeId), rack: null }))

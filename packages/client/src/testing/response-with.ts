@@ -1,4 +1,4 @@
-// Responses of which a test says only what it is about: every other field has its default.
+// Builds responses from only the fields that a test cares about. All other fields get defaults.
 
 import type { ApiSchema, ResponseOf } from '@klamm/protocol'
 

@@ -66,7 +66,7 @@ test('a handler whose partition was lost and assigned again cannot commit', asyn
   expect([all.coordinator.ended, all.coordinator.committed]).toEqual([['abort', 'commit'], [3]])
 })
 
-test('offsets that a rebalance overtakes are resent while the partition stays', async () => {
+test('resends offsets rejected due to a rebalance if the partition is still assigned', async () => {
   const { fake, group, handled, finish } = copier()
   fake.once(TxnOffsetCommit, async (request, { sleep }) => {
     group.rebalance()
@@ -88,7 +88,7 @@ test.for(['close', 'signal'])('%s commits the handled messages, and handles no m
   expect([values(all.fake, 'out'), all.coordinator.committed]).toEqual([['a'], [1]])
 })
 
-test('after an unknown commit the pipeline stops instead of handling the messages again', async () => {
+test('the pipeline stops instead of reprocessing if a commit’s outcome is unknown', async () => {
   const { fake, group, running, handled } = copier()
   fake.on(EndTxn, () => 'close')
   const failed = running.catch((error: unknown) => error)

@@ -42,7 +42,7 @@ async function twoTransactions({ fake, producer, write }: ReturnType<typeof benc
   await fake.settle(write())
 }
 
-test('under version 1 the producer adds partitions and groups, and keeps its epoch', async () => {
+test('with transaction version 1, the producer adds partitions and groups, and keeps its epoch', async () => {
   const all = bench(1)
   await twoTransactions(all)
   expect(all.coordinator.trace).toEqual([
@@ -54,7 +54,7 @@ test('under version 1 the producer adds partitions and groups, and keeps its epo
   expect(all.fake.requests(Produce)[0]?.request.transactionalId).toBe('x')
 })
 
-test('under version 2 nothing is added, and each transaction has its own epoch', async () => {
+test('transaction version 2 skips the Add*ToTxn requests and bumps the epoch each time', async () => {
   const all = bench(2)
   await twoTransactions(all)
   expect(all.coordinator.trace).toEqual([
@@ -64,13 +64,13 @@ test('under version 2 nothing is added, and each transaction has its own epoch',
   expect(all.coordinator.numbers('t')).toEqual(['0:0', '0:1', '1:0'])
 })
 
-test('a test can force version 1 on a cluster that has version 2', async () => {
+test('a test can force transaction version 1 on a cluster that has version 2', async () => {
   const { fake, coordinator, write } = bench(2, { [maxTransactionVersion]: 1 } as object)
   await fake.settle(write())
   expect(coordinator.trace.at(-1)).toBe('EndTxn v4')
 })
 
-test('the producer id that EndTxn returns after epoch exhaustion is used next', async () => {
+test('switches to the producer id that EndTxn returns after epoch exhaustion', async () => {
   const { fake, coordinator, write } = bench(2)
   fake.once(EndTxn, { throttleTimeMs: 0, errorCode: 0, producerId: 8, producerEpoch: 0 })
   await fake.settle(write().then(() => write()))
@@ -79,7 +79,7 @@ test('the producer id that EndTxn returns after epoch exhaustion is used next', 
 })
 
 test.for([EndTxn, AddPartitionsToTxn, TxnOffsetCommit])(
-  'under version 1 a lost $name makes the next transaction use a new epoch',
+  'with version 1, a lost $name makes the next transaction use a new epoch',
   async schema => {
     const all = bench(1)
     all.fake.once(schema, 'close')
@@ -90,7 +90,7 @@ test.for([EndTxn, AddPartitionsToTxn, TxnOffsetCommit])(
   },
 )
 
-test('under version 1 a partition that cannot be added aborts, and gets no records', async () => {
+test('with version 1, aborts without sending records if a partition cannot be added', async () => {
   const { fake, write } = bench(1)
   fake.once(AddPartitionsToTxn, request => partitionsAdded(request, 'TOPIC_AUTHORIZATION_FAILED'))
   fake.once(EndTxn, withError(EndTxn, 'INVALID_TXN_STATE'))
@@ -101,7 +101,7 @@ test('under version 1 a partition that cannot be added aborts, and gets no recor
 })
 
 describe.for([1, 2] as const)('version %i', version => {
-  test('an empty transaction sends no EndTxn, and resolves with its result', async () => {
+  test('an empty transaction sends no EndTxn, and resolves with the callback’s result', async () => {
     const { fake, coordinator, producer } = bench(version)
     expect(await fake.settle(producer.transaction(() => 42))).toBe(42)
     expect(coordinator.trace).toEqual(['InitProducerId v5'])
@@ -120,7 +120,7 @@ describe.for([1, 2] as const)('version %i', version => {
     expect([values(fake, 't'), coordinator.ended]).toEqual([['v'], ['commit']])
   })
 
-  test('a callback that throws aborts, and the next transaction has a new epoch', async () => {
+  test('aborts if the callback throws, and the next transaction has a new epoch', async () => {
     const { fake, coordinator, producer, write } = bench(version)
     const thrown = new Error('out of stock')
     const failed = producer.transaction(async tx => {
@@ -195,7 +195,7 @@ describe.for([1, 2] as const)('version %i', version => {
     expect(fake.requests(InitProducerId)).toHaveLength(1)
   })
 
-  test('a commit follows its coordinator to another broker', async () => {
+  test('a commit succeeds after the coordinator moves to another broker', async () => {
     const { fake, coordinator, producer } = bench(version)
     const committed = producer.transaction(async tx => {
       await tx.enqueue({ topic: 'u', partition: 1, value: 'v' })
@@ -206,7 +206,7 @@ describe.for([1, 2] as const)('version %i', version => {
     expect([fake.requests(EndTxn).at(-1)?.brokerId, coordinator.ended]).toEqual([3, ['commit']])
   })
 
-  test('a commit that never gets a response is unknown, and fatal', async () => {
+  test('a commit that never gets a response fails with a fatal ERR_COMMIT_UNKNOWN', async () => {
     const { fake, write } = bench(version, { deliveryTimeoutMs: 5_000 })
     fake.on(EndTxn, () => 'close')
     const error = await fake.rejection(write())
@@ -227,7 +227,7 @@ describe.for([1, 2] as const)('version %i', version => {
     },
   )
 
-  test('a commit in doubt counts as aborted once the coordinator accepts the abort', async () => {
+  test('an in-doubt commit counts as aborted once the coordinator accepts the abort', async () => {
     const { fake, coordinator, write } = bench(version)
     fake.once(EndTxn, 'close')
     fake.once(EndTxn, withError(EndTxn, 'INVALID_TXN_STATE'))
@@ -236,7 +236,7 @@ describe.for([1, 2] as const)('version %i', version => {
     expect(coordinator.ended).toEqual(['abort', 'commit'])
   })
 
-  test('a commit that could never be sent is aborted, not unknown', async () => {
+  test('a commit that could never be sent is treated as aborted, not as unknown', async () => {
     const { fake, coordinator, producer, write } = bench(version, { deliveryTimeoutMs: 5_000 })
     const failed = producer.transaction(async tx => {
       await put(tx)
@@ -269,7 +269,7 @@ describe.for([1, 2] as const)('version %i', version => {
     expect(values(fake, 't')).toEqual(['v', 'next'])
   })
 
-  test('a signal aborts the transaction without waiting for the callback', async () => {
+  test('an AbortSignal aborts the transaction without waiting for the callback', async () => {
     const { fake, coordinator, producer } = bench(version)
     const abort = new AbortController()
     const work = async (tx: TransactionScope) => {
@@ -286,7 +286,7 @@ describe.for([1, 2] as const)('version %i', version => {
   test.for([
     [100, undefined],
     [10_000, 'ERR_COMMIT_UNKNOWN'],
-  ] as const)('a signal during a commit that takes %i ms gives %s', async ([ms, code]) => {
+  ] as const)('an AbortSignal during a commit that takes %i ms yields error code %s', async ([ms, code]) => {
     const { fake, producer } = bench(version)
     const abort = new AbortController()
     fake.once(EndTxn, async (_request, { sleep }) => {
@@ -311,7 +311,7 @@ describe.for([1, 2] as const)('version %i', version => {
     }
   })
 
-  test('a commit in flight when close times out is unknown', async () => {
+  test('a commit in flight when close() times out fails with ERR_COMMIT_UNKNOWN', async () => {
     const { fake, producer, write } = bench(version)
     fake.once(EndTxn, () => {
       void producer.close({ timeoutMs: 100 })
@@ -341,7 +341,7 @@ test('misuse is rejected with a message that names the problem', async () => {
   expect(values(fake, 't')).toEqual([])
 })
 
-test('an error of InitProducerId is reported at once, and can be retried', async () => {
+test('an InitProducerId error is reported immediately, and the caller can retry', async () => {
   const { fake, write } = bench(2)
   fake.once(FindCoordinator, 'close')
   fake.once(InitProducerId, withError(InitProducerId, 'CONCURRENT_TRANSACTIONS'))
@@ -350,7 +350,7 @@ test('an error of InitProducerId is reported at once, and can be retried', async
   await fake.settle(write())
 })
 
-test('a cluster without transactions is reported as such', async () => {
+test('connect() fails with ERR_UNSUPPORTED_VERSION if the cluster lacks transactions', async () => {
   const fake = new FakeCluster()
   fake.versions(EndTxn, undefined)
   const producer = new Kafka(fake.options()).producer({ transactionalId: 'x' })

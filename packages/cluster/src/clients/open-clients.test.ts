@@ -22,7 +22,7 @@ function setUp() {
   return { clock, clients, log, add }
 }
 
-test('a client that the program has closed is forgotten', async () => {
+test('a client that the application has closed is not closed again', async () => {
   const { clients, log, add } = setUp()
   add('producer').abort()
   await clients.close(1_000)

@@ -1,4 +1,4 @@
-// Sockets within the process keep the contract of real ones.
+// In-process sockets must satisfy the same contract as real sockets.
 
 import { once } from 'node:events'
 import { type ByteStream, LocalNetwork } from '@klamm/base/env'
@@ -24,7 +24,7 @@ networkContract('a socket within the process', async () => {
   }
 })
 
-test('what is written when the other side has closed fails, and does not wait for ever', async () => {
+test('a write after the peer has closed fails instead of hanging', async () => {
   const network = new LocalNetwork(nodeClock)
   const accepted = Promise.withResolvers<ByteStream>()
   const { address } = await network.listen({ kind: 'tcp', host: 'h', port: 0 }, stream => {
@@ -37,7 +37,7 @@ test('what is written when the other side has closed fails, and does not wait fo
   await connected.promise
   const stream = await accepted.promise
   stream.end()
-  // Nobody reads, so that the end is not seen before something is written.
+  // The socket has no reader, so the close goes unnoticed until the next write.
   await nodeClock.sleep(0)
   await nodeClock.sleep(0)
   await nodeClock.sleep(0)

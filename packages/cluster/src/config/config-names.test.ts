@@ -43,7 +43,7 @@ test.each([
     'listener.name.a.scram-sha-512.sasl.jaas.config',
     `${security}.scram.ScramLoginModule required;`,
   ],
-])('%s=%s describes what Klamm does and is accepted', (name, value) => {
+])('%s=%s is accepted because it matches Klamm’s behaviour', (name, value) => {
   expect(errorOf({ [name]: value })).toBe('')
 })
 
@@ -72,7 +72,7 @@ test.each([
   expect(/did you mean '(.*)'/.exec(error)?.[1]).toBe(suggestion)
 })
 
-test('for a broker config given to a topic the topic config is suggested', () => {
+test('suggests the topic config when a broker config is set on a topic', () => {
   expect(() => checkTopicConfig('t', { 'message.max.bytes': 1 })).toThrow("'max.message.bytes'")
 })
 
@@ -83,7 +83,7 @@ function warningsOf(config: ConfigValues): unknown[] {
   return warn.mock.calls.map(([, fields]) => fields.configs)
 }
 
-test('one warning names the configs without effect, and prefixes that match no listener', () => {
+test('a single warning lists ignored configs and prefixes that match no listener', () => {
   const ignored = {
     'listener.name.PLAINTEXT.max.connections': 5,
     'listener.name.other.ssl.client.auth': 'required',
@@ -95,7 +95,7 @@ test('one warning names the configs without effect, and prefixes that match no l
   expect(warningsOf(inEffect)).toEqual([])
 })
 
-test('the store types of an ordinary TLS setup get no warning', () => {
+test('the keystore and truststore types of a typical TLS setup cause no warning', () => {
   const config = {
     listeners: 'SSL://127.0.0.1:0',
     'ssl.keystore.location': 'server.p12',

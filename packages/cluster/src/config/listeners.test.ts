@@ -1,4 +1,4 @@
-// What an operator is told about listeners that others can reach.
+// Which SASL mechanisms expose credentials in cleartext on listeners that other hosts can reach.
 
 import { expect, test } from 'vitest'
 import { checkedListeners, cleartextMechanisms } from './listeners.ts'
@@ -10,7 +10,7 @@ test.each([
   ['SASL_PLAINTEXT://10.0.0.1:0', 'SCRAM-SHA-512', []],
   ['SASL_SSL://10.0.0.1:0', mechanisms, []],
   ['SASL_PLAINTEXT://127.0.0.1:0', mechanisms, []],
-])('on %s by %s, %j can be read on the network', (listeners, enabled, readable) => {
+])('on %s with mechanisms %s, %j expose credentials in cleartext', (listeners, enabled, readable) => {
   const config = new Map([
     ['listeners', listeners],
     ['sasl.enabled.mechanisms', enabled],

@@ -1,9 +1,9 @@
-// Which addresses brokers get.
+// Allocation of broker IP addresses from a subnet.
 
 import { expect, test } from 'vitest'
 import { areOverlapping, firstAddress, freeAddress, sizeOf } from './subnet.ts'
 
-test('brokers get the lowest address that nobody has, until there is none', () => {
+test('allocates the lowest free address until the subnet is exhausted', () => {
   const taken = new Set<string>()
   for (const expected of ['10.0.1.9', '10.0.1.10', '10.0.1.11']) {
     expect(freeAddress('10.0.1.8/29', taken)).toBe(expected)
@@ -15,7 +15,7 @@ test('brokers get the lowest address that nobody has, until there is none', () =
   expect(freeAddress('10.0.1.8/29', taken)).toBeUndefined()
 })
 
-test('the subnet is meant, whichever of its addresses it is called by', () => {
+test('ignores the host bits of a subnet in CIDR notation', () => {
   expect(firstAddress('127.0.1.77/24')).toBe('127.0.1.1')
   expect(firstAddress('255.255.0.0/16')).toBe('255.255.0.1')
   expect(firstAddress('10.0.0.4/32')).toBe('10.0.0.4')
@@ -26,11 +26,11 @@ test.each([
   ['10.0.0.0/30', 2],
   ['10.0.0.0/31', 2],
   ['10.0.0.0/32', 1],
-])('%s has a place for %d brokers', (subnet, size) => {
+])('%s has addresses for %d brokers', (subnet, size) => {
   expect(sizeOf(subnet)).toBe(size)
 })
 
-test('subnets overlap when one lies in the other', () => {
+test('subnets overlap when one contains the other', () => {
   expect(areOverlapping('10.0.0.0/16', '10.0.3.0/24')).toBe(true)
   expect(areOverlapping('10.0.3.0/24', '10.0.0.0/16')).toBe(true)
   expect(areOverlapping('10.0.3.0/24', '10.0.4.0/24')).toBe(false)

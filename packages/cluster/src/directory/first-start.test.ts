@@ -1,4 +1,4 @@
-// An emptied directory does not pass for one that was never used.
+// A data directory that was wiped must not be mistaken for one that was never used.
 
 import {
   chmodSync,
@@ -32,17 +32,17 @@ async function directories(): Promise<string[]> {
   return members.options().map(({ dataDirectory }) => dataDirectory ?? '')
 }
 
-test('the directories of a new cluster are marked, until their brokers have started', async () => {
+test('a new cluster’s directories have a first-start marker until their brokers start', async () => {
   const [first = '', ...others] = await directories()
   expect(others).toHaveLength(2)
   expect([first, ...others].map(isFirstStart)).toEqual([true, true, true])
   await clearFirstStartMarker(first)
-  // A start of the cluster that was cut off is a first start still for those that had not begun.
+  // After an interrupted cluster start, the brokers that never started still have the marker.
   expect((await directories()).map(isFirstStart)).toEqual([false, true, true])
   await clearFirstStartMarker(first)
 })
 
-test('data without the file that says whose they are are refused, and stay', async () => {
+test('rejects a directory with broker data but no cluster.json, and deletes nothing', async () => {
   const [first = ''] = await directories()
   writeFileSync(join(first, 'records'), 'all there is')
   await clearFirstStartMarker(first)
@@ -51,7 +51,7 @@ test('data without the file that says whose they are are refused, and stay', asy
   expect(existsSync(join(first, 'records'))).toBe(true)
 })
 
-test('a new file system is as good as an empty directory', () => {
+test('a directory with only lost+found and the lock file counts as unused', () => {
   mkdirSync(join(path, 'lost+found'))
   writeFileSync(join(path, '.lock'), '')
   expect(isUnused(path)).toBe(true)
@@ -59,13 +59,13 @@ test('a new file system is as good as an empty directory', () => {
   expect(isUnused(path)).toBe(false)
 })
 
-test('nobody else on the host reads what brokers store, whoever may look around it', async () => {
+test('broker directories have mode 0700 even if their parent is world-readable', async () => {
   chmodSync(path, 0o755)
   const modes = (await directories()).map(directory => statSync(directory).mode & 0o777)
   expect(modes).toEqual([0o700, 0o700, 0o700])
 })
 
-test('a directory that is emptied afterwards is not marked again', async () => {
+test('a directory that is wiped later does not get the first-start marker again', async () => {
   for (const directory of await directories()) {
     await clearFirstStartMarker(directory)
     rmSync(directory, { recursive: true })

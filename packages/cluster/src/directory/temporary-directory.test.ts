@@ -16,7 +16,7 @@ afterEach(() => {
   fs.rmSync(parent, { recursive: true })
 })
 
-/** A directory as a killed cluster leaves it. */
+/** Creates a directory like one that a killed cluster leaves behind. */
 function abandoned(name: string): string {
   const path = join(parent, name)
   fs.mkdirSync(join(path, 'broker-1'), { recursive: true, mode: 0o700 })
@@ -29,7 +29,7 @@ async function sweep(): Promise<string[]> {
   return fs.readdirSync(parent).sort()
 }
 
-test('a directory is removed only when neither its owner nor a broker holds it', async () => {
+test('a directory is removed only when neither its owner nor a broker holds a lock', async () => {
   abandoned('klamm.killed')
   const owned = await TemporaryDirectory.adopt(abandoned('klamm.active'))
   const broker = tryLockExclusive(join(abandoned('klamm.orphan'), 'broker-1'))
@@ -39,14 +39,14 @@ test('a directory is removed only when neither its owner nor a broker holds it',
   expect(await sweep()).toEqual([])
 })
 
-test('a directory that is being created, or was handed over, is left alone', async () => {
+test('a directory that is being created, or was disowned, is left alone', async () => {
   fs.mkdirSync(join(parent, 'klamm.making'), { mode: 0o700 })
   await (await TemporaryDirectory.adopt(abandoned('klamm.handed'))).disown()
   expect(await sweep()).toEqual(['klamm.handed', 'klamm.making'])
   expect(fs.readdirSync(join(parent, 'klamm.making'))).toEqual([])
 })
 
-test('other names, shared directories and the targets of links are left alone', async () => {
+test('a sweep skips non-matching names, shared directories and symlink targets', async () => {
   const kept = abandoned('klamm-backup')
   fs.symlinkSync(kept, join(parent, 'klamm.linked'))
   fs.symlinkSync(kept, join(abandoned('klamm.killed'), 'broker-2'))
@@ -61,12 +61,12 @@ test('the directory of another user is left alone', async () => {
   expect(await sweep()).toEqual(['klamm.killed'])
 })
 
-test.each(['names', 'examined', 'removed'])('a sweep stops at its limit of %s', async limit => {
+test.each(['names', 'examined', 'removed'])('a sweep stops when it reaches the "%s" limit', async limit => {
   for (const i of [1, 2, 3]) abandoned(`klamm.00000${i}`)
   await sweepTemporaryDirectories(parent, { names: 9, examined: 9, removed: 9, [limit]: 2 })
   expect(fs.readdirSync(parent)).toHaveLength(1)
 })
 
-test('a temporary directory that does not exist is no error', async () => {
+test('sweeping a directory that does not exist is not an error', async () => {
   await expect(sweepTemporaryDirectories(join(parent, 'missing'))).resolves.toBeUndefined()
 })

@@ -1,4 +1,4 @@
-// Which faults each broker is told of, and how often they happen.
+// Which injected faults each broker receives, and how often they trigger.
 
 import { LocalNetwork } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
@@ -26,7 +26,7 @@ function twoNodes() {
   return { faults, asked, nodes }
 }
 
-test('a fault happens at its broker, to its API, so many times', async () => {
+test('a fault affects only the given broker and API, the given number of times', async () => {
   const { faults, asked } = twoNodes()
   await faults.answer({ api: 'Produce', brokerId: 1, error: 'NOT_ENOUGH_REPLICAS', times: 2 })
   await faults.answer({ api: 'Produce', delayMs: 5 })
@@ -36,14 +36,14 @@ test('a fault happens at its broker, to its API, so many times', async () => {
   expect(asked(2, 'Produce')).toMatchObject({ delayMs: 5 })
 })
 
-test('a part of the requests is met evenly, so many times', async () => {
+test('a fault with a share hits evenly spaced requests, the given number of times', async () => {
   const { faults, asked } = twoNodes()
   await faults.answer({ api: 'Fetch', brokerId: 1, loses: 'answer', share: 0.25, times: 2 })
   const hits = Array.from({ length: 12 }, () => asked(1, 'Fetch') !== undefined)
   expect(hits.flatMap((isHit, i) => (isHit ? [i + 1] : []))).toEqual([4, 8])
 })
 
-test('a disk is full until it is healed', async () => {
+test('a disk is full until its faults are healed', async () => {
   const { faults, nodes } = twoNodes()
   const disks = nodes.map(node => node.disk(new MemoryEngine()))
   const free = () => disks.map(disk => disk.freeBytes() > 0 && disk.usage().freeBytes > 0)
@@ -56,7 +56,7 @@ test('a disk is full until it is healed', async () => {
   expect(free()).toEqual([true, true])
 })
 
-test('what is healed is over, the rest is not, and counts go on', async () => {
+test('healing one fault leaves the other faults and their counters unchanged', async () => {
   const { faults, asked } = twoNodes()
   const fault = await faults.answer({ api: 'Produce', loses: 'answer' })
   await faults.answer({ api: 'Fetch', loses: 'request', times: 1 })
@@ -75,7 +75,7 @@ test('what is healed is over, the rest is not, and counts go on', async () => {
   expect(faults.areAny).toBe(false)
 })
 
-test('what makes no sense is refused', async () => {
+test('rejects invalid fault options', async () => {
   const { faults } = twoNodes()
   const refused = expect.objectContaining({ name: 'ConfigError' })
   await expect(faults.answer({ api: 'Produce' })).rejects.toEqual(refused)
@@ -87,7 +87,7 @@ test('what makes no sense is refused', async () => {
   expect(faults.areAny).toBe(false)
 })
 
-test('a fault that could have no effect is rejected with the value received', async () => {
+test('rejects a fault that cannot take effect, and shows the invalid value', async () => {
   const { faults } = twoNodes()
   const unknown = 'must be the id of a broker (1, 2), got 9'
   await expect(faults.isolate(9)).rejects.toThrow(`brokerId ${unknown}`)

@@ -1,4 +1,4 @@
-// What is on its way between brokers while their links are ill.
+// Delivery of data between brokers while network faults are injected.
 
 import { type ByteStream, LocalNetwork } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
@@ -15,7 +15,7 @@ async function turns(clock: TestClock): Promise<void> {
   }
 }
 
-/** Broker 1 has ill links, broker 2 says everything back that it hears. */
+/** Broker 1 connects through `FaultyLinks`; broker 2 echoes everything that it receives. */
 async function twoBrokers() {
   const clock = new TestClock()
   const network = new LocalNetwork(clock)
@@ -52,7 +52,7 @@ const say = (stream: ByteStream, words: string): boolean => {
   return stream.write([new TextEncoder().encode(words)])
 }
 
-test('while a link is cut nothing goes and nothing comes; afterwards all of it does', async () => {
+test('a cut link holds back all data, and delivers it once the link is healed', async () => {
   const { clock, links, heard, connect } = await twoBrokers()
   links.fault = { ...noLinkFault, delayMs: 1 }
   links.fault = noLinkFault
@@ -74,7 +74,7 @@ test('while a link is cut nothing goes and nothing comes; afterwards all of it d
   expect(stream.queuedBytes).toBe(0)
 })
 
-test('what is slow takes its time each way, and keeps its order', async () => {
+test('a slow link delays data in both directions and preserves its order', async () => {
   const { clock, links, heard, connect } = await twoBrokers()
   links.fault = { ...noLinkFault, delayMs: 100 }
   const { stream, answers } = await connect()
@@ -96,7 +96,7 @@ test('what is slow takes its time each way, and keeps its order', async () => {
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('what is lost comes later, and everything behind it waits', async () => {
+test('lost data arrives after a retransmission delay and blocks the data behind it', async () => {
   const { clock, links, heard, connect } = await twoBrokers()
   links.fault = { ...noLinkFault, lostShare: 0.5 }
   const { stream } = await connect()
@@ -111,7 +111,7 @@ test('what is lost comes later, and everything behind it waits', async () => {
   expect(heard.join('')).toBe('abc')
 })
 
-test('connections from before the first fault are made anew', async () => {
+test('the first fault closes the connections that were opened before it', async () => {
   const { clock, links, connect } = await twoBrokers()
   const { stream, state } = await connect()
   say(stream, 'a')

@@ -14,7 +14,7 @@ async function passing(real: TestClock, advance: Promise<void>): Promise<void> {
   await over
 }
 
-test('what is due happens in order, once, unless what happened before has cancelled it', async () => {
+test('due timers fire once and in order, unless an earlier timer cancels them', async () => {
   const real = new TestClock()
   const clock = new MovableClock(real)
   const log: string[] = []
@@ -31,14 +31,14 @@ test('what is due happens in order, once, unless what happened before has cancel
   await passing(real, clock.advance('2s'))
   expect(log).toEqual(['tick at 2000', 'once at 2000'])
   expect(clock.wallMs() - wallMs).toBe(2_000)
-  // Real time goes on from there.
+  // After the jump, the clock keeps advancing with real time.
   real.advance(399)
   expect(log).toHaveLength(2)
   real.advance(1)
   expect(log.at(-1)).toBe('tick at 2400')
 })
 
-test('what is no length of time is refused', async () => {
+test('advance() rejects an invalid duration', async () => {
   const clock = new MovableClock(new TestClock())
   for (const duration of ['soon', '', -1, Number.NaN, Number.POSITIVE_INFINITY]) {
     await expect(clock.advance(duration)).rejects.toMatchObject({ name: 'ConfigError' })

@@ -1,4 +1,4 @@
-// Every order in which the voters of a new cluster can ask each other, and lose a disk.
+// Explores every order in which the voters of a new cluster can query each other or lose a disk.
 
 import { NetworkError, silentLogger } from '@klamm/base/env'
 import { expect, test } from 'vitest'
@@ -7,16 +7,16 @@ import type { BootstrapState, Greeting } from './handshake.ts'
 
 interface Voter {
   readonly standing: BootstrapState
-  /** Its last answers from the others, by index; old ones count as long as nobody asks again. */
+  /** The latest response from each other voter, by index. It stays in use until the next query. */
   readonly heard: readonly (BootstrapState | undefined)[]
   readonly outcome: 'start' | 'join' | undefined
-  /** Its disk was lost when others could have relied on what it had promised. */
+  /** Whether the voter lost its disk after others could have relied on its Raft promises. */
   readonly hasForgotten: boolean
 }
 
 const fresh: Voter = { standing: 'empty', heard: [], outcome: undefined, hasForgotten: false }
 
-/** Follows every sequence of events from three new voters on; `visit` sees each state once. */
+/** Explores every event sequence from three new voters; calls `visit` once for each state. */
 function explore(visit: (voters: readonly Voter[]) => void, maxLosses: number): void {
   const seen = new Set<string>()
   const queue: { voters: readonly Voter[]; losses: number }[] = [
@@ -33,7 +33,7 @@ function explore(visit: (voters: readonly Voter[]) => void, maxLosses: number): 
         queue.push({ voters: voters.with(i, next), losses: losses + lost })
       }
       if (losses < maxLosses && voter.standing !== 'empty') {
-        // Who only waits has promised nothing yet, and one voter alone commits nothing.
+        // A waiting voter has promised nothing yet, and a single started voter cannot commit.
         const started = voters.filter(({ standing }) => standing === 'started')
         const hasForgotten = started.length > 1 && started.includes(voter)
         put({ ...fresh, hasForgotten }, 1)
@@ -47,7 +47,7 @@ function explore(visit: (voters: readonly Voter[]) => void, maxLosses: number): 
         [0, 1, 2].filter(j => j !== i).map(j => voter.heard[j]),
       )
       if (step === 'note') {
-        // It keeps what it has heard, unless its process ends here.
+        // The voter retains the responses it has received, unless it crashes at this point.
         for (const heard of [voter.heard, []]) put({ ...voter, standing: 'waiting', heard })
       }
       if (step === 'start' || step === 'join') {
@@ -62,7 +62,7 @@ function withAt<T>(list: readonly T[], index: number, value: T): readonly T[] {
   return Array.from({ length: 3 }, (_, i) => (i === index ? value : list[i])) as T[]
 }
 
-test('of a new cluster all voters start as those they are, in whatever order they ask', () => {
+test('all voters of a new cluster start as initial voters, in any order of queries', () => {
   let haveAllStarted = false
   explore(voters => {
     for (const { outcome } of voters) expect(outcome).not.toBe('join')
@@ -71,7 +71,7 @@ test('of a new cluster all voters start as those they are, in whatever order the
   expect(haveAllStarted).toBe(true)
 })
 
-test('who has lost its disk after others have started never starts as the one it was', () => {
+test('a voter that loses its disk after others started never reuses its old identity', () => {
   let hasJoined = false
   explore(voters => {
     for (const { hasForgotten, outcome } of voters) {
@@ -91,11 +91,11 @@ test.each([
   ['waiting', ['waiting', 'started'], 'start'],
   ['empty', [], 'note'],
   ['waiting', [], 'start'],
-] as const)('%s, seeing %j: %s', (own, others, step) => {
+] as const)('in state %s, with the other voters in %j, the next step is %s', (own, others, step) => {
   expect(nextStep(own, others)).toBe(step)
 })
 
-test('voters meet without a pause, though who is done stops listening', async () => {
+test('voters bootstrap without a retry delay, even though finished ones stop listening', async () => {
   const listening = new Map<number, BootstrapOptions['network']>()
   const meet = async (brokerId: number): Promise<string> => {
     const network: BootstrapOptions['network'] = {
@@ -113,7 +113,7 @@ test('voters meet without a pause, though who is done stops listening', async ()
       others: [1, 2, 3].filter(id => id !== brokerId),
       network,
       persistWaiting: () => new Promise(resolve => setImmediate(resolve)),
-      // No pause ever ends.
+      // Timers never fire, so the test hangs if a voter has to wait for one.
       clock: { setTimer: () => ({ cancel() {} }) },
       log: silentLogger,
       signal: new AbortController().signal,

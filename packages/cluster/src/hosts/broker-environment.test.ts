@@ -47,7 +47,7 @@ test('a pod takes its id from its name, and its peer address from the voters', (
   expect(settingsOf({ HOSTNAME: 'web2-node02.eu-1.example.org' }).brokerId).toBe(2)
 })
 
-test('each variable gets the type of its key', () => {
+test('each variable is converted to the type of its setting', () => {
   const settings = settingsOf({
     KLAMM_BROKER_ID: '2',
     KLAMM_BROKER_ZONE: '007',
@@ -74,7 +74,7 @@ test('each variable gets the type of its key', () => {
   expect(settings.config.get('listener.name.sasl_plaintext.sasl.enabled.mechanisms')).toBe('PLAIN')
 })
 
-test('a value can come from a file, however it was saved', () => {
+test('a value can be read from a file in UTF-8 or UTF-16, with LF or CRLF', () => {
   for (const content of [`${secret}\n`, Buffer.from(`\ufeff${secret}\r\n`, 'utf16le')]) {
     const variables = { KLAMM_BROKER_PEERS_SECRET_FILE: fileWith(content) }
     const { peers } = settingsOf({ ...variables, KLAMM_BROKER_PEERS_SECRET: undefined })
@@ -98,7 +98,7 @@ test('options override variables, and variables override the file, key by key', 
   expect([config.get('num.partitions'), config.get('log.retention.hours')]).toEqual(['3', '1'])
 })
 
-test("the variables that Kubernetes injects, and Klamm's other ones, are ignored", () => {
+test("the variables that Kubernetes injects, and unrelated KLAMM_ variables, are ignored", () => {
   const links = ['KLAMM', 'KLAMM_BROKER', 'KLAMM_BROKER_PEERS'].flatMap(service => [
     [`${service}_PORT`, 'tcp://10.0.0.1:9092'],
     [`${service}_PORT_9092_TCP_ADDR`, '10.0.0.1'],
@@ -143,12 +143,12 @@ test('a password of the wrong type is rejected without being shown', () => {
   }
 })
 
-test('HOSTNAME is not the name of the host if it is an address to listen on', () => {
+test('ignores HOSTNAME if it is a listen address such as 0.0.0.0', () => {
   for (const HOSTNAME of ['0.0.0.0', '127.0.0.1', '::1'])
     expect(readEnvironment({ HOSTNAME }).hostname).toBeUndefined()
 })
 
-test('KIP-848 groups have a short session, unless the session or the heartbeat is set', () => {
+test('KIP-848 groups default to a short session timeout unless their timing is configured', () => {
   const timesOf = (variables: Variables) =>
     ['session.timeout', 'heartbeat.interval'].map(name =>
       settingsOf(variables).config.get(`group.consumer.${name}.ms`),

@@ -1,4 +1,4 @@
-// What an operator may write about a broker, and what is answered to what cannot be.
+// The settings that a broker's config file accepts, and the errors for invalid ones.
 
 import { expect, test } from 'vitest'
 import { readBrokerFile } from './broker-file.ts'
@@ -15,7 +15,7 @@ metrics: 127.0.0.1:9500
 config: { log.retention.hours: 24 }
 `
 
-test('a broker is told who it is, and where it and the voters are', () => {
+test('reads the broker’s identity, its addresses and the voters’ addresses', () => {
   expect(readBrokerFile(whole)).toEqual({
     brokerId: 2,
     clusterId: '4kq2Jt0hQ3GmDq0mVvY0dw',
@@ -80,13 +80,13 @@ test.each([
   ['4kq2Jt0hQ3GmDq0mVvY0dw', 'orders', 'cluster must be an id of 22 characters'],
   ['{ 1: broker-1:9192, 2: broker-2:9192 }', '{}', 'voters must list at least one broker'],
   ['voters: {', 'voters: {{', 'line 9'],
-])('instead of `%s` `%s` is refused', (right, wrong, reason) => {
+])('rejects the file if `%s` is replaced with `%s`', (right, wrong, reason) => {
   const text = whole.replace(right, wrong)
   expect(text).not.toBe(whole)
   expect(() => readBrokerFile(text)).toThrow(reason)
 })
 
-test('on all addresses a broker can listen, but not be found', () => {
+test('a broker can listen on 0.0.0.0 but cannot advertise it', () => {
   const open = whole.replace('127.0.0.1:9092', '0.0.0.0:9092')
   const text = `${open}\nallowUnauthenticated: true`
   expect(() => readBrokerFile(text)).toThrow("that clients can reach, got '0.0.0.0'")
@@ -94,7 +94,7 @@ test('on all addresses a broker can listen, but not be found', () => {
   expect(readBrokerFile(named).listeners[0]?.advertised).toMatchObject({ host: 'b', port: 9092 })
 })
 
-test('who opens the metrics to others opens nothing else', () => {
+test('allowUnauthenticated: metrics does not also allow unauthenticated clients', () => {
   const metrics = `${whole.replace('127.0.0.1:9500', '10.0.0.1:9500')}\nallowUnauthenticated: metrics`
   expect(readBrokerFile(metrics).metrics?.host).toBe('10.0.0.1')
   expect(() => readBrokerFile(metrics.replace('127.0.0.1:9092', '10.0.0.1:9092'))).toThrow(
@@ -102,13 +102,13 @@ test('who opens the metrics to others opens nothing else', () => {
   )
 })
 
-test('metrics that want a token may be where others are', () => {
+test('metrics that require a token may listen on a non-loopback address', () => {
   const open = whole.replace('127.0.0.1:9500', '10.0.0.1:9500')
   expect(readBrokerFile(`${open}metricsToken: 0123456789abcdef`).metricsToken).toHaveLength(16)
   expect(() => readBrokerFile(`${open}metricsToken: short`)).toThrow('metricsToken')
 })
 
-test('where there are users clients log in', () => {
+test('the client listener requires SASL if users are configured', () => {
   const [listener] = readBrokerFile(`${whole}\nusers: [{ name: alice, password: x }]`).listeners
   expect(listener?.protocol).toBe('SASL_PLAINTEXT')
 })

@@ -1,4 +1,4 @@
-// How brokers of several hosts find each other, and whom they refuse.
+// How brokers on different hosts discover each other, and which connections they reject.
 
 import {
   type Address,
@@ -31,7 +31,7 @@ interface Given {
   readonly sockets?: Network
 }
 
-/** A broker that echoes what it is sent; `address` is where it listens. */
+/** A broker that echoes everything that it receives; `address` is its listen address. */
 async function broker(brokerId: number, given: Given = {}) {
   const { clusterId = 'ours', contacts = new Map(), log = silentLogger, ...others } = given
   const probe = await sockets.listen({ kind: 'tcp', host: '127.0.0.1', port: 0 }, () => {})
@@ -56,7 +56,7 @@ async function broker(brokerId: number, given: Given = {}) {
   return { network, address }
 }
 
-/** What the other side sends back. */
+/** Sends `text` to a broker and returns the reply, or 'closed' if the connection is closed. */
 async function echo(from: PeerHosts, toId: number, text: string): Promise<string> {
   const stream = await from.connect({ kind: 'peer', brokerId: toId })
   const { promise, resolve } = Promise.withResolvers<string>()
@@ -65,7 +65,7 @@ async function echo(from: PeerHosts, toId: number, text: string): Promise<string
   return promise.finally(() => stream.destroy())
 }
 
-test('who was called by a broker that no configuration names finds it from then on', async () => {
+test('a broker learns the address of an unconfigured peer that connects to it', async () => {
   const one = await broker(1)
   const two = await broker(2, { contacts: new Map([[1, one.address]]) })
   const call = one.network.connect({ kind: 'peer', brokerId: 2 })
@@ -74,23 +74,23 @@ test('who was called by a broker that no configuration names finds it from then 
   expect(await echo(one.network, 2, 'and back')).toBe('and back')
 })
 
-test('a broker of another cluster is refused, and told of whom', async () => {
+test('rejects a broker of another cluster with an error that names both clusters', async () => {
   const one = await broker(1, { clusterId: 'theirs' })
   const two = await broker(2, { contacts: new Map([[1, one.address]]) })
   const call = two.network.connect({ kind: 'peer', brokerId: 1 })
   await expect(call).rejects.toThrow('belongs to cluster theirs, expected ours')
-  // Nor has the other one learned an address of it.
+  // The other cluster's broker has not learned the address of broker 2 either.
   await expect(one.network.connect({ kind: 'peer', brokerId: 2 })).rejects.toThrow('no address')
 })
 
-test('a configuration that takes one broker for another is noticed', async () => {
+test('detects that a configured address belongs to a different broker', async () => {
   const one = await broker(1)
   const two = await broker(2, { contacts: new Map([[3, one.address]]) })
   const call = two.network.connect({ kind: 'peer', brokerId: 3 })
   await expect(call).rejects.toThrow(/127.0.0.1:\d+ is broker 1, expected 3/)
 })
 
-test('who does not greet like a broker is disconnected', async () => {
+test('closes a connection that does not start with a valid broker greeting', async () => {
   const { address } = await broker(1)
   for (const nonsense of ['GET / HTTP/1.1\r\n\r\n', '\0\0\0\x02{}']) {
     const stream = await sockets.connect(address)
@@ -101,7 +101,7 @@ test('who does not greet like a broker is disconnected', async () => {
   }
 })
 
-/** Sockets at whose other end a certificate of this name was shown. */
+/** A network whose connections report that the peer presented a certificate with this name. */
 function showing(name: string, certificateAlias?: string): Network {
   const named = (stream: ByteStream) =>
     Object.assign(stream, { certificateName: name, certificateAlias })
@@ -111,7 +111,7 @@ function showing(name: string, certificateAlias?: string): Network {
   }
 }
 
-test('a broker says no other id than its certificate, whoever calls', async () => {
+test('a peer’s broker id must match its certificate, whichever side connects', async () => {
   const certificateName = 'CN=broker-{id},O=Example'
   const one = await broker(1, { certificateName, sockets: showing('CN=broker-2,O=Example') })
   const contacts = new Map([[1, one.address]])
@@ -133,7 +133,7 @@ test("peers.tls.name may be in Kafka's form or in OpenSSL's", async () => {
   }
 })
 
-test('voters that have just met are called again for a while, others only once', async () => {
+test('retries a refused connection briefly after bootstrap, but not otherwise', async () => {
   let [nowMs, calls] = [0, 0]
   const sleep = async (delayMs: number): Promise<void> => {
     nowMs += delayMs
@@ -154,7 +154,7 @@ test('voters that have just met are called again for a while, others only once',
   expect({ nowMs, calls }).toEqual({ nowMs: 200, calls: 42 })
 })
 
-test('a voter that greets before its broker is there is called again', async () => {
+test('reconnects to a voter that greets before its broker has started', async () => {
   const two = await broker(2)
   two.network.standing = 'waiting'
   let pauses = 0

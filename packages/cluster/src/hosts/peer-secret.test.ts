@@ -28,7 +28,7 @@ async function open(id: number, peers: object, port: number, lookup?: LookupFunc
   return { network: await peerNetwork(own, { log: { ...silentLogger, warn }, lookup }), warnings }
 }
 
-/** Broker 1 listens, and broker 2 can call it. */
+/** Broker 1 listens, and broker 2 can connect to it. */
 async function pair(listener: object, caller: object, lookup?: LookupFunction) {
   const one = await open(1, listener, 1)
   const accepted: string[] = []
@@ -46,13 +46,13 @@ test.each([
   [{ secret: newer, previousSecret: older }, { secret: older }],
   [{ secret: newer }, { secret: newer, previousSecret: older }],
   [{ secret: newer, previousSecret: older }, { secret: newer }],
-])('brokers connect at step %# of a rotation', async (listener, caller) => {
+])('brokers connect at step %# of a secret rotation', async (listener, caller) => {
   const { call, accepted, one, two } = await pair(listener, caller)
   expect(await call()).toBe('started')
   expect([accepted, one.warnings, two.warnings]).toEqual([['broker'], [], []])
 })
 
-test('both sides report different secrets, without showing them', async () => {
+test('both sides report a secret mismatch without revealing the secrets', async () => {
   const { call, accepted, one, two, address } = await pair({ secret: older }, { secret: newer })
   await expect(call()).rejects.toThrow('that broker has a different peers.secret')
   await expect(two.network.clients.connect(address)).rejects.toThrow('a different peers.secret')
@@ -80,13 +80,13 @@ test('the fingerprint that a broker announces is not enough to connect', async (
   expect(accepted).toEqual([])
 })
 
-test("a client's connection is not taken for a broker's", async () => {
+test("a client's connection is not mistaken for a broker's", async () => {
   const { two, address, accepted } = await pair({ secret: older }, { secret: older })
   ;(await two.network.clients.connect(address)).destroy()
   expect(accepted).toEqual(['client'])
 })
 
-test('a name is resolved again for each connection', async () => {
+test('a DNS name is resolved again for each connection', async () => {
   let current: string | undefined
   const lookup: LookupFunction = (name, _options, done) =>
     setImmediate(() => {
@@ -103,7 +103,7 @@ test('a name is resolved again for each connection', async () => {
   await expect(call()).rejects.toThrow('ENOTFOUND')
 })
 
-test("a broker's greeting has the bytes that the first release sends", () => {
+test("a broker's greeting is byte-for-byte the same as in the first release", () => {
   const address = { kind: 'tcp', host: 'a', port: 1 } as const
   const greeting = { clusterId: 'c', brokerId: 2, address, standing: 'empty' } as const
   expect(`${Buffer.from(greetingFrame({ ...greeting, isClient: false }).subarray(4))}`).toBe(

@@ -25,7 +25,7 @@ test.each([
   expect(await checkIamMessage?.(JSON.stringify(message), nowMs)).toEqual(alice)
 })
 
-test('a message with any signed field changed is rejected, and never throws', async () => {
+test('a message with any signed field changed is rejected without an exception', async () => {
   const valid = JSON.parse(iamMessageOf(signConnect({ ...signing, sessionToken: 'token' })))
   const names = Object.keys(valid).filter(name => name !== 'user-agent')
   const values = fc.oneof(fc.jsonValue(), fc.constantFrom('\ud800', 'constructor', undefined))
@@ -38,12 +38,12 @@ test('a message with any signed field changed is rejected, and never throws', as
   )
 })
 
-test.each(['', 'null', '[]', '{', 'a.b.c'])('%j is rejected in both forms', async text => {
+test.each(['', 'null', '[]', '{', 'a.b.c'])('%j is rejected both as an IAM message and as a token', async text => {
   expect(await checkIamMessage?.(text, nowMs)).toBeUndefined()
   expect(await checkToken?.(text, nowMs)).toBeUndefined()
 })
 
-test('a request over the size limit is rejected although its signature is right', async () => {
+test('a request over the size limit is rejected even if its signature is valid', async () => {
   const request = signConnect({ ...signing, sessionToken: 'x'.repeat(33_000) })
   expect(await checkIamMessage?.(iamMessageOf(request), nowMs)).toBeUndefined()
 })
@@ -52,7 +52,7 @@ test.each([
   ['kafka-cluster', 'kafka-cluster:Connect', alice],
   ['kafka-cluster', 'GetCallerIdentity', undefined],
   ['rds-db', 'kafka-cluster:Connect', undefined],
-])('a URL presigned for the service %s and the action %s', async (service, action, expected) => {
+])('checks the scope of a URL presigned for the service %s and the action %s', async (service, action, expected) => {
   const request = signConnect(signing)
   const { query } = request
   query.set('Action', action)
@@ -92,7 +92,7 @@ test.each<[string, string, Record<string, string>, string | undefined]>([
   ['SASL_SSL://127.0.0.1:0', 'AWS_MSK_IAM', anyKey, undefined],
   ['SASL_SSL://10.0.0.1:0', 'OAUTHBEARER', anyKey, 'must be on a loopback address'],
   ['SASL_SSL://127.0.0.1:0', 'AWS_MSK_IAM', { ...file, ...anyKey }, 'must not both be set'],
-])('a listener %s with %s and %j: %s', (listeners, mechanisms, more, error) => {
+])('validates the listener %s with %s and %j: %s', (listeners, mechanisms, more, error) => {
   const config = { listeners, 'sasl.enabled.mechanisms': mechanisms, ...more }
   const check = () => checkedListeners(new Map(Object.entries(config)), false)
   if (error === undefined) expect(check()).toHaveLength(1)

@@ -1,4 +1,4 @@
-// The keys file as people write it, its errors, and changes while it is in use.
+// Parsing of the IAM keys file, its error messages, and reloading it while it is in use.
 
 import fs, { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
@@ -32,7 +32,7 @@ test.each<[string, string | Uint8Array]>([
   ['a principal', `[old key]\n${settings}principal = user: alice`],
   ['a repeated section', alice + alice],
   ['UTF-16 and CRLF', Buffer.from(`\ufeff${alice.replaceAll('\n', '\r\n')}`, 'utf16le')],
-])('a file with %s', (_what, content) => {
+])('accepts a file with %s', (_what, content) => {
   expect(open(content).keys.get('KEY1')).toEqual(key)
 })
 
@@ -54,7 +54,7 @@ test.each([
   expect(parse).not.toThrow(secret)
 })
 
-test('a read that fails for a passing reason is repeated, and reported once', () => {
+test('a read that fails with a transient error is retried, and logged once', () => {
   const { path, log, keys } = open(alice)
   writeFileSync(path, '')
   const restore = (): void => {
@@ -72,7 +72,7 @@ test('a read that fails for a passing reason is repeated, and reported once', ()
   expect(log.warn).toHaveBeenCalledTimes(1)
 })
 
-test('a file without keys is rejected at the start', () => {
+test('a file without keys is rejected at startup', () => {
   expect(() => open('# nothing yet\n')).toThrow('has no access keys')
 })
 

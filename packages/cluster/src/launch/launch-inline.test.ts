@@ -1,4 +1,4 @@
-// The end of a broker in this event loop, on a disk that does not come to one.
+// Shutting down an inline broker, which runs on this event loop, while its disk hangs.
 
 import { type Environment, StorageError } from '@klamm/base/env'
 import { MemoryEngine } from '@klamm/broker'
@@ -26,7 +26,7 @@ const options: NodeOptions = {
 
 afterEach(() => vi.restoreAllMocks())
 
-test('that a broker has failed is told although its disk hangs, and it can be killed', async () => {
+test('a broker on a hung disk still reports its failure and can be killed', async () => {
   let isBroken = false
   const { open } = MemoryEngine.prototype
   vi.spyOn(MemoryEngine.prototype, 'open').mockImplementation(function (this: MemoryEngine, name) {
@@ -47,7 +47,7 @@ test('that a broker has failed is told although its disk hangs, and it can be ki
   await node.kill()
 })
 
-test('a graceful stop on a hung disk ends after its limit, and logs an error', async () => {
+test('a graceful stop on a hung disk times out and logs an error', async () => {
   const { open } = MemoryEngine.prototype
   vi.spyOn(MemoryEngine.prototype, 'open').mockImplementation(function (this: MemoryEngine, name) {
     return Object.assign(open.call(this, name), { close: () => new Promise<void>(() => {}) })

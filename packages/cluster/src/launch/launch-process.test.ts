@@ -1,10 +1,10 @@
-// How a process is started that has a broker.
+// The Node.js flags with which a broker process is started.
 
 import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 import { heapFlags } from './launch-process.ts'
 
-test('V8 gives the objects of a broker as much memory as they are to have', () => {
+test('heapFlags() sets V8’s heap limit according to the configured heap size', () => {
   const program = 'v8.getHeapStatistics().heap_size_limit / 2 ** 20'
   const limitOf = (heapMiB: number | undefined) =>
     Number(execFileSync(process.execPath, [...heapFlags(heapMiB), '-p', program]))

@@ -1,4 +1,4 @@
-// What becomes of a node that is to stop, whatever it runs in.
+// How a node is stopped, whether it runs in a thread or in a process.
 
 import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
@@ -9,7 +9,7 @@ import { flushLimitMs, type NodeHost, RemoteNode } from './remote-node.ts'
 
 type Handlers = Parameters<NodeHost['handle']>[0]
 
-/** Does nothing but write down what it is told. */
+/** A stub `NodeHost` that records the messages and calls it receives. */
 class Body implements NodeHost {
   readonly log: unknown[] = []
   handlers: Handlers | undefined
@@ -63,7 +63,7 @@ test.each(['alone', 'all'] as const)('a node that does not stop is killed (%s)',
   expect(failures).toEqual([])
 })
 
-test('a node that stops is not waited for any longer, and no timer stays', async () => {
+test('stop() resolves as soon as the node has stopped, and leaves no timer behind', async () => {
   const { clock, body, node } = started()
   const stopped = node.stop('alone')
   body.handlers?.onMessage({ kind: 'stopped' })
@@ -72,7 +72,7 @@ test('a node that stops is not waited for any longer, and no timer stays', async
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('a node that ends by itself has failed, once', async () => {
+test('an unexpected exit is reported as a failure exactly once', async () => {
   const { body, failures, node } = started()
   body.handlers?.onExit(new Error('the process ended (SIGKILL)'))
   await node.ready().catch(() => undefined)
@@ -80,7 +80,7 @@ test('a node that ends by itself has failed, once', async () => {
   expect(failures).toEqual(['1: the process ended (SIGKILL)'])
 })
 
-test('a node that cannot go on is ended before anybody is told', async () => {
+test('a node with a fatal error is killed before its failure is reported', async () => {
   const { body, failures } = started()
   body.handlers?.onMessage({ kind: 'failed', message: 'the disk failed' })
   expect([body.log, failures]).toEqual([['killed'], []])
@@ -88,7 +88,7 @@ test('a node that cannot go on is ended before anybody is told', async () => {
   expect(failures).toEqual(['1: the disk failed'])
 })
 
-test('a node is asked once for a report that several wait for, and not after its end', async () => {
+test('concurrent report() calls share one request, and reject once the node exits', async () => {
   const { body, node } = started()
   const reports = [node.report(), node.report()]
   expect(body.log).toEqual([{ kind: 'report' }])

@@ -1,4 +1,4 @@
-// How a thread is brought to an end: not within a call into native code.
+// A worker thread is frozen before it is terminated, so that it is not in a native call.
 
 import { EventEmitter } from 'node:events'
 import { TestClock } from '@klamm/base/testing'
@@ -30,7 +30,7 @@ function started() {
   return { clock, thread, reasons, body }
 }
 
-test('a thread is ended when it stands still', async () => {
+test('kill() terminates the thread once it is frozen', async () => {
   const { clock, thread, body } = started()
   const killed = body.kill()
   await new Promise(setImmediate)
@@ -41,7 +41,7 @@ test('a thread is ended when it stands still', async () => {
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('one that has gone on after a pause is made to stand still again', async () => {
+test('kill() freezes a thread again if it was paused and then resumed', async () => {
   const { thread, body } = started()
   body.pause()
   thread.emit('message', { kind: 'frozen' })
@@ -53,7 +53,7 @@ test('one that has gone on after a pause is made to stand still again', async ()
   await killed
 })
 
-test('one that does not hear is ended where it is', async () => {
+test('kill() terminates a thread that does not freeze in time', async () => {
   const { clock, thread, body } = started()
   const killed = body.kill()
   clock.advance(freezeLimitMs)
@@ -61,7 +61,7 @@ test('one that does not hear is ended where it is', async () => {
   expect(thread.log).toEqual(['freeze', 'terminated'])
 })
 
-test('one that has ended already is not waited for, and its error is the reason', async () => {
+test('kill() does not wait for a thread that exited, whose error is the exit reason', async () => {
   const { clock, thread, reasons, body } = started()
   thread.emit('error', new Error('a bug'))
   thread.emit('exit', 1)

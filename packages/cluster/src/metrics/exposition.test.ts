@@ -1,4 +1,4 @@
-// What Prometheus reads, of reports as brokers make them.
+// The Prometheus text format that is generated from the brokers' reports.
 
 import { expect, test } from 'vitest'
 import { metricsText } from './exposition.ts'
@@ -25,7 +25,7 @@ function replica(partition: number, highWatermark: number, isLed: boolean) {
   return { topic: 'orders', partition, isInSync: true, log, leads }
 }
 
-test('the lag of a group follows from what its coordinator and the leaders tell', async () => {
+test('consumer lag is computed from the reports of the coordinator and the leaders', async () => {
   const coordinator = reportWith({
     brokerId: 1,
     replicas: [replica(0, 4, false)],
@@ -51,7 +51,7 @@ test('the lag of a group follows from what its coordinator and the leaders tell'
   ])
 })
 
-test('while leadership moves, two brokers may tell of a partition, and it is one series', async () => {
+test('a partition has one series even if two brokers report that they lead it', async () => {
   const reports = [1, 2].map(brokerId => {
     return reportWith({ brokerId, replicas: [replica(0, 10 - brokerId, true)] })
   })
@@ -65,7 +65,7 @@ test('while leadership moves, two brokers may tell of a partition, and it is one
   )
 })
 
-test('whoever has very many partitions can leave out their series', async () => {
+test('per-partition series can be omitted', async () => {
   const report = reportWith({ replicas: [replica(0, 5, true)] })
   const whole = await metricsText([report])
   const short = await metricsText([report], 'topic')
@@ -74,7 +74,7 @@ test('whoever has very many partitions can leave out their series', async () => 
   expect(short).toContain('kafka_server_replicamanager_leadercount{broker="1"} 1\n')
 })
 
-test('durations are a histogram in seconds, whose buckets include the smaller ones', async () => {
+test('durations are exposed as a histogram in seconds with cumulative buckets', async () => {
   const times = { queueMs: 1, handlerMs: 2, waitingMs: 20, sendingMs: 0, requestBytes: 100 }
   const produce = {
     api: 'Produce',
@@ -96,6 +96,6 @@ test('durations are a histogram in seconds, whose buckets include the smaller on
   const quantiles = await linesOf('kafka_network_requestmetrics_totaltimems', report)
   const quantile = (which: number) =>
     quantiles.find(line => line.includes(`{broker="1",request="Produce",quantile="${which}"}`))
-  // Half of the lately answered took up to 1 ms, the others between 1 and 10 ms.
+  // Half of the recent requests took up to 1 ms, and the others between 1 and 10 ms.
   expect([0.5, 0.75].map(which => Number(quantile(which)?.split(' ')[1]))).toEqual([1, 5.5])
 })

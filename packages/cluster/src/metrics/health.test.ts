@@ -1,4 +1,4 @@
-// What is said of a cluster that is not well.
+// The health status and readiness of a cluster, and the reasons reported with them.
 
 import { expect, test } from 'vitest'
 import { clusterHealth } from './health.ts'
@@ -12,7 +12,7 @@ test('a cluster is healthy when everything is in sync', () => {
   expect(clusterHealth(states)).toEqual({ status: 'healthy', reasons: [] })
 })
 
-test('a broker that is away degrades the cluster; partitions without a leader make it unavailable', () => {
+test('a fenced broker degrades the cluster; a leaderless partition makes it unavailable', () => {
   const away = {
     brokers: [
       { brokerId: 1, isServing: true },
@@ -32,7 +32,7 @@ test('a broker that is away degrades the cluster; partitions without a leader ma
   })
 })
 
-test('a broker whose disk is full makes producers wait', () => {
+test('a broker whose disk is full makes the cluster unavailable', () => {
   const disk = { freeBytes: 1, usedBytes: 2, isFull: true, expansions: 0 }
   expect(clusterHealth([stateOf(reportWith({ brokerId: 3, disk }))])).toEqual({
     status: 'unavailable',
@@ -40,21 +40,21 @@ test('a broker whose disk is full makes producers wait', () => {
   })
 })
 
-test('who has applied more of the metadata is believed', () => {
+test('uses the report of the broker with the highest metadata offset', () => {
   const old = { metadataOffset: 5, offline: { count: 1, examples: ['orders-0'] } }
   const latest = { metadataOffset: 6, offline: none }
   const states = [old, latest].map(cluster => stateOf(reportWith({ cluster })))
   expect(clusterHealth(states).status).toBe('healthy')
 })
 
-test('without a broker that answers nothing is known', () => {
+test('the cluster is unavailable if no broker responds', () => {
   expect(clusterHealth([{ brokerId: 1, report: undefined }])).toEqual({
     status: 'unavailable',
     reasons: ['no broker responds'],
   })
 })
 
-test('readiness names who has to be waited for, and with verbose everybody', async () => {
+test('/readyz lists the brokers that are not ready, and all brokers with ?verbose', async () => {
   const behind = {
     topic: 'orders',
     partition: 3,

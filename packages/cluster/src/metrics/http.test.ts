@@ -1,4 +1,4 @@
-// Who may ask for metrics: programs of this machine, and no page that a browser has opened on it.
+// Access control for metrics: local programs are allowed, web pages in a local browser are not.
 
 import { request } from 'node:http'
 import { expect, test } from 'vitest'
@@ -15,7 +15,7 @@ function statusFor(url: string, host: string, method = 'GET'): Promise<number | 
   return promise
 }
 
-test('a page whose name was made to lead here is not answered', async () => {
+test('rejects a request with a foreign Host header, to prevent DNS rebinding', async () => {
   await using server = await ObserveServer.open({ host: '127.0.0.1', port: 0 }, async () => [])
   const url = `${server.url}/livez`
   const statuses = [
@@ -32,7 +32,7 @@ test('a page whose name was made to lead here is not answered', async () => {
   expect(await statusFor(url, 'localhost', 'POST')).toBe(405)
 })
 
-test('where a token is wanted, nobody else reads anything', async () => {
+test('if a token is configured, requests without that token get a 401', async () => {
   const token = 'token of the metrics'
   await using server = await ObserveServer.open(
     { host: '127.0.0.1', port: 0, token },

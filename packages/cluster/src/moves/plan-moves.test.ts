@@ -1,4 +1,4 @@
-// What holds for every plan, over many random clusters, and a few that tell the story.
+// Invariants of reassignment plans, checked on many random clusters, and a few examples.
 
 import { seededTest } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
@@ -17,7 +17,7 @@ function after(request: MoveRequest): readonly (readonly number[])[] {
   })
 }
 
-test('what a leaving broker held goes to its own zone, if the others have their replicas already', () => {
+test('a removed broker’s replicas stay in its zone if the other zones have one already', () => {
   const partitions = partitionsOf([1, 2, 3], [2, 3, 1])
   const left = brokers('a', 'b', 'c', 'a').filter(({ id }) => id !== 1)
   expect(after({ partitions, brokers: left, spread: false })).toEqual([
@@ -26,14 +26,14 @@ test('what a leaving broker held goes to its own zone, if the others have their 
   ])
 })
 
-test('a new broker gets its share, and leads some of it', () => {
+test('a new broker gets its share of the replicas and of the leaders', () => {
   const partitions = partitionsOf([1, 2], [2, 1], [1, 2], [2, 1], [1, 2], [2, 1])
   const targets = after({ partitions, brokers: brokers('a', 'a', 'a'), spread: true })
   expect(targets.flat().filter(id => id === 3)).toHaveLength(4)
   expect(targets.filter(([leader]) => leader === 3)).toHaveLength(2)
 })
 
-test('who restarts keeps what it has, but for partitions that another broker has to leave', () => {
+test('a restarting broker keeps its replicas, except in partitions of a removed broker', () => {
   const partitions = partitionsOf([1, 2], [2, 1], [2, 3], [1, 3], [3, 1])
   const [one, , three, four] = brokers('a', 'a', 'a', 'a')
   const away = new Set([2])
@@ -54,12 +54,12 @@ test('who restarts keeps what it has, but for partitions that another broker has
   ])
 })
 
-test('a partition that could not keep its replicas is told by name', () => {
+test('the error names the topic if too few brokers would remain for its replicas', () => {
   const request = { partitions: partitionsOf([1, 2]), brokers: brokers('a'), spread: false }
   expect(() => planMoves(request)).toThrow('a has 2 replicas, but only 1 broker would be left')
 })
 
-seededTest('plans keep what they must, copy only what they need, and come to rest', 200, random => {
+seededTest('plans keep zone spread, move only what is needed, and converge', 200, random => {
   const zoneCount = 1 + random.below(4)
   const count = 2 + random.below(8)
   const all = Array.from({ length: count }, (_, i) => ({ id: i + 1, zone: `${i % zoneCount}` }))
@@ -82,7 +82,7 @@ seededTest('plans keep what they must, copy only what they need, and come to res
     expect(target.every(id => left.some(broker => broker.id === id))).toBe(true)
     const possible = Math.min(zones(before), new Set(left.map(({ zone }) => zone)).size)
     expect(zones(target)).toBeGreaterThanOrEqual(possible)
-    // Without need nothing is copied: only the order may change.
+    // No replica is moved unnecessarily: only the order of the replicas may change.
     if (!spread && !(leaves && before.includes(1))) {
       expect([...target].sort()).toEqual([...before].sort())
     }

@@ -1,4 +1,4 @@
-// Tokens as an issuer makes them, and as others would like to.
+// Validation of OAuth bearer tokens, both genuine and forged.
 
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -39,7 +39,7 @@ function signed(given: Parameters<typeof claims>[0] = {}, key = issuer.privateKe
   return new SignJWT(claims(given)).setProtectedHeader({ alg: 'ES256' }).sign(key)
 }
 
-test('a token is worth something for as long as it says by any clock, to whom it names', async () => {
+test('a token authenticates its subject until it expires, allowing for clock skew', async () => {
   expect(await checking()(await signed(), nowMs)).toEqual({ user: 'alice', validMs: 90_000 })
   const late = await signed({ inSeconds: -29 })
   expect(await checking()(late, nowMs)).toEqual({ user: 'alice', validMs: 1_000 })
@@ -53,7 +53,7 @@ test.each([
   ['that has expired', () => signed({ inSeconds: -31 }), 'exp'],
   ['about nobody', () => signed({ sub: '' }), ''],
   ['that is none', async () => 'abc.def.ghi', 'invalid'],
-])('a token %s is refused, and the log says why', async (_what, token, reason) => {
+])('a token %s is rejected, and the reason is logged', async (_what, token, reason) => {
   const warn = vi.fn()
   const check = bearerTokensOf(new Map(Object.entries(config)), 'X', { ...silentLogger, warn })
   const text = await token()
@@ -63,7 +63,7 @@ test.each([
   for (const part of text.split('.')) if (part !== '') expect(said).not.toContain(part)
 })
 
-test('an issuer may be away once it has told its keys, and may not tell without end', async () => {
+test('uses cached keys while the issuer is down, and rejects an oversized key set', async () => {
   let answer: Buffer | undefined = readFileSync(path)
   let asked = 0
   const server = createServer((_request, response) => {
@@ -94,6 +94,6 @@ test.each([
   [{ 'sasl.oauthbearer.expected.audience': '' }, 'tokens of any audience would be accepted'],
   [{ 'sasl.oauthbearer.jwks.endpoint.url': '' }, 'must be set to the URL of the issuer'],
   [{ 'sasl.oauthbearer.jwks.endpoint.url': 'http://issuer.example' }, 'must use https'],
-] as [Record<string, string>, string][])('%j is refused before anything starts', (more, reason) => {
+] as [Record<string, string>, string][])('%j is rejected at startup', (more, reason) => {
   expect(() => checking(more)).toThrow(reason)
 })

@@ -1,4 +1,4 @@
-// An issuer that rotates its keys, in a file and at an endpoint. Each check is given the time.
+// Key rotation with a JWKS file and a JWKS endpoint. Each check receives the time as an argument.
 
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -72,13 +72,13 @@ test('a file is reloaded, and a half-written or missing one keeps the previous k
   expect(await accepts(next)).toBe(false)
 })
 
-test('a file that is no key set fails the start', () => {
+test('startup fails if the file is not a valid key set', () => {
   const path = join(directory, 'other.json')
   writeFileSync(path, '{"keys": 1')
   expect(() => checking(pathToFileURL(path).href)).toThrow(ConfigError)
 })
 
-test('a new remote key is accepted at once, with one fetch for concurrent logins', async () => {
+test('a new remote key is accepted immediately, with one fetch for concurrent logins', async () => {
   const issuer = await issuing(setOf(old))
   const { accepts } = checking(issuer.url)
   expect(await accepts(old)).toBe(true)

@@ -1,4 +1,4 @@
-// What is remembered of a cluster whose supervisor was killed.
+// The journal of a cluster whose supervisor was killed.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -7,7 +7,7 @@ import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { Journal, readJournal } from './journal.ts'
 
-test('of a cluster that was half deleted nothing is left but its history', async () => {
+test('after an interrupted delete, the journal contains only the operation history', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'klamm-journal-'))
   try {
     const journal = await Journal.open(directory, new TestClock(), 'test')

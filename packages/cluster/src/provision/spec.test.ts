@@ -1,4 +1,4 @@
-// What may be said of a cluster, and how mistakes are told.
+// Parsing and validation of a provisioning spec, and its error messages.
 
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -16,7 +16,7 @@ const least: ProvisionSpec = {
   storage: { size: '1GiB' },
 }
 
-test('sizes and times are read as people write them', () => {
+test('parses sizes with units, and fills in the autoExpand defaults', () => {
   const { storage } = checkProvision({
     ...least,
     storage: { size: '1GiB', autoExpand: { targetUtilization: 60, maximum: '2TiB' } },
@@ -45,7 +45,7 @@ test.each([
   expect(checkProvision(spec).storage.size).toBe(bytes)
 })
 
-test('keys, choices, durations and principals may be spelled as people spell them', () => {
+test('accepts common spellings of keys, enum values, durations and principals', () => {
   const spec = parseProvision(`
 Name: lab
 network: { subnets: { 1: 127.0.1.0/24 } }
@@ -109,19 +109,19 @@ test.each([
   ['access: { listeners: [{ protocol: SSL, port: 9092 }] }', 'a keystore must be set for the SSL'],
   ['network: { subnets: { a: 127.0.1.0/24, b: 127.0.1.0/25 } }', 'overlap'],
   ['network: { subnets: { a: 127.0.1.0 } }', 'must be a CIDR block such as 10.0.1.0/24'],
-])('%s is refused', (line, reason) => {
+])('%s is rejected', (line, reason) => {
   const said = parseProvision(line)
   expect(() => checkProvision({ ...least, ...said })).toThrow(reason)
 })
 
-test('a file that says nothing is told, and a name that leads to another directory', () => {
+test('rejects an empty file, and a cluster name that points to another directory', () => {
   expect(() => parseProvision('# later')).toThrow('the file is empty')
   expect(() => new ProvisionedCluster('/home', '..')).toThrow(
     "lowercase letters, digits and hyphens, got '..'",
   )
 })
 
-test('a certificate that is not there is told before anything is made', async () => {
+test('a missing keystore file is reported before anything is created', async () => {
   const listeners = [{ protocol: 'SSL', port: 9092 }] as const
   const spec = { ...least, access: { listeners: [...listeners], tls: { keystore: '/none.pem' } } }
   const cluster = new ProvisionedCluster('/home', 'lab')
@@ -155,7 +155,7 @@ test('apply fails if the supervisor is killed while it starts', async () => {
   )
 })
 
-test('what editors are told of is what is checked', () => {
+test('docs/cluster.schema.json matches the schema that is used for validation', () => {
   const file = new URL('../../../../docs/cluster.schema.json', import.meta.url)
   expect(JSON.parse(readFileSync(file, 'utf8'))).toEqual(provisionJsonSchema())
 })
@@ -169,7 +169,7 @@ test('zones with the same /32 subnet share its address, and brokers use consecut
   expect(() => checkProvision({ ...least, network: mixed })).toThrow('overlap')
 })
 
-test('listeners may share a protocol if config.listeners names them, as in b940a8d', () => {
+test('listeners may share a protocol if config.listeners names them, as b940a8d allowed', () => {
   const listeners = [9092, 9093].map(port => ({ protocol: 'PLAINTEXT' as const, port }))
   const config = {
     listeners: 'A://:9092,B://:9093',
@@ -186,7 +186,7 @@ function withAccess(listeners: string, more = ''): ProvisionSpec {
   return { ...least, ...parseProvision(access) }
 }
 
-test('a named listener has mechanisms of its own', () => {
+test('a named listener has its own SASL mechanisms', () => {
   const spec = withAccess(`{ protocol: SASL_SSL, port: 9096 }, ${iamListener}`, 'iam: { keys: k }')
   const { listeners, config } = checkSpec(startSpec(checkProvision(spec), 'data'))
   expect(listeners).toMatchObject([

@@ -19,7 +19,7 @@ const spec: ProvisionSpec = {
   topics: [{ name: 't', config: { 'flush.ms': 1, 'retention.ms': 1 } }],
 }
 
-test('a new cluster cannot have a rejected config, and an existing one cannot get one', () => {
+test('rejects an unsupported config for a new cluster, and as a change to an existing one', () => {
   expect(() => checkProvision(spec)).toThrow('log.dirs is not supported')
   for (const more of [{ 'log.dirs': '/other' }, { 'log.dir': '/data' }]) {
     const changed = { ...spec, config: { ...spec.config, ...more } }
@@ -27,21 +27,21 @@ test('a new cluster cannot have a rejected config, and an existing one cannot ge
   }
 })
 
-test('a cluster that was stored with rejected configs opens and is applied without them', () => {
+test('unsupported configs in a stored spec are dropped when it is opened or applied', () => {
   expect(checkStored(spec).config).toEqual({ 'num.io.threads': 4 })
   const checked = checkProvision(spec, spec)
   expect(checked.config).toEqual({ 'num.io.threads': 4 })
   expect(() => checkChange(spec, checked)).not.toThrow()
 })
 
-test('a rejected secret is not stored again, and the same file still applies', () => {
+test('the secret of an unsupported config is not stored, and the same file still applies', () => {
   const stored = withoutSecrets(spec)
   expect(JSON.stringify(stored)).not.toContain('hunter2')
   expect(checkProvision(spec, stored).config).toEqual({ 'num.io.threads': 4 })
   expect(checkStored(stored).config).toEqual({ 'num.io.threads': 4 })
 })
 
-test('the warnings name rejected configs and those without effect, but no value', () => {
+test('warnings name unsupported and ignored configs, but not their values', () => {
   expect(configWarnings(spec)).toEqual([
     expect.stringMatching(/^log\.dirs is not supported/),
     expect.stringMatching(/^sasl\.jaas\.config is not supported/),
@@ -50,7 +50,7 @@ test('the warnings name rejected configs and those without effect, but no value'
   expect(configWarnings(spec).join()).not.toContain('hunter2')
 })
 
-test('a config that is only stored is passed at start, which an older controller allows', () => {
+test('a config without effect is passed at startup, which an older controller allows', () => {
   const { revision, live } = desiredCluster(checkStored(spec), {}, 'v')
   expect(revision['num.io.threads']).toBe('4')
   expect(live['num.io.threads']).toBeUndefined()

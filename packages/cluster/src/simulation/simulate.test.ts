@@ -7,7 +7,7 @@ import type { Simulation } from './simulation.ts'
 
 const orderCount = 20
 
-/** Each order is to be charged once; `charge` is told of every delivery. */
+/** Each order should be charged once; `charge` is called for every delivery. */
 async function shop(world: Simulation, charge: (order: string) => void): Promise<void> {
   const seen = new Set<string>()
   world.program('billing', async ({ client }) => {
@@ -34,7 +34,7 @@ async function shop(world: Simulation, charge: (order: string) => void): Promise
   await world.until(() => seen.size === orderCount)
 }
 
-test('a program that remembers what it has done bears everything', async () => {
+test('an idempotent program passes under all faults', async () => {
   let runs = 0
   await simulate({ seeds: 5 }, async world => {
     const charged = new Set<string>()
@@ -45,7 +45,7 @@ test('a program that remembers what it has done bears everything', async () => {
   expect(runs).toBe(5)
 })
 
-test('one that does not is found out, the same way each time the seed is given', async () => {
+test('a non-idempotent program fails, and its seed reproduces the same failure', async () => {
   const careless = async (world: Simulation): Promise<void> => {
     const charged: string[] = []
     await shop(world, order => charged.push(order))
@@ -57,7 +57,7 @@ test('one that does not is found out, the same way each time the seed is given',
   await expect(simulate({ seed }, careless)).rejects.toThrow((failure as Error).message)
 }, 60_000)
 
-test('what a program or a test throws is the cause', async () => {
+test('an error that a program throws becomes the cause of the simulation’s error', async () => {
   const cause = new Error('no more paper')
   const printing = simulate({ seeds: 1, faults: [] }, async world => {
     world.program('printer', () => Promise.reject(cause))
@@ -66,7 +66,7 @@ test('what a program or a test throws is the cause', async () => {
   await expect(printing).rejects.toMatchObject({ message: 'with seed: 1: no more paper', cause })
 })
 
-test('what can never be comes to an end', async () => {
+test('a condition that is never met and a test that never finishes both time out', async () => {
   const waiting = simulate({ seeds: 1, faults: [], limit: '10m' }, world => {
     return world.until(() => false, '1m')
   })
@@ -75,7 +75,7 @@ test('what can never be comes to an end', async () => {
   await expect(forever).rejects.toThrow('did not finish within 5000 ms')
 })
 
-test('what happens is what was asked for', async () => {
+test('only the requested kinds of faults are injected', async () => {
   const incarnationsWith = async (faults: readonly FaultKind[]): Promise<number> => {
     let most = 0
     await simulate({ seeds: 1, faults }, async world => {
@@ -90,11 +90,11 @@ test('what happens is what was asked for', async () => {
   expect(await incarnationsWith(['killProcess'])).toBeGreaterThan(1)
 })
 
-test('bits flip where there are none yet', async () => {
+test('the flipBit fault works even if no data has been written yet', async () => {
   await simulate({ seeds: 1, faults: ['flipBit'] }, world => world.clock.sleep(60_000))
 })
 
-test('time stands still while somebody waits for the real world', async () => {
+test('virtual time does not advance while world.real() awaits real I/O', async () => {
   await simulate({ seeds: 1, faults: [] }, async world => {
     const beforeMs = world.clock.monotonicMs()
     await world.real(readFile(import.meta.filename))
@@ -102,7 +102,7 @@ test('time stands still while somebody waits for the real world', async () => {
   })
 })
 
-test('options that make no sense are told', async () => {
+test('rejects invalid options', async () => {
   const run = async (): Promise<void> => {}
   await expect(simulate({ faults: ['fire' as 'freeze'] }, run)).rejects.toThrow(
     "unknown name 'fire'",

@@ -1,4 +1,4 @@
-// When a broker that broke is started again, and when it is not.
+// When a crashed broker is restarted, and when it is not.
 
 import { seededRandom } from '@klamm/base'
 import { ConfigError } from '@klamm/base/env'
@@ -8,12 +8,12 @@ import { backoffResetAfterMs, maxConsecutiveConfigErrors, RestartPolicy } from '
 const crash = new Error('the process ended (SIGKILL)')
 const refusal = new ConfigError('the port is in use')
 
-/** Which wait in a row it is, from 1: each is twice the one before, and random to either side. */
+/** Maps each backoff to its attempt number, from 1. The backoff doubles each time, with jitter. */
 function steps(waits: readonly (number | undefined)[]): number[] {
   return waits.map(waitMs => Math.round(Math.log2((waitMs ?? Number.NaN) / 250)))
 }
 
-test('a broker that breaks again and again is started ever more rarely, but for ever', () => {
+test('a broker in a crash loop is restarted indefinitely, with backoff of up to 30 s', () => {
   const policy = new RestartPolicy(seededRandom(1))
   const waits = Array.from({ length: 50 }, (_, i) => {
     policy.started(i)
@@ -23,7 +23,7 @@ test('a broker that breaks again and again is started ever more rarely, but for 
   expect(Math.max(...waits.map(waitMs => waitMs ?? Number.POSITIVE_INFINITY))).toBe(30_000)
 })
 
-test('one that has run for a while is started at once, one that did not start is not', () => {
+test('the backoff resets after the broker has run for a while, not after a failed start', () => {
   const policy = new RestartPolicy(seededRandom(1))
   policy.started(0)
   const waits = [policy.recordCrash(crash, 10), policy.recordCrash(crash, 10 + backoffResetAfterMs)]
@@ -32,7 +32,7 @@ test('one that has run for a while is started at once, one that did not start is
   expect(steps(waits)).toEqual([1, 2, 1])
 })
 
-test('what an operator has to mend is tried a few times in a row, then no more', () => {
+test('stops restarting a broker after several consecutive config errors', () => {
   const policy = new RestartPolicy(seededRandom(1))
   const refused = () => policy.recordCrash(refusal, 0) !== undefined
   const tries = Array.from({ length: maxConsecutiveConfigErrors }, refused)

@@ -1,4 +1,4 @@
-// Who is started again, and who is not.
+// Which brokers the supervisor restarts, and which it does not.
 
 import { seededRandom } from '@klamm/base'
 import { ConfigError } from '@klamm/base/env'
@@ -13,7 +13,7 @@ const refusal = new ConfigError('the directory is in use')
 function supervised(...brokerIds: number[]) {
   const clock = new TestClock()
   const log: unknown[] = []
-  /** Each start takes the next one; without any it succeeds. */
+  /** Each start runs the next function in this list, and succeeds if the list is empty. */
   const outcomes: (() => Promise<void>)[] = []
   const supervisor = new Supervisor({
     clock,
@@ -38,7 +38,7 @@ function supervised(...brokerIds: number[]) {
 const told = 'the broker crashed and will be restarted'
 const givenUp = 'the broker will not be restarted: fix the error and start it manually'
 
-test('a broker that broke is started again, and meanwhile it is said why', async () => {
+test('restarts a crashed broker, and reports the reason for the crash until then', async () => {
   const { supervisor, log, passes } = supervised(1, 2)
   supervisor.recordCrash(2, crash)
   expect(supervisor.crashReason(2)).toBe(
@@ -53,7 +53,7 @@ test('a broker that broke is started again, and meanwhile it is said why', async
   expect([1, 2].map(brokerId => supervisor.crashCount(brokerId))).toEqual([0, 1])
 })
 
-test('one that breaks while it starts is told of twice, and started once', async () => {
+test('restarts a broker only once if its crash is reported twice', async () => {
   const { supervisor, log, clock, passes } = supervised(1)
   supervisor.recordCrash(1, crash)
   supervisor.recordCrash(1, new Error('it does not answer'))
@@ -62,7 +62,7 @@ test('one that breaks while it starts is told of twice, and started once', async
   expect(clock.pendingTimers).toBe(0)
 })
 
-test('one that is stopped on purpose is not started again, also if it broke before', async () => {
+test('does not restart a deliberately stopped broker, even if it crashed earlier', async () => {
   const { supervisor, log, clock, passes } = supervised(1, 2)
   expect(await supervisor.release(1)).toBe(false)
   supervisor.recordCrash(1, crash)
@@ -75,7 +75,7 @@ test('one that is stopped on purpose is not started again, also if it broke befo
   expect(log).toEqual([told])
 })
 
-test('a stop waits for the start that is under way', async () => {
+test('release() waits for a restart that is in progress', async () => {
   const { supervisor, log, outcomes, passes } = supervised(1)
   const { promise, resolve } = Promise.withResolvers<void>()
   outcomes.push(() => promise)
@@ -89,7 +89,7 @@ test('a stop waits for the start that is under way', async () => {
   expect(log).toEqual([told, 'start 1', 'released'])
 })
 
-test('what only an operator can mend is given up, and the last one is the end of all', async () => {
+test('stops restarting after repeated config errors, and reports when all brokers are lost', async () => {
   const { supervisor, log, outcomes, clock, passes } = supervised(1, 2)
   for (const brokerId of [1, 2]) {
     outcomes.push(...Array.from({ length: 5 }, () => () => Promise.reject(refusal)))

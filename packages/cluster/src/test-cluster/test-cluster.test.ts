@@ -47,7 +47,7 @@ describe('a shared test cluster', () => {
     expect((await found).map(({ value }) => value)).toEqual([2, 3])
   })
 
-  test('a timeout says what it waited for', async () => {
+  test('a timeout error names the condition that was awaited', async () => {
     await expect(cluster.waitForRecords('missing', { timeoutMs: 50 })).rejects.toThrow(
       "timed out after 50 ms waiting for 1 record(s) in topic 'missing': found 0",
     )
@@ -73,7 +73,7 @@ describe('a shared test cluster', () => {
     await running
   })
 
-  test('aborted records and markers are neither records nor lag', async () => {
+  test('aborted records and transaction markers count neither as records nor as lag', async () => {
     const [topic, groupId] = [cluster.uniqueName(), cluster.uniqueName()]
     await cluster.seed({ [topic]: { messages: ['plain'] } })
     await using producer = cluster.client().producer({ transactionalId: topic })
@@ -91,7 +91,7 @@ describe('a shared test cluster', () => {
     )
   })
 
-  test('a wait notices the last commit when markers lag on many partitions', async () => {
+  test('waitForZeroLag() notices the last commit when many partitions end in a marker', async () => {
     const [topic, groupId] = [cluster.uniqueName(), cluster.uniqueName()]
     await cluster.seed({ [topic]: { numPartitions: 6 } })
     const messages = [0, 1, 2, 3, 4, 5].map(partition => ({ partition, value: 'a', offset: 1 }))
@@ -132,7 +132,7 @@ describe('a shared test cluster', () => {
   })
 })
 
-test('a wait ends when its cluster closes', async () => {
+test('waitForRecords() rejects when the cluster closes', async () => {
   const cluster = await startTestCluster({ zones: 1, topics: { empty: {} } })
   const waiting = expect(cluster.waitForRecords('empty', patient)).rejects.toThrow('closed')
   await cluster.close()

@@ -1,5 +1,5 @@
-// Listeners with key stores and trust stores as OpenSSL and keytool write them: which clients get
-// in, also after the files change.
+// TLS listeners with key stores and trust stores written by OpenSSL and keytool: which clients are
+// accepted, including after the files change.
 
 import { X509Certificate } from 'node:crypto'
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -101,7 +101,7 @@ test.each<[string, Config]>([
     keystore('server.p12', { 'ssl.keystore.password': '', 'ssl.key.password': 'store-secret' }),
   ],
   ['JKS with two passwords', keystore('server.jks', { 'ssl.key.password': 'key-secret' })],
-])('a key store in %s serves, and its CA is not trusted', async (_format, config) => {
+])('a key store in %s works, and its CA is not trusted for client certificates', async (_format, config) => {
   const { nameOf } = await listening(config)
   expect(await nameOf(alice)).toBe(aliceName)
   expect(await nameOf(intruder)).toBeUndefined()
@@ -152,7 +152,7 @@ test.each<[Config, RegExp[]]>([
   [keystore('server.p12', { 'ssl.keystore.type': 'JKS' }), []],
   [keystore('server.p12', { 'ssl.keystore.type': 'PEM' }), [/^ssl.keystore.type is PEM.* PKCS12/]],
   [{ 'listener.name.ssl.ssl.truststore.type': 'JKS' }, [/^ssl.truststore.type is JKS.* PEM/]],
-])('a store is read whatever its type, with a warning if Kafka would fail: %#', (config, texts) => {
+])('a store is read whatever its configured type, with a warning if Kafka would fail: %#', (config, texts) => {
   const warn = vi.fn()
   expect(sourceOf(config, { ...silentLogger, warn }).options.ca).toHaveLength(1)
   expect(warn.mock.calls.map(([message]) => message)).toEqual(
@@ -183,7 +183,7 @@ test('optional client authentication without a trust store warns and trusts no C
 })
 
 test.each(['TLSv1.2', 'TLSv1.3'] as const)(
-  'a replaced trust store also ends the resumption of %s sessions',
+  'replacing the trust store also prevents resumption of %s sessions',
   async maxVersion => {
     const path = written(`trust-${maxVersion}`, storeText('server-ca.crt'))
     const config = keystore('server.p12', { 'ssl.truststore.location': path })
@@ -251,7 +251,7 @@ test.each([
   [tls13, 'TLSv1.3', undefined, tls13, undefined],
   [tls12, 'TLSv1.2, TLSv1.1,TLSv1', tls12, undefined, 'ignoring TLSv1.1,TLSv1'],
   ['ECDHE-ECDSA-AES256-GCM-SHA384:!aNULL', '', tls12, 'TLS_AES_256_GCM_SHA384', undefined],
-])('cipher suites %s with protocols "%s"', async (suites, protocols, old, recent, warning) => {
+])('negotiates the expected cipher for suites %s with protocols "%s"', async (suites, protocols, old, recent, warning) => {
   const config = { 'ssl.cipher.suites': suites, 'ssl.enabled.protocols': protocols }
   const { port, log } = await listening(config)
   expect((await greetingAt(port, { ...alice, maxVersion: 'TLSv1.2' }))?.cipher).toBe(old)
@@ -292,7 +292,7 @@ test.each<[string, Config]>([
   ['cipher suite for TLSv1.2', { 'ssl.cipher.suites': tls13, 'ssl.enabled.protocols': 'TLSv1.2' }],
   ["got 'TLS1.2,TLSv1.3'", { 'ssl.enabled.protocols': 'TLS1.2,TLSv1.3' }],
   ["got 'TLSv1.1'", { 'ssl.enabled.protocols': 'TLSv1.1' }],
-])('the start fails with "%s"', (reason, config) => {
+])('startup fails with "%s"', (reason, config) => {
   const start = () => sourceOf(config)
   expect(start).toThrow(ConfigError)
   expect(start).toThrow(reason)

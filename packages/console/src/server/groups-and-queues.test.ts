@@ -17,7 +17,7 @@ let bob: TestBrowser
 const values = (count: number, partition = 0) =>
   Array.from({ length: count }, (_, i) => ({ value: `${i}`, partition }))
 
-/** No URL path can carry this id. */
+/** An id that cannot be used as a segment of a URL path. */
 const odd = '../a b/<i>'
 
 beforeAll(async () => {
@@ -111,7 +111,7 @@ describe('groups', () => {
   })
 
   test.each(['classic', 'consumer'] as const)(
-    'of type %s show members, and refuse a reset meanwhile',
+    'of type %s show their members, and reject an offset reset while they have any',
     async type => {
       const groupId = `live-${type}`
       await using consumer = kafka.consumer({
@@ -132,11 +132,11 @@ describe('groups', () => {
     },
   )
 
-  test.each(['classic', 'share'])('of type %s are reset to what a preview showed', async type => {
+  test.each(['classic', 'share'])('of type %s are reset to the offsets that the preview showed', async type => {
     const [groupId, topic] = [`reset-${type}`, 'orders']
     const start = { groupId, topic, partitions: [{ partition: 0, offset: 6 }] }
     await (type === 'share' ? admin.setShareOffsets(start) : admin.setOffsets(start))
-    // A share group starts at the end of the topic's other partitions.
+    // In partitions without a start offset, a share group starts at the end offset.
     const unset = type === 'share' ? { before: '4', change: 0 } : { before: null, change: null }
     const preview = (query: object) =>
       root.get('/group/reset-preview', { groupId, topic, ...query })
@@ -155,7 +155,7 @@ describe('groups', () => {
     expect(await root.get('/group', { groupId })).toMatchObject({ lag: 10 })
   })
 
-  test('refuse a reset to an offset or a partition that does not exist', async () => {
+  test('reject a reset to an offset or a partition that does not exist', async () => {
     const reset = (partition: number, offset: string) =>
       errorOf(
         root.post('/group/reset', {
@@ -277,7 +277,7 @@ describe('operations', () => {
 })
 
 describe('Explain', () => {
-  test('says what ACLs kept it from checking, and refuses unknown names', async () => {
+  test('lists the checks that ACLs prevented, and rejects unknown names', async () => {
     const [topic, hidden] = await Promise.all([
       explain('topic', 'orders', bob),
       explain('group', 'audit', bob),

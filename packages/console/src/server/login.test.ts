@@ -123,7 +123,7 @@ test('a deleted user is logged out at their next connection', async () => {
   expect(await carol.get('/session')).toMatchObject({ needs: 'login' })
 })
 
-test('users log in to any cluster with the options of a client', async () => {
+test('users can log in to a cluster that is specified by client options', async () => {
   const kafka = { brokers: cluster.bootstrapServers }
   await using web = await testConsole({
     kafka,
@@ -135,7 +135,7 @@ test('users log in to any cluster with the options of a client', async () => {
   expect((await web.get('/topics/hidden/messages')).items).toMatchObject([{ value: { text: 'b' } }])
 })
 
-test("a cluster with ACLs but no passwords gives the owner's access only on request", async () => {
+test("a cluster with ACLs but no passwords requires login: false to use the owner's access", async () => {
   const authorizer = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'
   await using other = await startTestCluster({
     zones: 1,
@@ -160,7 +160,7 @@ test('a console without a login stops serving when ACLs are turned on', async ()
   expect((await web.request('GET', '/topics')).body.error.message).toContain('enforces ACLs')
 })
 
-test('logins are limited per user, release idle clients, and end on time', async () => {
+test('sessions are limited per user, close their idle clients, and expire on time', async () => {
   const clock = new TestClock()
   const sessions = new Sessions(settingsOf({ cluster }), clock)
   const users: Awaited<ReturnType<Sessions['logIn']>>[] = []

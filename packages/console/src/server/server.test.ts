@@ -59,7 +59,7 @@ async function* tail(path: string, browser: TestBrowser = web) {
 }
 
 describe('guards', () => {
-  test('the token is exchanged for a cookie and leaves the URL', async () => {
+  test('the token is exchanged for a cookie and removed from the URL', async () => {
     const browser = new TestBrowser(web.url)
     expect(await browser.get('/session')).toMatchObject({ needs: 'token', canInjectFaults: false })
     await browser.fetch('?token=not-the-token-of-this-console')
@@ -211,7 +211,7 @@ describe('entry points', () => {
     expect(created).toMatchObject({ status: 201, body: { name: 'mounted' } })
   })
 
-  test('a console whose default port is in use takes another', async () => {
+  test('a console whose default port is in use picks another port', async () => {
     await using first = await startConsole({ cluster })
     await using second = await startConsole({ cluster })
     expect(new URL(second.url).port).not.toBe(new URL(first.url).port)
@@ -226,7 +226,7 @@ describe('entry points', () => {
     expect(again.status).toBe(304)
   })
 
-  test('a given port that is in use and invalid options are errors', async () => {
+  test('rejects invalid options, and an explicit port that is in use', async () => {
     const port = Number(new URL(web.url).port)
     await expect(startConsole({ cluster, port })).rejects.toThrow(`${port}: the port is in use`)
     expect(() => createConsole({})).toThrow('exactly one of')
@@ -370,7 +370,7 @@ describe('messages', () => {
     expect(await values({ uncommitted: true })).toEqual(['commit', 'abort'])
   })
 
-  test('a tail shows new matches, and skips what arrives too fast', async () => {
+  test('a tail shows new matches, and skips records that arrive too fast', async () => {
     const topic = await newTopic()
     await using producer = cluster.client().producer()
     const send = (...values: string[]) =>
@@ -395,7 +395,7 @@ describe('messages', () => {
     ])
   })
 
-  test('concurrent searches are limited, and a finished one frees its place', async () => {
+  test('concurrent searches are limited, and a finished one frees its slot', async () => {
     const url = `http://localhost/api/v1/topics/${await newTopic()}/messages`
     await using own = createConsole({ cluster, token: false, login: false })
     const status = async () => (await own.fetch(new Request(url))).status
@@ -403,7 +403,7 @@ describe('messages', () => {
     expect([statuses.filter(each => each !== 200), await status()]).toEqual([[429], 200])
   })
 
-  test('tails are limited in number, and a closed one frees its place', async () => {
+  test('tails are limited in number, and a closed one frees its slot', async () => {
     const topic = await newTopic()
     await using own = await testConsole({ cluster })
     const first = async (path: string) => {

@@ -6,7 +6,7 @@ import { hexDump, indentJson } from './payload-text.ts'
 import { href, parseRoute } from './route.ts'
 import { textParts, visible } from './visible.ts'
 
-test('invisible and reordering characters become escapes; emoji and scripts stay', () => {
+test('invisible and reordering characters are escaped, but emoji and other scripts are not', () => {
   expect(visible('a\u202eb\u200b\0\n\u{e0041}\ud800\u3164')).toBe(
     'a\\u202Eb\\u200B\\u0000\\n\\u{E0041}\\uD800\\u3164',
   )
@@ -19,7 +19,7 @@ test('invisible and reordering characters become escapes; emoji and scripts stay
   ])
 })
 
-test('a route survives any name and any parameter', () => {
+test('a route round-trips with any name and any parameter', () => {
   const name = fc.string({ unit: fc.constantFrom(...'a./\\?#%&=+ \n\0é😀', '..', '%2E') })
   fc.assert(
     fc.property(name, name, (group, search) => {

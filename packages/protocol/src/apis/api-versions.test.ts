@@ -9,7 +9,7 @@ requestGoldens(
   { 0: '', 3: '02 "n" 02 "1" 00', 5: '02 "n" 02 "1" 02 "c" 00000002 00' },
 )
 
-// The flag that is false is its default and therefore not there.
+// `zkMigrationReady` is false, which is its default, so its tagged field is omitted.
 const tagged = `03
   00 08 02 02 "f" 0000 0001 00
   01 08 0000000000000004

@@ -14,7 +14,7 @@ requestGoldens(
     wantFence: true,
     wantShutDown: false,
     offlineLogDirs: [sampleUuid],
-    // Empty is not the default, which is null.
+    // The default is null, so an empty array is still written as a tagged field.
     cordonedLogDirs: [],
   },
   {

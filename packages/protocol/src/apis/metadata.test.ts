@@ -18,7 +18,7 @@ requestGoldens(
   },
 )
 
-// All topics: null, which v0 cannot say.
+// A null topic list requests all topics. Version 0 cannot encode null.
 requestGoldens(
   Metadata,
   {

@@ -1,4 +1,4 @@
-// Subscriptions and assignments by hand: every Kafka consumer writes and reads them.
+// Golden bytes of subscriptions and assignments, which every Kafka consumer writes and reads.
 
 import { expect, test } from 'vitest'
 import { DecodeError } from '../decode-error.ts'
@@ -36,7 +36,7 @@ test('a subscription has the layout of its version', () => {
   }
 })
 
-test('a subscription of a newer version is read as the newest one known', () => {
+test('a subscription of a newer version is read as the latest known version', () => {
   const golden = `0009 ${topics} ffffffff 00000000 00000007 ffff abcdef`
   expect(decodeSubscription(bytesOf(golden))).toEqual({
     topics: ['a', 'b'],
@@ -47,13 +47,13 @@ test('a subscription of a newer version is read as the newest one known', () => 
   })
 })
 
-test('what is no subscription is a DecodeError', () => {
+test('a malformed subscription is a DecodeError', () => {
   for (const golden of ['', 'ffff', `0001 ${topics} 00000001 09`, '0000 7fffffff']) {
     expect(() => decodeSubscription(bytesOf(golden)), golden).toThrow(DecodeError)
   }
 })
 
-test('an assignment has one layout in all versions', () => {
+test('an assignment has the same layout in all versions', () => {
   const assignment = { assignedPartitions: subscription.ownedPartitions, userData: null }
   for (const version of [0, 1, 2, 3]) {
     const golden = `000${version} ${owned} ffffffff`

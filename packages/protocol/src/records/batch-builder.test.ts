@@ -8,7 +8,7 @@ import { twoRecords } from './testing/golden.ts'
 
 const text = (value: string) => new TextEncoder().encode(value)
 
-test('records appended give the bytes of the format', () => {
+test('appended records produce the golden bytes', () => {
   const builder = new BatchBuilder({ initialBytes: 1 })
   builder.append({ key: text('a'), value: text('one'), timestamp: 1000 })
   const headers = [{ key: 'h', value: text('x') }]
@@ -18,7 +18,7 @@ test('records appended give the bytes of the format', () => {
   expect(Uint8Array.from(batch)).toEqual(twoRecords)
 })
 
-test('what a producer says about itself is in the header', () => {
+test('the header contains the producer id, epoch, sequence and transactional flag', () => {
   const builder = new BatchBuilder()
   builder.append({ key: null, value: null, timestamp: -1 })
   const batch = builder.build({
@@ -39,7 +39,7 @@ test('what a producer says about itself is in the header', () => {
   })
 })
 
-test('timestamps may go down and far apart', () => {
+test('timestamps may decrease and may be far apart', () => {
   const timestamps = [1_700_000_000_000, 1_699_999_999_999, 0, 2 ** 45, -1]
   const builder = new BatchBuilder()
   for (const timestamp of timestamps) builder.append({ key: null, value: null, timestamp })
@@ -49,7 +49,7 @@ test('timestamps may go down and far apart', () => {
 })
 
 for (const compression of compressionNames) {
-  test(`random records come back from a ${compression} batch, in order`, () => {
+  test(`random records round-trip through a ${compression} batch, in order`, () => {
     const random = seededRandom(`records ${compression}`)
     for (let round = 0; round < 20; round++) {
       const records = Array.from({ length: 1 + random.below(200) }, () => randomRecord(random))
@@ -70,7 +70,7 @@ for (const compression of compressionNames) {
   })
 }
 
-test('a batch of one record beyond the block is whole', () => {
+test('a record larger than the initial buffer is written in full', () => {
   const value = seededRandom('large').bytes(100_000)
   const builder = new BatchBuilder({ initialBytes: 1 })
   builder.append({ key: null, value, timestamp: 5 })
@@ -92,7 +92,7 @@ test('recompressing changes the codec, the size and the checksum, nothing else',
   expect(Uint8Array.from(batch)).toEqual(original)
 })
 
-test('recompressing keeps the bits that are not about compression', () => {
+test('recompressing preserves the other attribute bits', () => {
   const builder = new BatchBuilder()
   builder.append({ key: null, value: null, timestamp: 1 })
   const batch = builder.build({ isTransactional: true, producerId: 1, producerEpoch: 0 })

@@ -13,7 +13,7 @@ import {
 } from './batch-header.ts'
 import { commitMarker, twoRecords } from './testing/golden.ts'
 
-test('the header of a batch is read from where the format puts it', () => {
+test('reads every header field from its position in the batch format', () => {
   const { crc, ...header } = readBatchHeader(twoRecords)
   expect(crc).toBeGreaterThan(0)
   expect(header).toEqual({
@@ -33,7 +33,7 @@ test('the header of a batch is read from where the format puts it', () => {
   })
 })
 
-test('a batch is found at an offset of the bytes', () => {
+test('reads the header of a batch at a given position in the buffer', () => {
   const bytes = new Uint8Array(200)
   bytes.set(commitMarker, 50)
   const header = readBatchHeader(bytes, 50)
@@ -44,7 +44,7 @@ test('a batch is found at an offset of the bytes', () => {
 
 test('negative and large numbers keep their value', () => {
   const bytes = twoRecords.slice()
-  // Base offset 2^53 - 1, max timestamp -2, CRC with the top bit.
+  // Base offset 2^53 - 1, max timestamp -2, CRC with the top bit set.
   bytes.set([0x00, 0x1f, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff], 0)
   bytes.set([0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xfe], 35)
   bytes.set([0x80, 0x00, 0x00, 0x01], 17)
@@ -54,11 +54,11 @@ test('negative and large numbers keep their value', () => {
   expect(header.crc).toBe(0x80000001)
 })
 
-test('fewer bytes than a header are refused', () => {
+test('rejects a buffer that is shorter than a header', () => {
   expect(() => readBatchHeader(twoRecords.subarray(0, 60))).toThrow(RangeError)
 })
 
-test('each attribute has its bit', () => {
+test('decodes each attribute from its own bits', () => {
   expect([0, 1, 2, 3, 4, 5, 7].map(attributes => compressionOf({ attributes }))).toEqual([
     'none',
     'gzip',
@@ -81,7 +81,7 @@ test('each attribute has its bit', () => {
   expect(flags(batchAttribute.compressionMask)).toEqual([false, false, false, false])
 })
 
-test('sequences start again at 0 after 2^31 - 1', () => {
+test('sequence numbers wrap around to 0 after 2^31 - 1', () => {
   expect(addToSequence(0x7fffffff, 1)).toBe(0)
   expect(lastSequenceOf({ baseSequence: 0x7ffffffe, lastOffsetDelta: 1 })).toBe(0x7fffffff)
   expect(lastSequenceOf({ baseSequence: 0x7ffffffe, lastOffsetDelta: 3 })).toBe(1)

@@ -21,13 +21,13 @@ import { commitMarker, twoRecords } from './testing/golden.ts'
 
 const both = concatBytes([twoRecords, commitMarker])
 
-test('batches that lie back to back are told apart', () => {
+test('splits concatenated batches', () => {
   expect(readBatches(both).map(({ baseOffset }) => baseOffset)).toEqual([5, 40])
   expect(splitBatches(both)).toEqual([twoRecords, commitMarker])
   expect(readBatches(new Uint8Array(0))).toEqual([])
 })
 
-test('a batch cut off anywhere is corrupt, and the rest of a fetch when that is expected', () => {
+test('a truncated batch is corrupt for readBatches(), incomplete for readWholeBatches()', () => {
   for (let length = twoRecords.length + 1; length < both.length; length++) {
     const cut = both.subarray(0, length)
     expect(errorNameOf(() => readBatches(cut))).toBe('CORRUPT_MESSAGE')
@@ -38,7 +38,7 @@ test('a batch cut off anywhere is corrupt, and the rest of a fetch when that is 
   expect(readWholeBatches(both).incompleteBytes).toBe(0)
 })
 
-test('the checksums of batches written by hand hold, and fail for any changed byte', () => {
+test('the checksums of the golden batches verify, and fail if any covered byte changes', () => {
   expect(verifyCrc(both)).toBe(true)
   expect(verifyCrc(both, twoRecords.length)).toBe(true)
   for (let at = batchField.crc; at < twoRecords.length; at++) {
@@ -53,7 +53,7 @@ test.each([
   [1_000, 100],
   [150_000, 1],
   [70_000, 3],
-])('of batches with %i bytes, %i of them, a changed one shows among all', (valueBytes, count) => {
+])('with %i-byte values, verifyCrcs() detects one corrupt batch among %i', (valueBytes, count) => {
   const batches = Array.from({ length: count }, (_, timestamp) => {
     const builder = new BatchBuilder()
     builder.append({ key: null, value: new Uint8Array(valueBytes).fill(timestamp), timestamp })
@@ -99,7 +99,7 @@ const lies = [
   },
 ]
 for (const { lie, at, bytes, error } of lies) {
-  test(`${lie} is refused, by both readers`, () => {
+  test(`${lie} is rejected by both readers`, () => {
     const batch = twoRecords.slice()
     batch.set(bytes, at)
     expect(errorNameOf(() => readBatches(batch))).toBe(error ?? 'CORRUPT_MESSAGE')
@@ -119,14 +119,14 @@ test('offset and leader epoch are written without breaking the checksum', () => 
   expect(bytes.subarray(0, at)).toEqual(twoRecords)
 })
 
-test('what the leader decides is in the header that it gets back', () => {
+test('patchBatchStart() returns the header with the new base offset and leader epoch', () => {
   const batch = twoRecords.slice()
   const stored = patchBatchStart(batch, 123, 4)
   expect(stored).toEqual(readBatchHeader(batch))
   expect(stored).toMatchObject({ baseOffset: 123, partitionLeaderEpoch: 4, recordCount: 2 })
 })
 
-test('the time of the append becomes that of every record, under a new checksum', () => {
+test('stampLogAppendTime() sets every record’s timestamp and updates the checksum', () => {
   const batch = twoRecords.slice()
   stampLogAppendTime(batch, 1_700_000_000_123)
   expect(verifyCrc(batch)).toBe(true)
@@ -136,7 +136,7 @@ test('the time of the append becomes that of every record, under a new checksum'
   expect(batch.subarray(batchField.records)).toEqual(twoRecords.subarray(batchField.records))
 })
 
-test('a corrected max timestamp leaves the records their own', () => {
+test('stampMaxTimestamp() does not change the timestamps of the records', () => {
   const builder = new BatchBuilder()
   builder.append({ key: null, value: null, timestamp: 10 })
   const batch = builder.build()
@@ -146,7 +146,7 @@ test('a corrected max timestamp leaves the records their own', () => {
   expect([...readRecords(batch)][0]?.timestamp).toBe(10)
 })
 
-test('a batch that is numbered anew is the one that would have been built so', () => {
+test('stampProducer() yields the same bytes as building with that epoch and sequence', () => {
   const build = (numbers: { producerEpoch: number; baseSequence: number }): Uint8Array => {
     const builder = new BatchBuilder()
     builder.append({ key: null, value: Uint8Array.of(1), timestamp: 10 })

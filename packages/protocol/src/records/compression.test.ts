@@ -12,7 +12,7 @@ import { errorNameOf } from './testing/error-name.ts'
 const codecs = compressionNames.filter(name => name !== 'none')
 const cap = 1 << 20
 
-/** Compressible and not, in turns. */
+/** Alternating blocks of compressible and random bytes. */
 function sample(length: number): Uint8Array {
   const random = seededRandom(`sample ${length}`)
   const bytes = new Uint8Array(length)
@@ -21,7 +21,7 @@ function sample(length: number): Uint8Array {
 }
 
 for (const codec of codecs) {
-  test(`${codec} gives back what it was given, of any size`, () => {
+  test(`${codec} round-trips input of any size`, () => {
     for (const length of [0, 1, 5, 100, 32 * 1024, 32 * 1024 + 1, 300_000]) {
       const bytes = sample(length)
       expect(sha(decompress(codec, compress(codec, bytes), cap))).toBe(sha(bytes))
@@ -35,23 +35,23 @@ for (const codec of codecs) {
     expect(sha(decompress(codec, view, cap))).toBe(sha(sample(1000)))
   })
 
-  test(`${codec} stops at the bound and not before`, () => {
+  test(`${codec} accepts output up to the size limit, and rejects one byte more`, () => {
     const compressed = compress(codec, sample(100_000))
     expect(decompress(codec, compressed, 100_000)).toHaveLength(100_000)
     expect(errorNameOf(() => decompress(codec, compressed, 99_999))).toBe('MESSAGE_TOO_LARGE')
   })
 
-  test(`${codec} refuses what is cut off anywhere`, () => {
+  test(`${codec} rejects input that is truncated at any point`, () => {
     const compressed = compress(codec, sample(2000))
     for (let length = 0; length < compressed.length; length += 1 + (length >> 5)) {
-      // Xerial framing has no end mark: between two blocks, or with none, it looks whole.
+      // Xerial framing has no end mark, so input that ends before a block looks complete.
       if (codec === 'snappy' && length >= 16 && length < 20) continue
       const name = errorNameOf(() => decompress(codec, compressed.subarray(0, length), cap))
       expect(name, `${length} of ${compressed.length} bytes`).toBe('INVALID_RECORD')
     }
   })
 
-  test(`${codec} gives bytes or a RecordsError, whatever it gets`, () => {
+  test(`${codec} returns bytes or throws a RecordsError for any input`, () => {
     const random = seededRandom(`garbage for ${codec}`)
     const valid = compress(codec, sample(3000))
     for (let round = 0; round < 2000; round++) {
@@ -61,14 +61,14 @@ for (const codec of codecs) {
   })
 }
 
-test('an unchanged batch is not copied', () => {
+test('the codec none returns its input without copying it', () => {
   const bytes = sample(10)
   expect(compress('none', bytes)).toBe(bytes)
   expect(decompress('none', bytes, 10)).toBe(bytes)
   expect(errorNameOf(() => decompress('none', bytes, 9))).toBe('MESSAGE_TOO_LARGE')
 })
 
-test('bombs of 1 GiB stop at the bound without taking its memory', () => {
+test('1 GiB decompression bombs stop at the size limit without allocating their full size', () => {
   const chunk = new Uint8Array(1 << 20)
   const gzipBomb = concatBytes(Array.from({ length: 1024 }, () => gzipOf(chunk)))
   const zstdBomb = concatBytes(Array.from({ length: 1024 }, () => zstdCompressSync(chunk)))
@@ -84,8 +84,8 @@ function gzipOf(chunk: Uint8Array): Uint8Array {
   return gzipped
 }
 
-test('one zstd frame of 1 GiB, 32 KB long, stops at the bound', () => {
-  // Written in one go: the frame declares its content size.
+test('a 32 KB zstd frame that expands to 1 GiB stops at the size limit', () => {
+  // Compressed in a single call, so the frame declares its content size.
   const bomb = zstdCompressSync(new Uint8Array(1 << 30), {
     params: { [constants.ZSTD_c_compressionLevel]: 1 },
   })
@@ -98,16 +98,16 @@ test('one zstd frame of 1 GiB, 32 KB long, stops at the bound', () => {
 test('a raw snappy block, as librdkafka writes it, is read', () => {
   const raw = compressSync(Buffer.from(sample(5000)))
   expect(sha(decompress('snappy', raw, cap))).toBe(sha(sample(5000)))
-  // "abc" by hand: length 3, a literal of 3.
+  // "abc", encoded byte by byte: uncompressed length 3, then a literal of 3 bytes.
   expect(decompress('snappy', fromHex('03 08 616263'), cap)).toEqual(Buffer.from('abc'))
 })
 
-test('xerial framing by hand: two blocks', () => {
+test('reads golden xerial framing with two blocks', () => {
   const framed = fromHex('82534e4150505900 00000001 00000001 00000005 0308616263 00000004 02046465')
   expect(decompress('snappy', framed, cap)).toEqual(Buffer.from('abcde'))
 })
 
-test('a snappy block that claims 4 GiB is refused before anything is allocated', () => {
+test('a snappy block that claims 4 GiB is rejected before anything is allocated', () => {
   expect(errorNameOf(() => decompress('snappy', fromHex('ffffffff0f 00'), 2 ** 32))).toBe(
     'INVALID_RECORD',
   )
@@ -116,7 +116,7 @@ test('a snappy block that claims 4 GiB is refused before anything is allocated',
   )
 })
 
-test('a snappy length that lies, if only by a little, is refused', () => {
+test('rejects a snappy block whose declared length is off by one', () => {
   expect(errorNameOf(() => decompress('snappy', fromHex('04 08 616263'), cap))).toBe(
     'INVALID_RECORD',
   )
@@ -126,18 +126,18 @@ test('a snappy length that lies, if only by a little, is refused', () => {
 
 const lz4OfAbc = '04224d18 60 40 82 03000080 616263 00000000'
 
-test('an LZ4 frame by hand, with a block stored as it is', () => {
+test('reads a golden LZ4 frame with an uncompressed block', () => {
   expect(decompress('lz4', fromHex(lz4OfAbc), cap)).toEqual(Buffer.from('abc'))
 })
 
-test('LZ4 frames one after the other are all read', () => {
+test('concatenated LZ4 frames are all read', () => {
   const frames = fromHex(lz4OfAbc + lz4OfAbc)
   expect(decompress('lz4', frames, cap)).toEqual(Buffer.from('abcabc'))
   expect(errorNameOf(() => decompress('lz4', frames, 5))).toBe('MESSAGE_TOO_LARGE')
 })
 
-test('an LZ4 frame with checksums and content size is read, and refused when they are wrong', () => {
-  // Written by the reference command line: `lz4 --content-size -BX` of a file with abc.
+test('an LZ4 frame with checksums and content size is read, and rejected if they are wrong', () => {
+  // Written by the reference CLI: `lz4 --content-size -BX` on a file that contains "abc".
   const whole = '04224d18 7c 40 0300000000000000 74 03000080 616263 ff53d132 00000000 ff53d132'
   const frame = fromHex(whole)
   expect(decompress('lz4', frame, cap)).toEqual(Buffer.from('abc'))
@@ -167,14 +167,14 @@ const lz4Lies = [
   { lie: 'a match before the beginning', hex: '04224d18 60 40 82 04000000 1061 0500 00000000' },
 ]
 for (const { lie, hex } of lz4Lies) {
-  test(`LZ4: ${lie} is refused`, () => {
+  test(`LZ4: ${lie} is rejected`, () => {
     expect(errorNameOf(() => decompress('lz4', fromHex(hex), cap))).toBe('INVALID_RECORD')
   })
 }
 
-test('an LZ4 block of 64 KiB that stands for 16 MiB stops at the bound', () => {
+test('an LZ4 block of 64 KiB that expands to 16 MiB stops at the size limit', () => {
   const block = new Uint8Array(65_536).fill(0xff)
-  // One literal, then a match of which every further byte adds 255.
+  // One literal, then a match in which each further byte adds 255 to the match length.
   block.set([0x1f, 0x61, 0x01, 0x00], 0)
   block.set([0x00, 0x50, 0x61, 0x61, 0x61, 0x61, 0x61], block.length - 7)
   const bomb = concatBytes([fromHex('04224d18 60 70 73 00000100'), block, new Uint8Array(4)])
@@ -191,7 +191,7 @@ function mutated(valid: Uint8Array, random: ReturnType<typeof seededRandom>): Ui
   return bytes
 }
 
-/** Length of what comes out, -1 for a RecordsError; anything else passes through. */
+/** Returns the output length, or -1 for a RecordsError. Rethrows any other error. */
 function settle(work: () => Uint8Array): number {
   try {
     return work().length

@@ -17,7 +17,7 @@ const marker = {
   partitionLeaderEpoch: 1,
 }
 
-test('a commit marker has the bytes of the format, an abort marker one bit less', () => {
+test('a commit marker matches the golden bytes, and an abort marker has type 0', () => {
   expect(Uint8Array.from(markerBatch(marker))).toEqual(commitMarker)
   const abort = markerBatch({ ...marker, isCommit: false })
   expect(abort.subarray(61)[8]).toBe(0)
@@ -27,18 +27,18 @@ test('a commit marker has the bytes of the format, an abort marker one bit less'
   })
 })
 
-test('a marker is read back from its batch, which says that it is control and transactional', () => {
+test('a marker is read back from its batch, which has the control and transactional flags', () => {
   const [header] = readBatches(commitMarker)
   if (header === undefined) throw new Error('one batch')
   expect(isControlBatch(header) && isTransactionalBatch(header)).toBe(true)
   expect(readMarker(commitMarker, header)).toEqual({ isCommit: true, coordinatorEpoch: 9 })
 })
 
-test('control records of other kinds are told apart from markers', () => {
+test('control records of other types are not read as transaction markers', () => {
   expect(endTransactionMarkerOf(fromHex('00000002'), fromHex('0000'))).toBeUndefined()
 })
 
-test('later versions may be longer', () => {
+test('accepts the longer key and value of a later marker version', () => {
   const longer = endTransactionMarkerOf(fromHex('0001 0001 05'), fromHex('0001 00000003 ffff'))
   expect(longer).toEqual({ isCommit: true, coordinatorEpoch: 3 })
 })

@@ -1,4 +1,4 @@
-// A series says what the library says of each of its inputs.
+// A `CrcSeries` gives the same result as checking each input with the CRC library.
 
 import { seededRandom } from '@klamm/base'
 import { describe, expect, test } from 'vitest'
@@ -7,7 +7,7 @@ import { crcSeries } from './crc32c-series.ts'
 
 const source = seededRandom('series').bytes(200_000)
 
-describe.each([0, 1_000_000])('of %i bytes expected', expectedBytes => {
+describe.each([0, 1_000_000])('a series that expects %i bytes', expectedBytes => {
   function isRight(inputs: readonly Uint8Array[], damage = (): void => {}): boolean {
     const crcs = inputs.map(input => crc32cNative(input))
     damage()
@@ -20,10 +20,11 @@ describe.each([0, 1_000_000])('of %i bytes expected', expectedBytes => {
     input[at] = (input[at] as number) ^ (1 << (at % 8))
   }
 
-  test('inputs pass whatever their lengths, and not with a bit flipped at either end', () => {
+  test('accepts inputs of any length, and detects a flipped bit at either end', () => {
     expect(isRight([])).toBe(true)
     expect(isRight([new Uint8Array(0)])).toBe(true)
-    // Around the degree, and around where one input or two fill the memory, once or twice.
+    // Lengths around the degree of the divisor polynomial, and around the points where one or two
+    // inputs fill the divider's memory once or twice.
     for (const from of [1, 5_200, 30_000, 60_080, 120_240]) {
       for (let length = from; length < from + 160; length++) {
         const inputs = [0, 1, 2].map(i => source.slice(i, i + length))
@@ -34,7 +35,7 @@ describe.each([0, 1_000_000])('of %i bytes expected', expectedBytes => {
     }
   })
 
-  test('a flipped bit shows anywhere, also the same one in two equal inputs', () => {
+  test('detects a flipped bit anywhere, even the same bit in two identical inputs', () => {
     for (let at = 0; at < source.length; at += 997) {
       const input = source.slice()
       expect(isRight([input], () => flip(input, at))).toBe(false)
@@ -42,12 +43,12 @@ describe.each([0, 1_000_000])('of %i bytes expected', expectedBytes => {
     }
   })
 
-  test('zeros in place of an input show', () => {
+  test('detects an input that was overwritten with zeros', () => {
     const input = source.slice(0, 4_096)
     expect(isRight([source, input, source], () => void input.fill(0))).toBe(false)
   })
 
-  test('a series that was given up leaves nothing behind', () => {
+  test('an abandoned series does not affect the next one', () => {
     crcSeries(expectedBytes).add(source, 1)
     expect(isRight([source])).toBe(true)
   })

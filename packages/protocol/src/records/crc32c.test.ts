@@ -19,7 +19,7 @@ for (const { name, bytes, crc } of vectors) {
   })
 }
 
-test('table and native code agree on every length around the switch, and on views', () => {
+test('crc32c() matches the table version on views of every length below 600 bytes', () => {
   const bytes = seededRandom('crc32c').bytes(1000)
   for (let length = 0; length < 600; length++) {
     const view = bytes.subarray(7, 7 + length)
@@ -27,7 +27,7 @@ test('table and native code agree on every length around the switch, and on view
   }
 })
 
-test('a checksum over chunks, short and long, is that of the whole', () => {
+test('a checksum chained over two chunks equals the checksum of the whole', () => {
   const random = seededRandom('chunks')
   for (let round = 0; round < 50; round++) {
     const bytes = random.bytes(random.below(300))
@@ -37,7 +37,7 @@ test('a checksum over chunks, short and long, is that of the whole', () => {
   }
 })
 
-test('what is folded is short and has the same checksum, whatever was folded before', () => {
+test('fold() returns a short buffer with the same checksum, regardless of earlier calls', () => {
   const random = seededRandom('fold')
   const bytes = random.bytes(maxFoldBytes + 7)
   const folder = CrcFolder.open() ?? expect.fail('there is WebAssembly here')
@@ -51,7 +51,7 @@ test('what is folded is short and has the same checksum, whatever was folded bef
   }
 })
 
-test('what is too long to be folded at once has the checksum that the library gives', () => {
+test('the checksum of input too long for a single fold matches the native library’s', () => {
   const random = seededRandom('long')
   const bytes = random.bytes(4 * maxFoldBytes)
   const edges = [1, 2].flatMap(count => [-1, 0, 1].map(more => count * maxFoldBytes + more))
@@ -62,7 +62,7 @@ test('what is too long to be folded at once has the checksum that the library gi
   }
 })
 
-test('without WebAssembly nothing is folded', ({ onTestFinished }) => {
+test('folding is unavailable without WebAssembly', ({ onTestFinished }) => {
   onTestFinished(() => void vi.unstubAllGlobals())
   vi.stubGlobal('WebAssembly', undefined)
   expect(CrcFolder.open()).toBeUndefined()

@@ -17,7 +17,7 @@ function batchOf(options: BatchOptions = {}): Uint8Array {
   return new Uint8Array(builder.build({ baseOffset: 2 ** 40, partitionLeaderEpoch: 3, ...options }))
 }
 
-test.each(compressionNames)('records that are kept stay as they are (%s)', compression => {
+test.each(compressionNames)('retained records are unchanged (%s)', compression => {
   const producer = { producerId: 7, producerEpoch: 2, baseSequence: 11 }
   const batch = batchOf({ compression, ...producer, isTransactional: true })
   const header = readBatchHeader(batch)
@@ -30,19 +30,19 @@ test.each(compressionNames)('records that are kept stay as they are (%s)', compr
   expect(readBatchHeader(filtered)).toMatchObject({ ...same, recordCount: 2, maxTimestamp: 999 })
 })
 
-test('a batch without records still has its place and its producer', () => {
+test('an emptied batch keeps its offset range and its producer fields', () => {
   const batch = batchOf({ compression: 'gzip', producerId: 7, producerEpoch: 2, baseSequence: 11 })
   const filtered = filterBatch(batch, readBatchHeader(batch), { keeps: () => false })
   expect(filtered).toHaveLength(61)
   expect(verifyCrc(filtered)).toBe(true)
   expect([...readRecords(filtered)]).toEqual([])
   const place = { baseOffset: 2 ** 40, lastOffsetDelta: 4, baseSequence: 11, maxTimestamp: -1 }
-  // Nor is it compressed: there is nothing that a client could open.
+  // The empty batch is also uncompressed: a client would have nothing to decompress.
   const empty = { recordCount: 0, attributes: 0 }
   expect(readBatchHeader(filtered)).toMatchObject({ ...place, ...empty, producerId: 7 })
 })
 
-test('the time from which tombstones may go changes no timestamp', () => {
+test('setting the delete horizon does not change any record’s timestamp', () => {
   const batch = batchOf()
   const deleteHorizonMs = 1_700_000_000_000
   const filtered = filterBatch(batch, readBatchHeader(batch), {
@@ -54,7 +54,7 @@ test('the time from which tombstones may go changes no timestamp', () => {
   expect([...readRecords(filtered)]).toEqual([...readRecords(batch)])
 })
 
-test('with LogAppendTime the records keep the time of the append', () => {
+test('with LogAppendTime the records keep the append time', () => {
   const batch = batchOf()
   stampLogAppendTime(batch, 5_000)
   const filtered = filterBatch(batch, readBatchHeader(batch), {

@@ -66,7 +66,7 @@ test.each(['gzip', 'snappy'] as const)('a truncated second %s frame is an error'
 })
 
 // Node.js 24.11 decodes a truncated zstd frame without an error.
-test('a zstd frame is truncated wherever it ends early, even within its checksum', () => {
+test('detects a zstd frame that is truncated at any point, even within its checksum', () => {
   const params = { [constants.ZSTD_c_checksumFlag]: 1 }
   // A block of literals and matches, then blocks of one repeated byte.
   const whole = zstdCompressSync('abc'.padEnd(300_000, 'x'), { params })
@@ -80,7 +80,7 @@ test('a zstd frame is truncated wherever it ends early, even within its checksum
   }
 })
 
-test('a zstd frame counts by its window, which the decoder allocates', () => {
+test('the window of a zstd frame, which the decoder allocates, counts toward the limits', () => {
   const withWindow = (descriptor: string) => hex(`28b52ffd00${descriptor}09000061`)
   // The windows of a streaming encoder at the levels 3 and 22: 2 MiB and 128 MiB.
   const [usual, largest] = [withWindow('58'), withWindow('88')]

@@ -1,5 +1,5 @@
-// KafkaJS has its own encoder and decoder of record batches: ours is read by theirs and theirs by
-// ours. It leaves checksums unchecked and writes gzip by itself; the other codecs are handed to it.
+// Cross-checks our record batch encoder and decoder against those of KafkaJS. KafkaJS does not
+// verify checksums and implements only gzip, so we register our other codecs with it.
 
 import { createRequire } from 'node:module'
 import { expect, test } from 'vitest'

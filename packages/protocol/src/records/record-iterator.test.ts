@@ -7,7 +7,7 @@ import { firstRecordAtOrAfter, openRecords, readRecords } from './record-iterato
 import { errorNameOf } from './testing/error-name.ts'
 import { twoRecords } from './testing/golden.ts'
 
-test('the records of a batch written by hand', () => {
+test('reads the records of a golden batch', () => {
   const text = (value: string) => new TextEncoder().encode(value)
   expect([...readRecords(twoRecords)]).toEqual([
     { offset: 5, timestamp: 1000, key: text('a'), value: text('one'), headers: [] },
@@ -26,7 +26,7 @@ test('keys and values are views of the batch', () => {
   expect(first?.value?.buffer).toBe(twoRecords.buffer)
 })
 
-test('records are opened one at a time: a bad one does not take away those before it', () => {
+test('records are decoded lazily, so those before an invalid one are still returned', () => {
   const batch = twoRecords.slice()
   batch[batchHeaderBytes + 11] = 0x1c
   const records = readRecords(batch)
@@ -34,7 +34,7 @@ test('records are opened one at a time: a bad one does not take away those befor
   expect(errorNameOf(() => records.next())).toBe('INVALID_RECORD')
 })
 
-/** A batch with the given records, whose header says how many there should be. */
+/** A batch with the given records, whose header declares `recordCount` records. */
 function batchOf(recordCount: number, ...records: string[]): Uint8Array {
   const bytes = concatBytes([twoRecords.subarray(0, batchHeaderBytes), fromHex(records.join(''))])
   const view = new DataView(bytes.buffer)
@@ -77,9 +77,9 @@ for (const { lie, batch } of lies) {
   })
 }
 
-test('the lies above differ from this truth', () => {
+test('accepts the valid records from which the malformed cases above are derived', () => {
   expect([...readRecords(batchOf(1, '0c000000010100'))]).toHaveLength(1)
-  // A longer encoding of a number than needed is allowed, as in Kafka.
+  // A varint that is longer than necessary is allowed, as in Kafka.
   expect([...readRecords(batchOf(1, '8c00' + '000000010100'))]).toHaveLength(1)
   expect([...readRecords(batchOf(1, '10000000010102' + '0001'))][0]?.headers).toEqual([
     { key: '', value: null },
@@ -99,7 +99,7 @@ test('offsets with gaps, as compaction leaves them, are kept', () => {
   expect([...readRecords(batch)].map(({ offset }) => offset)).toEqual([7, 12])
 })
 
-test('a codec that does not exist is told apart from bad bytes', () => {
+test('an unknown codec is reported as UNSUPPORTED_COMPRESSION_TYPE', () => {
   const batch = twoRecords.slice()
   batch[batchField.attributes + 1] = 5
   expect(errorNameOf(() => openRecords(batch, readBatchHeader(batch)))).toBe(
@@ -107,7 +107,7 @@ test('a codec that does not exist is told apart from bad bytes', () => {
   )
 })
 
-test('the first record not before a time is found, also when times go up and down', () => {
+test('finds the first record at or after a timestamp, even if timestamps are unordered', () => {
   const builder = new BatchBuilder()
   for (const timestamp of [10, 30, 20, 40, 40]) {
     builder.append({ key: null, value: null, timestamp })
@@ -120,7 +120,7 @@ test('the first record not before a time is found, also when times go up and dow
   expect(firstRecordAtOrAfter(batch, 41)).toBeUndefined()
 })
 
-test('with LogAppendTime the first record has the time of all', () => {
+test('with LogAppendTime, a timestamp lookup uses the append time of the batch', () => {
   const batch = twoRecords.slice()
   stampLogAppendTime(batch, 9000)
   expect(firstRecordAtOrAfter(batch, 1003)).toEqual({ offset: 5, timestamp: 9000 })

@@ -1,5 +1,6 @@
-// Any bytes are batches or a RecordsError. Valid batches are changed in the ways that break
-// readers: lengths, counts, varints, bits; the checksum is made right again, as an attacker would.
+// Any bytes either decode as batches or throw a RecordsError. Valid batches are mutated in ways
+// that break readers (lengths, counts, varints, bits), and the checksum is then recomputed, as an
+// attacker would do.
 
 import { type Random, seededRandom } from '@klamm/base'
 import { expect, test } from 'vitest'
@@ -21,20 +22,20 @@ interface Tally {
 }
 
 for (const compression of compressionNames) {
-  test(`changed ${compression} batches are read or refused`, () => {
+  test(`mutated ${compression} batches are either read or rejected`, () => {
     const random = seededRandom(`fuzz ${compression}`)
     const tally: Tally = { valid: 0, refused: 0, unchanged: 0 }
     for (let round = 0; round < 1500; round++) {
       const batch = changed(validBatch(random, compression), random)
       consume(batch, tally)
     }
-    // Neither everything passes nor everything stops at the first check.
+    // The mutated batches must neither all pass nor all fail at the first check.
     expect(tally.valid).toBeGreaterThan(50)
     expect(tally.refused).toBeGreaterThan(200)
   })
 }
 
-test('random bytes are read or refused', () => {
+test('random bytes are either read or rejected', () => {
   const random = seededRandom('noise')
   const tally: Tally = { valid: 0, refused: 0, unchanged: 0 }
   for (let round = 0; round < 3000; round++) {
@@ -45,7 +46,7 @@ test('random bytes are read or refused', () => {
   expect(tally.refused).toBeGreaterThan(1000)
 })
 
-/** Everything that reads batches, on bytes of unknown worth. */
+/** Runs every batch reader on bytes that may be invalid. */
 function consume(bytes: Uint8Array, tally: Tally): void {
   try {
     readWholeBatches(bytes)
@@ -71,7 +72,7 @@ function validBatch(random: Random, compression: (typeof compressionNames)[numbe
   const builder = new BatchBuilder()
   for (let i = random.below(20); i >= 0; i--) {
     builder.append({
-      // Four bytes: also a control record of some kind.
+      // A four-byte key, so that the record can also be parsed as a control record.
       key: random.chance(0.9) ? Uint8Array.of(0, 0, 0, random.below(4)) : null,
       value: random.chance(0.9) ? new Uint8Array(6 + random.below(60)) : null,
       headers: random.chance(0.3) ? [{ key: 'h', value: random.bytes(3) }] : [],
@@ -96,7 +97,8 @@ function changed(original: Uint8Array, random: Random): Uint8Array {
   } else if (kind === 2) {
     batch[random.below(batch.length)] = random.below(256)
   } else if (batch.length > batchHeaderBytes) {
-    // The records, near their beginning more often: lengths, varints, headers of codecs.
+    // Mutate the records, more often near their start, where lengths, varints and codec headers
+    // are.
     const room = batch.length - batchHeaderBytes
     const within = random.chance(0.5) ? Math.min(room, 24) : room
     for (let i = random.below(3); i >= 0; i--) {

@@ -1,4 +1,4 @@
-// The fast scan must never accept what the full validation rejects.
+// The fast scan must never accept a batch that the full validation rejects.
 
 import { type Random, seededRandom } from '@klamm/base'
 import { expect, test } from 'vitest'
@@ -34,7 +34,7 @@ function scan(batch: Uint8Array, rules: RecordRules) {
   return scanRecords(batch.subarray(batchHeaderBytes), readBatchHeader(batch), rules)
 }
 
-test('the scan accepts ordinary batches, with lengths of one to four bytes', () => {
+test('the scan accepts ordinary batches, with length varints of one to four bytes', () => {
   const random = seededRandom('ordinary')
   for (let round = 0; round < 100; round++) {
     const batch = randomBatch(random, [0, 63, 64, 8_191, 8_192, 1_048_576])
@@ -42,7 +42,7 @@ test('the scan accepts ordinary batches, with lengths of one to four bytes', () 
   }
 })
 
-test('a changed batch that the scan accepts is valid, with the same max timestamp', () => {
+test('a mutated batch that the scan accepts is valid, with the same max timestamp', () => {
   const random = seededRandom('changed')
   const strict = { needsKeys: true, minTimestamp: nowMs - 1e6, maxTimestamp: nowMs + 1e6 }
   let accepted = 0

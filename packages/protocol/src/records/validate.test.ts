@@ -27,7 +27,7 @@ function validate(batch: Uint8Array, rules: Partial<RecordRules> = {}) {
   })
 }
 
-test('good records are valid, and tell their latest timestamp', () => {
+test('accepts valid records and returns their max timestamp', () => {
   const batch = batchOf([{ timestamp: 5 }, { timestamp: 9 }, { timestamp: 7 }], 'gzip')
   expect(validate(batch, { needsKeys: true })).toMatchObject({
     kind: 'valid',
@@ -35,7 +35,7 @@ test('good records are valid, and tell their latest timestamp', () => {
   })
 })
 
-test('on a compacted topic every record without a key is named', () => {
+test('on a compacted topic, every record without a key is reported', () => {
   const batch = batchOf([{}, { key: null }, {}, { key: null }])
   expect(validate(batch, { needsKeys: true })).toMatchObject({
     kind: 'invalid',
@@ -45,11 +45,11 @@ test('on a compacted topic every record without a key is named', () => {
   expect(validate(batch).kind).toBe('valid')
 })
 
-test('an empty key is a key', () => {
+test('an empty key counts as a key', () => {
   expect(validate(batchOf([{ key: new Uint8Array(0) }]), { needsKeys: true }).kind).toBe('valid')
 })
 
-test('timestamps out of range are named; none at all is always in range', () => {
+test('reports out-of-range timestamps, but always accepts -1 (no timestamp)', () => {
   const batch = batchOf([10, 11, 20, 21, -1].map(timestamp => ({ timestamp })))
   expect(validate(batch, { minTimestamp: 11, maxTimestamp: 20 })).toMatchObject({
     kind: 'invalid',
@@ -61,12 +61,12 @@ test('timestamps out of range are named; none at all is always in range', () => 
 
 test('offset deltas other than 0, 1, 2 are invalid', () => {
   const batch = twoRecords.slice()
-  // The second record's delta, from 1 to 0.
+  // Change the second record's offset delta from 1 to 0.
   batch[batchHeaderBytes + 11 + 3] = 0
   expect(errorNameOf(() => validate(batch))).toBe('INVALID_RECORD')
 })
 
-test('a last offset delta that does not fit the count is refused as a whole', () => {
+test('rejects the whole batch if its last offset delta does not match the record count', () => {
   const batch = twoRecords.slice()
   batch[batchField.lastOffsetDelta + 3] = 2
   expect(errorNameOf(() => validate(batch))).toBe('INVALID_RECORD')
@@ -77,7 +77,7 @@ test('a record above the size limit is invalid', () => {
   expect(errorNameOf(() => validate(batch, { maxRecordBytes: 50_000 }))).toBe('INVALID_RECORD')
 })
 
-test('a bound number of errors is told, but all records are looked at', () => {
+test('reports at most maxRecordErrors errors, but still checks every record', () => {
   const records: Partial<NewRecord>[] = Array.from({ length: maxRecordErrors + 5 }, () => ({
     key: null,
   }))

@@ -1,4 +1,4 @@
-// The zstd fallback against node:zlib.
+// Cross-checks the WebAssembly zstd fallback against node:zlib.
 
 import { Buffer } from 'node:buffer'
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
@@ -7,7 +7,7 @@ import { wasmZstdCompress, wasmZstdDecompress } from './zstd-wasm.ts'
 
 const text = (length: number): Buffer => Buffer.alloc(length, 'an order of 7 lamps, ')
 
-test.each([0, 1, 70_000, 40_000_000])("each reads the other's frame of %i bytes", length => {
+test.each([0, 1, 70_000, 40_000_000])("the fallback and node:zlib read each other's frames of %i bytes", length => {
   const bytes = text(length)
   const compressed = wasmZstdCompress(bytes, 3)
   expect(compressed.length).toBeLessThan(64 + length / 100)
@@ -20,7 +20,7 @@ test('output beyond the limit is a RangeError', () => {
   expect(() => wasmZstdDecompress(zstdCompressSync(text(300_000)), 299_999)).toThrow(RangeError)
 })
 
-test('a corrupt or truncated frame is another error, and the next frame decodes', () => {
+test('a corrupt or truncated frame throws a decompression error, and the next one decodes', () => {
   const frame = zstdCompressSync(text(1_000), { params: { [constants.ZSTD_c_checksumFlag]: 1 } })
   const corrupt = frame.with(-1, (frame.at(-1) ?? 0) ^ 1)
   for (const bad of [corrupt, frame.subarray(0, -5)]) {
@@ -29,7 +29,7 @@ test('a corrupt or truncated frame is another error, and the next frame decodes'
   expect(wasmZstdDecompress(frame, 10_000)).toHaveLength(1_000)
 })
 
-test('both accept a window of 128 MiB, and reject a larger one', () => {
+test('both decoders accept a window of 128 MiB, and reject a larger one', () => {
   const frame = zstdCompressSync(text(1_000), { params: { [constants.ZSTD_c_contentSizeFlag]: 0 } })
   const [largest, tooLarge] = [frame.with(5, 0x88), frame.with(5, 0x89)]
   for (const decode of [

@@ -1,4 +1,4 @@
-// The published exchanges of SCRAM, and what clients and brokers may try with each other.
+// The published SCRAM test vectors, and invalid or malicious messages from clients and brokers.
 
 import { pbkdf2Sync } from 'node:crypto'
 import { expect, test } from 'vitest'
@@ -52,7 +52,7 @@ const published: readonly Published[] = [
   },
 ]
 
-test.each(published)('both sides say what is published of $mechanism', ({ mechanism, ...said }) => {
+test.each(published)('client and server reproduce the published $mechanism exchange', ({ mechanism, ...said }) => {
   const salt = Buffer.from(said.salt, 'base64')
   const iterations = 4_096
   const nonce = said.clientNonce + said.serverNonce
@@ -86,14 +86,14 @@ function exchange(password: string, mechanism: ScramMechanism = 'SCRAM-SHA-512',
   return { client, server, answer: client.answer(saltedPassword) }
 }
 
-test.each(['SCRAM-SHA-256', 'SCRAM-SHA-512'] as const)('%s: a password is right or not', each => {
+test.each(['SCRAM-SHA-256', 'SCRAM-SHA-512'] as const)('%s: accepts the right password and rejects a wrong one', each => {
   const { client, server, answer } = exchange('right', each)
   client.check(server.finish(answer) ?? new Uint8Array())
   const wrong = exchange('wrong', each)
   expect(wrong.server.finish(wrong.answer)).toBeUndefined()
 })
 
-test('an answer to another challenge is worth nothing (CVE-2024-56128)', () => {
+test('rejects a response to a different challenge (CVE-2024-56128)', () => {
   const { answer } = exchange('right')
   const replayed = text(answer)
   for (const other of [
@@ -105,7 +105,7 @@ test('an answer to another challenge is worth nothing (CVE-2024-56128)', () => {
   }
 })
 
-test('old librdkafka says its part of the nonce twice, and is let in all the same', () => {
+test('accepts old librdkafka clients, which repeat the client nonce', () => {
   const { server, answer } = exchange('right', 'SCRAM-SHA-256', 'u')
   const salt = Uint8Array.of(1, 2, 3)
   const withoutProof = 'c=biws,r=clientclientserver'
@@ -117,7 +117,7 @@ test('old librdkafka says its part of the nonce twice, and is let in all the sam
   expect(server.finish(doubled)).toBeDefined()
 })
 
-test('a broker that does not know the password is found out', () => {
+test('the client rejects a broker that does not know the password', () => {
   const { client } = exchange('right')
   for (const last of ['v=AAAA', 'e=other-error', '']) {
     expect(() => client.check(bytes(last))).toThrow('invalid SCRAM server signature')
@@ -133,7 +133,7 @@ test.each([
   'n,,n=token,r=nonce,tokenauth=true',
   'n,,m=what,n=user,r=nonce',
   '',
-])('`%s` begins nothing', message => {
+])('the server rejects the client-first message `%s`', message => {
   expect(() => new ScramServer('SCRAM-SHA-256', 's').begin(bytes(message))).toThrow(DecodeError)
 })
 
@@ -143,7 +143,7 @@ test.each([
   'r=clientserver,s=AAAA,i=1',
   'r=clientserver,s=AAAA,i=999999999',
   'r=clientserver',
-])('`%s` challenges nobody', message => {
+])('the client rejects the challenge `%s`', message => {
   const client = new ScramClient('SCRAM-SHA-256', 'user', 'client')
   expect(() => client.challenged(bytes(message))).toThrow(DecodeError)
 })

@@ -1,4 +1,4 @@
-// The messages as the RFCs and Kafka's clients write them.
+// SASL PLAIN and OAUTHBEARER messages, as the RFCs specify them and Kafka's clients send them.
 
 import { expect, test } from 'vitest'
 import { DecodeError } from '../decode-error.ts'
@@ -6,7 +6,7 @@ import { bearerMessage, plainMessage, readBearerMessage, readPlainMessage } from
 
 const bytes = (text: string) => new TextEncoder().encode(text)
 
-test('PLAIN is a name and a password, for oneself', () => {
+test('PLAIN carries a user and a password, and cannot authorize as another user', () => {
   const alice = { user: 'alice', password: 'päss,word' }
   expect(readPlainMessage(plainMessage(alice))).toEqual(alice)
   expect(readPlainMessage(bytes('alice\0alice\0päss,word'))).toEqual(alice)
@@ -15,7 +15,7 @@ test('PLAIN is a name and a password, for oneself', () => {
   }
 })
 
-test('OAUTHBEARER is a token, whatever stands around it', () => {
+test('extracts the token from an OAUTHBEARER message, ignoring its other fields', () => {
   expect(readBearerMessage(bearerMessage('a.b-_c'))).toBe('a.b-_c')
   expect(readBearerMessage(bearerMessage('abc==', { traceId: '1' }))).toBe('abc==')
   // RFC 7628 section 4.1

@@ -1,5 +1,5 @@
-// Golden bytes of messages, written by hand from the layout rules of the protocol guide, so that a
-// bug in the codec cannot hide behind its own inverse.
+// Golden bytes of messages, derived from the layout rules of the protocol guide and not from the
+// codec, so that matching bugs in the encoder and the decoder cannot cancel out.
 
 import { expect, test } from 'vitest'
 import { codecOf } from '../compile.ts'
@@ -20,7 +20,7 @@ import { Writer } from '../writer.ts'
 export const sampleUuid = 'AAECAwQFBgcICQoLDA0ODw'
 export const uuidHex = '000102030405060708090a0b0c0d0e0f'
 
-/** Bytes by version. Hex digits, text in double quotes as ASCII; blanks mean nothing. */
+/** Golden bytes by version: hex digits, and ASCII text in double quotes. Whitespace is ignored. */
 export type ByVersion = Readonly<Record<number, string>>
 
 /** `0001 "g" 00` is the bytes 00 01 67 00. */
@@ -64,9 +64,9 @@ function goldenTests({ schema, side, message, goldens }: Goldens): void {
     const codec = codecOf(fields, version, version >= schema.flexibleSince)
     const name = `${schema.name} ${side} v${version}`
 
-    test(`${name} has the bytes of the protocol guide`, () => {
+    test(`${name} matches the layout in the protocol guide`, () => {
       const expected = bytesOf(golden)
-      // A buffer of one byte grows at every step.
+      // Starting with a one-byte buffer forces the writer to grow repeatedly.
       const writer = new Writer(1)
       codec.write(writer, message)
       expect(hexOf(writer.finish())).toBe(hexOf([expected]))
@@ -75,9 +75,9 @@ function goldenTests({ schema, side, message, goldens }: Goldens): void {
       expect(reader.remaining).toBe(0)
     })
 
-    // No bytes, nothing to cut.
+    // An empty message cannot be truncated.
     if (golden === '') continue
-    test(`${name} cut at any byte is a DecodeError`, () => {
+    test(`${name} truncated at any byte is a DecodeError`, () => {
       const whole = bytesOf(golden)
       for (let length = 0; length < whole.byteLength; length++) {
         const cut = whole.slice(0, length)
@@ -87,7 +87,7 @@ function goldenTests({ schema, side, message, goldens }: Goldens): void {
   }
 }
 
-/** What is read back: fields that the version does not carry hold their defaults. */
+/** The message as it is decoded: fields that the version does not have get their defaults. */
 export function asCarried<F extends Fields>(
   fields: F,
   version: number,

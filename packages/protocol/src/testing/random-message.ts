@@ -1,12 +1,12 @@
-// Random messages that a table allows, by seed: every kind of value, with the extremes that codecs
-// get wrong.
+// Generates seeded random messages for a schema, with every kind of value and the extremes that
+// codecs tend to get wrong.
 
 import type { Random } from '@klamm/base'
 import { type Fields, isCarried, type Message, type ScalarKind, type Wire } from '../schema.ts'
 
 /**
- * A message as it is read back: what the version does not carry holds its default, records are one
- * chunk or none.
+ * A random message in the form in which it is decoded: fields that the version does not have hold
+ * their defaults, and records consist of at most one chunk.
  */
 export function randomMessage<F extends Fields>(
   random: Random,
@@ -63,7 +63,7 @@ function randomScalar(random: Random, kind: ScalarKind): unknown {
   }
 }
 
-/** Either side of what 32 bits can hold, and near both ends of what a number can. */
+/** Values around the 32-bit boundaries, and near both ends of the safe integer range. */
 const int64s = [
   0,
   2 ** 31,
@@ -75,13 +75,13 @@ const int64s = [
   Number.MIN_SAFE_INTEGER + 1,
 ]
 
-/** Either side of a two-byte compact length, and of what is sent by reference. */
+/** Lengths around the thresholds for a two-byte compact length and for writing by reference. */
 const byteLengths = [0, 1, 3, 126, 127, 128, 4095, 4096, 5000]
 
 const alphabet = ['a', 'Z', '0', '.', '-', 'é', '日', '😀']
 
 function randomString(random: Random): string {
-  // 24 and 25: where short strings end; 126 to 128: where the compact length grows.
+  // 24 and 25: the limit of the short-string fast path. 126 to 128: the compact length grows.
   const length = random.pick([0, 1, 5, 23, 24, 25, 126, 127, 128, 300])
   const characters = random.chance(0.7) ? alphabet.slice(0, 5) : alphabet
   let text = ''

@@ -1,5 +1,5 @@
-// A transaction coordinator on the fake cluster, for one transactional id. It hands out epochs,
-// rejects old ones and applies committed offsets; tests script everything else.
+// A transaction coordinator on the fake cluster, for one transactional id. It assigns epochs,
+// rejects stale ones and applies committed offsets; tests script everything else.
 
 import {
   AddOffsetsToTxn,

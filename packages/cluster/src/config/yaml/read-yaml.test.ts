@@ -1,4 +1,4 @@
-// YAML files as people write them, through the two functions that read them.
+// Tests both YAML readers (broker file and provisioning file) with typical input and mistakes.
 
 import { inspect } from 'node:util'
 import { ConfigError } from '@klamm/base/env'
@@ -73,7 +73,7 @@ test('config values keep their YAML types, and 64-bit integers are not rounded',
   })
 })
 
-test('letter case, quoted numbers, yes and no, and empty sections are accepted', () => {
+test('accepts any letter case, quoted numbers, yes/no booleans and empty sections', () => {
   const text = `${broker.replace('id: 1', 'ID: "1"').replace('zone-a', '01')}
 Durability: OS
 log_level: WARN
@@ -133,13 +133,13 @@ test.each([
   ['a list', '- a', 'must be a YAML map'],
   ['only comments', '# later\n', 'the file is empty'],
   ['a key named __proto__', '__proto__: { name: a }', 'name is required'],
-])('%s: rejected in one short line', (_kind, text, message) => {
+])('%s: rejected with a short one-line error', (_kind, text, message) => {
   const error = errorOf(() => checkProvision(parseProvision(text)))
   expect(error.message).toContain(message)
   expect(error.message).toMatch(/^.{1,500}$/)
 })
 
-test('a file of another kind is named, with the place for its keys', () => {
+test('the error for the wrong kind of file identifies it and where its keys belong', () => {
   const server = '# Kafka\n\nnode.id=1\nlisteners=PLAINTEXT://127.0.0.1:9092\nlog.dirs=./data\n'
   expect(() => readBrokerFile(server)).toThrow(/server\.properties.*log\.dirs with 'data'/)
   expect(() => parseProvision(server)).toThrow(/server\.properties.*access\.listeners/)

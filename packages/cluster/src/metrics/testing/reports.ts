@@ -1,4 +1,4 @@
-// Reports of brokers to which nothing has happened, but for what a test says.
+// Builds the report of an idle, healthy broker, with the overrides that a test specifies.
 
 import type { NodeState } from '../health.ts'
 import type { NodeReport } from '../node-report.ts'

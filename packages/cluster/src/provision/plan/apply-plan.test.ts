@@ -1,10 +1,10 @@
-// What is done with a cluster of which not all brokers run.
+// Executing plan steps while some brokers are down.
 
 import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { executeStep, type StepContext } from './apply-plan.ts'
 
-test('a broker that is down since an earlier attempt starts before anybody waits for it', async () => {
+test('a restart step first starts any broker that an earlier attempt left down', async () => {
   const running = new Set([1, 3])
   const restarted: number[] = []
   const cluster = {

@@ -1,5 +1,5 @@
-// Whatever a cluster is and whatever it is to be: the steps lead there, also for whoever was
-// interrupted in the middle. The cluster here is a value that steps change.
+// The planned steps take a cluster from any state to any desired state, even after an interrupted
+// apply. The cluster is modelled here as a plain value that the steps transform.
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -18,7 +18,7 @@ import {
 
 const zones = ['a', 'b', 'c']
 
-/** What a step does to a cluster; throws when it cannot be done. */
+/** Applies a step to the modelled cluster; throws if the step is not possible. */
 function done(wanted: DesiredCluster, found: ObservedCluster, step: Step): ObservedCluster {
   const { brokers, topics, users, acls } = found
   switch (step.kind) {
@@ -138,20 +138,21 @@ const anyWanted = fc.record<DesiredCluster>({
   metricsPort: fc.constantFrom(1, 2, 'closed' as const, undefined),
 })
 
-/** What somebody wanted, and after how many steps he was interrupted. */
+/** Earlier applies: the desired state of each, and how many steps ran before its interruption. */
 const anyHistory = fc.array(fc.record({ wanted: anyWanted, steps: fc.nat(12) }), {
   minLength: 1,
   maxLength: 5,
 })
 
-test('from wherever one was interrupted the steps lead to what is wanted, and then there are none', () => {
+test('after any interruption, the steps reach the desired state and the next plan is empty', () => {
   const leads = fc.property(anyHistory, anyWanted, (history, last) => {
     let found = newCluster(history[0]?.wanted ?? last)
     for (const { wanted, steps } of history) {
       for (const step of planSteps(wanted, found).slice(0, steps)) found = done(wanted, found, step)
     }
     for (const step of planSteps(last, found)) {
-      // Capacity comes before it goes: there are never fewer than before or than wanted.
+      // Brokers are added before others are removed, so the broker count never drops below the
+      // smaller of the current and the desired count.
       const least = Math.min(found.brokers.length, zones.length * last.brokersPerZone)
       found = done(last, found, step)
       expect(found.brokers.length).toBeGreaterThanOrEqual(least)
@@ -167,7 +168,7 @@ test('from wherever one was interrupted the steps lead to what is wanted, and th
   fc.assert(leads, { numRuns: 500 })
 })
 
-test('a plan says what was and what will be, but nothing secret', () => {
+test('a plan shows old and new values, but no secrets', () => {
   const wanted: DesiredCluster = {
     zones: ['a'],
     brokersPerZone: 1,

@@ -1,4 +1,4 @@
-// The log of a provisioned cluster does not grow for ever.
+// Log file rotation keeps the log file of a provisioned cluster from growing without bound.
 
 import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -11,7 +11,7 @@ import { LogRotation } from './log-rotation.ts'
 const directory = mkdtempSync(join(tmpdir(), 'klamm-log-'))
 afterAll(() => rmSync(directory, { recursive: true }))
 
-test('a long log is put aside, and writers go on in an empty one', async () => {
+test('an oversized log file is rotated, and writers continue in an empty file', async () => {
   const path = join(directory, 'supervisor.log')
   const clock = new TestClock()
   const keeper = new LogRotation({ path, maxBytes: 10, clock, log: silentLogger })

@@ -1,5 +1,5 @@
-// A supervisor of another version follows while brokers run: who starts and stops them, and what
-// becomes of them when one of the two is gone.
+// A supervisor of another version takes over while the brokers run. These tests check which of the
+// two supervisors starts and stops the brokers, and what happens to the brokers if either exits.
 
 import { LocalNetwork } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
@@ -10,7 +10,7 @@ import { BrokerProcesses, type ProcessStarter } from './broker-processes.ts'
 import type { Channel, FromNew, FromOld } from './handover-protocol.ts'
 import { UpgradeLauncher } from './upgrade-launcher.ts'
 
-/** Starts what only writes down what is done to it. */
+/** A `ProcessStarter` whose brokers are stubs that record the calls they receive. */
 class Script implements ProcessStarter {
   readonly socketDirectory = '/sockets'
   readonly disown = async (): Promise<void> => {}
@@ -18,7 +18,7 @@ class Script implements ProcessStarter {
   readonly events = new Map<number, NodeEvents>()
   readonly #name: string
   readonly #log: string[]
-  /** What becomes of brokers that are started from now on. */
+  /** The behaviour of the brokers that are launched from now on. */
   fate: 'serves' | 'does not start' | 'does not serve' = 'serves'
 
   constructor(name: string, log: string[]) {
@@ -52,7 +52,7 @@ class Script implements ProcessStarter {
   }
 }
 
-/** Two ends that hear each other after a while, as processes do. */
+/** The two ends of a channel that delivers messages asynchronously, like IPC between processes. */
 function lines(): readonly [Channel<FromOld, FromNew>, Channel<FromNew, FromOld>] {
   const ends: { heard: (message: never) => void; ended: () => void }[] = []
   const end = (own: number) => ({
@@ -72,7 +72,7 @@ function lines(): readonly [Channel<FromOld, FromNew>, Channel<FromNew, FromOld>
   return [end(0), end(1)]
 }
 
-/** Broker 1 and 2 run, and the new version has them in its hands. */
+/** Starts brokers 1 and 2 under the old supervisor, then hands them over to the new one. */
 async function succession() {
   const log: string[] = []
   const failures: string[] = []
@@ -81,7 +81,7 @@ async function succession() {
   const before = await Promise.all([1, 2].map(id => keeper.launch(options(id), { onFailure })))
   const [toNew, toOld] = lines()
   keeper.transferTo(toNew)
-  // The cluster of the old one is closed.
+  // The old supervisor closes its cluster.
   for (const node of before) await node.stop('all')
   await keeper[Symbol.asyncDispose]()
   const served = keeper.serve()
@@ -99,7 +99,7 @@ function options(brokerId: number): NodeOptions {
   return { brokerId } as NodeOptions
 }
 
-test('brokers run on, and each is started by the new version once it was stopped', async () => {
+test('brokers keep running after the handover, then each restarts on the new version', async () => {
   const { log, heir, launch, nodes, served } = await succession()
   expect(nodes.map(({ ports }) => ports)).toEqual([[9001], [9002]])
   expect(log.splice(0)).toEqual(['old: start 1', 'old: start 2'])
@@ -115,7 +115,7 @@ test('brokers run on, and each is started by the new version once it was stopped
 test.each([
   ['does not start', []],
   ['does not serve', ['new: kill 1']],
-] as const)('one that %s as the new version runs on as the old one', async (fate, more) => {
+] as const)('a broker that %s on the new version falls back to the old version', async (fate, more) => {
   const { log, young, launch, nodes } = await succession()
   log.splice(0)
   young.fate = fate
@@ -124,14 +124,14 @@ test.each([
   const again = await launch(1)
   await again.ready()
   expect(log).toEqual(['old: stop 1', 'new: start 1', ...more, 'old: start 1'])
-  // The next time the new version has its chance again.
+  // The next restart tries the new version again.
   young.fate = 'serves'
   await again.stop('alone')
   await launch(1)
   expect(log.slice(-2)).toEqual(['old: stop 1', 'new: start 1'])
 })
 
-test('whoever breaks with the old version is told to the new one', async () => {
+test('the crash of a broker on the old version is reported to the new supervisor', async () => {
   const { failures, old, launch, log } = await succession()
   old.events.get(2)?.onFailure(2, new Error('disk'))
   await Promise.resolve()
@@ -140,7 +140,7 @@ test('whoever breaks with the old version is told to the new one', async () => {
   expect(log.at(-1)).toBe('new: start 2')
 })
 
-test('without the new version the brokers end in order, without the old one they are lost', async () => {
+test('if the channel closes, the old supervisor stops its brokers and the new one fails them', async () => {
   const { log, failures, served, toOld } = await succession()
   toOld.end()
   await served

@@ -33,7 +33,7 @@ function group(type: 'classic' | 'share', fields: Partial<Observations>): Observ
   }
 }
 
-test('a slow member that drains one partition before the next has no failing record', () => {
+test('a slow member that drains one partition before the next is diagnosed as catching up', () => {
   const partitions = [
     partition(0, second => ({ high: 1_000, position: 10 * second })),
     partition(1, () => ({ high: 1_000, position: 0 })),
@@ -55,7 +55,7 @@ test('a group that commits every 30 s gets a warning that asks for a longer wind
   })
 })
 
-test('a group that has never committed is not called healthy', () => {
+test('a group that has never committed is not reported as healthy', () => {
   const partitions = [partition(0, () => ({ high: 5 }))]
   expect(diagnose(group('classic', { partitions }))).toMatchObject({
     diagnosis: { code: 'unknown' },
@@ -63,7 +63,7 @@ test('a group that has never committed is not called healthy', () => {
   })
 })
 
-test("on Apache Kafka, jitter between a share group's lag and the end offset is no progress", () => {
+test("on Apache Kafka, jitter between a share group's lag and the end offset is not progress", () => {
   const at = (second: number) => {
     const [high, lag] = [100 + 50 * second, 103 + 50 * second - (second % 3)]
     return { high, position: 0, lag, finished: high - lag }
@@ -82,7 +82,7 @@ test.each([
     [{ clientId: null }, { clientId: 'app', bytesPerSecond: 1e9 }],
     'ok catching_up',
   ],
-])('a backlog that is read at the rate of the quota of %s', (_, entities, expected) => {
+])('diagnoses a backlog that is consumed at the rate of a quota for %s', (_, entities, expected) => {
   const at = (second: number) => ({ high: 1_000, position: 10 * second })
   const partitions = [partition(0, at, { bytesPerRecord: 100 })]
   const quotas = entities.map(each => ({
@@ -95,7 +95,7 @@ test.each([
   expect(`${severity} ${code}`).toBe(expected)
 })
 
-test('a few records without a key in one partition are the work of a sticky partitioner', () => {
+test('a few keyless records in one partition are attributed to a sticky partitioner', () => {
   const topic = (perSecond: number): Observations => {
     const keys = { records: 50, top: undefined }
     const partitions = [

@@ -12,7 +12,7 @@ test('a history keeps the latest 360 points, about 2 s apart', () => {
   expect(history.of('g'), 'the clock was set back').toEqual([{ timeMs: 5, lag: 1 }])
 })
 
-test('beyond 500 groups, the one that was updated longest ago is dropped', () => {
+test('beyond 500 groups, the least recently updated one is evicted', () => {
   const history = new LagHistory()
   for (let i = 0; i < 500; i++) history.add(`${i}`, { timeMs: 0, lag: 0 })
   for (const groupId of ['0', 'new']) history.add(groupId, { timeMs: 2_000, lag: 0 })

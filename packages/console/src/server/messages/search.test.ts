@@ -22,7 +22,7 @@ function batchAt(first: number, count: number, valueBytes: number): Batch {
   return { bytes: builder.build({ baseOffset: first }), offsets }
 }
 
-/** Each fetch takes 10 ms. Like a broker, it returns only the first large batch whole. */
+/** Each fetch takes 10 ms. As on a broker, only its first batch may exceed `maxBytes`. */
 function searchIn(logs: readonly (readonly Batch[])[], logStart = 0) {
   let nowMs = 0
   const sleep = async (ms: number) => {
@@ -57,7 +57,7 @@ function searchIn(logs: readonly (readonly Batch[])[], logStart = 0) {
     })
 }
 
-test('pages of any budget return every match once, in the order of its partition', async () => {
+test('with any budget, paging returns every match once and in partition order', async () => {
   for (let seed = 0; seed < 24; seed++) {
     const random = seededRandom(seed)
     const logs = Array.from({ length: 1 + (seed % 4) }, () => {
@@ -114,7 +114,7 @@ test('a search without matches stops at its budget', async () => {
   expect(await read({ isMatch, maxMs: 25 })).toMatchObject({ stoppedBy: 'time', records: [] })
 })
 
-test('a search continues after retention, and reports a corrupt batch', async () => {
+test('a search skips offsets that retention deleted, and reports a corrupt batch', async () => {
   const log = [0, 1, 2, 3].map(i => batchAt(i, 1, 1))
   log[2]!.bytes[readBatchHeader(log[2]!.bytes).sizeInBytes - 8] = 0x7e
   for (const isBackwards of [false, true]) {
@@ -125,7 +125,7 @@ test('a search continues after retention, and reports a corrupt batch', async ()
   }
 })
 
-test('the budget counts all of a decompressed batch, and headers are limited', async () => {
+test('the budget counts the whole decompressed batch, and headers are limited', async () => {
   const logOf = (...records: Omit<Parameters<BatchBuilder['append']>[0], 'timestamp'>[]) => {
     const builder = new BatchBuilder()
     for (const record of records) builder.append({ ...record, timestamp: 0 })

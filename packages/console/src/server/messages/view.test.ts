@@ -8,7 +8,7 @@ const pack = (data: unknown) => new Packr({ useRecords: false }).pack(data)
 const shown = (bytes: Uint8Array | string, format: Format | 'auto' = 'auto', maxChars = 100) =>
   new Decoded(Buffer.from(bytes), format).payload(maxChars)
 
-test('the format is detected, and bytes that do not fit the requested one say so', () => {
+test('detects the format, and reports bytes that are invalid in the requested format', () => {
   expect(shown('{"a": 1}')).toMatchObject({ format: 'json', text: '{"a": 1}' })
   expect(shown('{"a"')).toMatchObject({ format: 'text' })
   expect(shown('')).toMatchObject({ format: 'text', sizeBytes: 0 })

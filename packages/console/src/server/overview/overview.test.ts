@@ -58,7 +58,7 @@ test('health lists every reason, the severe ones first', () => {
   })
 })
 
-test('rates survive a broker that restarts or misses a scrape, and latency comes from new requests', async () => {
+test('rates tolerate broker restarts and missed scrapes; latency covers only new requests', async () => {
   const records = (broker: number, count: number, topic = 't') =>
     `kafka_server_brokertopicmetrics_messagesin_total{broker="${broker}",topic="${topic}"} ${count}\n`
   const buckets = (fast: number, all: number) =>

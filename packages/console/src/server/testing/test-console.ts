@@ -1,4 +1,4 @@
-// A console on a free port, and an HTTP client of it that keeps cookies as a browser does.
+// Starts a console on a free port, with an HTTP client that stores cookies as a browser does.
 
 import { type ConsoleServerOptions, startConsole } from '../listen.ts'
 

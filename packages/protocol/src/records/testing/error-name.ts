@@ -1,8 +1,8 @@
-// What a test expects of bytes that are no records: which RecordsError they are.
+// Lets a test assert which RecordsError malformed records cause.
 
 import { RecordsError, type RecordsErrorName } from '../records-error.ts'
 
-/** The error's name; undefined when nothing is thrown. Any other error passes through. */
+/** The name of the RecordsError thrown, or undefined if there is none. Rethrows other errors. */
 export function errorNameOf(work: () => unknown): RecordsErrorName | undefined {
   try {
     work()

@@ -3,13 +3,13 @@
 import { fromHex } from '@klamm/base'
 
 /**
- * Two records, not compressed: key "a" value "one" at 1000 ms, and at 1005 ms no key, value "two",
- * one header h=x. Offset 5, leader epoch 3, no producer.
+ * Two uncompressed records: key "a" and value "one" at 1000 ms; then no key, value "two" and the
+ * header h=x at 1005 ms. Base offset 5, leader epoch 3, no producer id.
  */
 export const twoRecords = fromHex(
   [
     '0000000000000005', // base offset
-    '0000004a', // length: 49 of header and 25 of records
+    '0000004a', // length: 49 header bytes and 25 record bytes
     '00000003', // partition leader epoch
     '02', // magic
     'e9d3e04f', // CRC-32C of what follows
@@ -21,9 +21,9 @@ export const twoRecords = fromHex(
     'ffff', // producer epoch
     'ffffffff', // base sequence
     '00000002', // records
-    // Record 0: 10 bytes; attributes, deltas 0 and 0, key of 1, value of 3, no headers.
+    // Record 0: 10 bytes; attributes, deltas 0 and 0, 1-byte key, 3-byte value, no headers.
     '14' + '00' + '00' + '00' + '0261' + '066f6e65' + '00',
-    // Record 1: 13 bytes; deltas 5 ms and 1, no key, value of 3, one header.
+    // Record 1: 13 bytes; deltas 5 ms and 1, no key, 3-byte value, one header.
     '1a' + '00' + '0a' + '02' + '01' + '0674776f' + '02' + '0268' + '0278',
   ].join(''),
 )

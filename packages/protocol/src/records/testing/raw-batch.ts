@@ -43,7 +43,7 @@ export interface RawBatch {
   /** Takes the place of the compressed records. */
   readonly body?: Uint8Array
   readonly compression?: CompressionName
-  /** Bits besides those of the codec. */
+  /** Attribute bits other than the compression codec. */
   readonly attributes?: number
   /** Default: the number of `records`. */
   readonly recordCount?: number
@@ -54,7 +54,7 @@ export interface RawBatch {
   readonly maxTimestamp?: number | bigint
 }
 
-/** A batch without a producer id whose length and checksum are correct, whatever else it holds. */
+/** A batch without a producer id. Its length and checksum are correct even if the rest is not. */
 export function rawBatch(fields: RawBatch = {}): Uint8Array {
   const { records = [{ offsetDelta: 0 }], compression = 'none', attributes = 0 } = fields
   const { recordCount = records.length, baseTimestamp = 1_000 } = fields
@@ -76,7 +76,7 @@ export function rawBatch(fields: RawBatch = {}): Uint8Array {
 
 const deltas = (...offsetDeltas: number[]) => offsetDeltas.map(offsetDelta => ({ offsetDelta }))
 
-/** By name: batches whose records are malformed, with any codec. */
+/** Batches whose records are malformed under any codec, keyed by a description of the defect. */
 export const malformedRecords: Readonly<Record<string, RawBatch>> = {
   'fewer records than the count': {
     records: [{ offsetDelta: 0, value: 'long enough for two' }],
