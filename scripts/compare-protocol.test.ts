@@ -1,5 +1,5 @@
-// The comparison with Kafka's definitions finds what it is for; the whole of it runs when
-// KAFKA_MESSAGES and KAFKA_TABLES name the files.
+// Tests that the comparison with Kafka's message definitions detects differences. The full
+// comparison runs only if KAFKA_MESSAGES and KAFKA_TABLES are set to the paths of those files.
 
 import { expect, test } from 'vitest'
 import { Heartbeat } from '../packages/protocol/src/apis/heartbeat.ts'
@@ -42,11 +42,11 @@ function withField(index: number, change: Partial<KafkaField>): readonly KafkaFi
   return fields.map((field, i) => (i === index ? { ...field, ...change } : field))
 }
 
-test('a table that says what Kafka says has no differences', () => {
+test('reports no differences for a schema that matches Kafka’s definition', () => {
   expect(compare({})).toEqual([])
 })
 
-test('every way in which a table can be wrong is a difference', () => {
+test('reports every kind of mismatch between a schema and Kafka’s definition', () => {
   const wrong: Partial<KafkaMessage>[] = [
     { validVersions: '0-5' },
     { flexibleVersions: '3+' },
@@ -66,7 +66,7 @@ test('every way in which a table can be wrong is a difference', () => {
 const { KAFKA_MESSAGES: messagesPath, KAFKA_TABLES: tablesPath } = process.env
 
 if (messagesPath !== undefined) {
-  test('every table and error code is the one of Kafka', () => {
+  test('every schema and error code matches Kafka’s', () => {
     const tables: KafkaTables | undefined =
       tablesPath === undefined ? undefined : readJson(tablesPath)
     expect(compareProtocol(readJson<KafkaMessages>(messagesPath), tables)).toEqual([])

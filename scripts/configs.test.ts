@@ -1,4 +1,5 @@
-// The marks in the config tables agree with the code and with docs/configuration.md.
+// Checks that the `ignored` and `rejected` flags in the config definitions agree with the code and
+// with docs/configuration.md.
 
 import { expect, test } from 'vitest'
 import { type ConfigDefinition, isInEffect } from '../packages/broker/src/config/definition.ts'
@@ -11,7 +12,10 @@ import { filesBelow, readFile } from './repository.ts'
 
 type Definitions = ReadonlyMap<string, ConfigDefinition>
 
-/** Tests, the tables, and code that sets or describes configs without acting on them. */
+/**
+ * Files that do not count as reading a config: tests, the definition tables, and code that sets or
+ * describes configs without acting on them.
+ */
 const notReaders =
   /\.test\.ts$|\/testing\/|config\/broker\/|(topic|group|describe)-configs\.ts$|config\/(effective|broker-key|listener-changes)\.ts$|config-defaults\.ts$|provision\/(settings|broker-types)\.ts$/
 
@@ -20,12 +24,15 @@ const source = filesBelow(['packages/broker/src', 'packages/cluster/src'], ['.ts
   .map(path => readFile(path).replaceAll(/^\s*(\/\/|\/?\*).*$/gm, ''))
   .join('\n')
 
-/** Names that the code puts together, such as that of the throttled rate of a role. */
+/**
+ * Patterns for config names that the code builds from template strings, such as the leader and
+ * follower throttled rates.
+ */
 const templates = [...source.matchAll(/`((?:[a-z.]|\$\{\w+\})+)`/g)]
   .map(([, text = '']) => text.replaceAll(/\$\{\w+\}/g, '*'))
   .filter(pattern => pattern.split('.').filter(part => /^[a-z]+$/.test(part)).length >= 2)
 
-/** The code matches these names, but never uses a value that an operator gave. */
+/** These names occur in the code, but it never uses a value that an operator has set for them. */
 const unread = ['process.roles', 'log.dirs', 'compression.lz4.level']
 
 function matches(pattern: string, name: string): boolean {
@@ -34,7 +41,7 @@ function matches(pattern: string, name: string): boolean {
 
 function isRead(name: string): boolean {
   if (unread.includes(name)) return false
-  // The token checks leave out the common prefix.
+  // The token validation code omits the `sasl.` prefix from its config names.
   return [name, name.replace(/^sasl\.(?=oauthbearer)/, '')].some(
     form => source.includes(`'${form}'`) || templates.some(pattern => matches(pattern, form)),
   )
@@ -46,7 +53,7 @@ function namesOf(definitions: Definitions, has: (each: ConfigDefinition) => bool
     .sort()
 }
 
-test('a config is marked as in effect exactly if the code reads it', () => {
+test('a config is marked as in effect if and only if the code reads it', () => {
   const readOfTopics = [...topicDefinitions.keys()].filter(isRead).sort()
   expect(namesOf(topicDefinitions, isInEffect)).toEqual(readOfTopics)
   const defaults = readOfTopics.flatMap(name => topicDefinitions.get(name)?.synonyms ?? [])
@@ -76,7 +83,7 @@ test('the manual lists the rejected configs', () => {
 test.each([
   ['broker', brokerDefinitions, /^\|/],
   ['topic', topicDefinitions, /^Topic configs/],
-])('the manual lists the %s configs without effect', (_kind, definitions, linePattern) => {
+])('the manual lists the %s configs that have no effect', (_kind, definitions, linePattern) => {
   const patterns = quotedIn(section('Without effect'), linePattern)
   const accepted = namesOf(definitions, each => each.rejected === undefined)
   const listed = accepted.filter(name => patterns.some(pattern => matches(pattern, name)))
@@ -84,7 +91,7 @@ test.each([
   expect(patterns.filter(pattern => !listed.some(name => matches(pattern, name)))).toEqual([])
 })
 
-test('the group configs without effect are those that the manual names', () => {
+test('the manual names exactly the group configs that have no effect', () => {
   const ignored = namesOf(groupDefinitions, each => each.ignored === true)
   const ofStreams = [...groupDefinitions.keys()].filter(name => name.startsWith('streams.'))
   expect(ignored).toEqual(['share.assignment.interval.ms', ...ofStreams])

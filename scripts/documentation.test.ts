@@ -1,5 +1,5 @@
-// The tables of the documentation say what the code says: which options, errors, events and
-// channels there are, and what is true when an option is left out.
+// Checks that the tables in the documentation match the code: the lists of options, errors, events
+// and channels, and the default of each option.
 
 import { existsSync } from 'node:fs'
 import { inspect } from 'node:util'
@@ -17,7 +17,7 @@ import { metrics } from '../packages/cluster/src/metrics/exposition.ts'
 import { checkSpec } from '../packages/cluster/src/spec.ts'
 import { readFile } from './repository.ts'
 
-/** Rows of a table below a heading of a page, without the first two; cells without their quotes. */
+/** The rows of the table under `heading`, as trimmed cells, without the two header rows. */
 function table(page: string, heading: string): string[][] {
   const text = readFile(`docs/${page}.md`)
   const section = text.slice(text.indexOf(`\n## ${heading}\n`)).split('\n## ')[1] ?? ''
@@ -30,14 +30,14 @@ function table(page: string, heading: string): string[][] {
   )
 }
 
-/** Names of what is declared in an interface. */
+/** The names of the members of an interface. */
 function membersOf(file: string, declaration: string): string[] {
   const source = readFile(file)
   const [body = ''] = source.slice(source.indexOf(`export interface ${declaration}`)).split('\n}\n')
   return [...body.matchAll(/^ {2}(?:readonly )?'?([\w.]+)'?\??:/gm)].map(([, name]) => name ?? '')
 }
 
-/** What is documented as true when an option is left out, as one would write it. */
+/** Converts the documented default of an option to the value that a user would pass. */
 function written(option: string, text: string): unknown {
   const [first = text, second = ''] = text.split(/ to | within /)
   if (option === 'retry') return { initialMs: written('', first), maxMs: written('', second) }
@@ -56,7 +56,7 @@ interface OptionTable {
   readonly page: string
   readonly heading: string
   readonly names: readonly string[]
-  /** What has to be given at least. */
+  /** The required options. */
   readonly given: Readonly<Record<string, unknown>>
   readonly resolve: (options: never) => object
 }
@@ -106,15 +106,15 @@ for (const { page, heading, names, given, resolve } of optionTables) {
     return [...options.matchAll(/`(\w+)`/g)].map(([, option]) => [option ?? '', text] as const)
   })
 
-  test(`the page of the ${page} has every option, in the order of the code`, () => {
+  test(`docs/${page}.md lists every option, in the same order as the code`, () => {
     expect(rows.map(([option]) => option)).toEqual(names)
   })
 
-  test(`the ${page} is what its page says when options are left out`, () => {
+  test(`the defaults in docs/${page}.md match the code`, () => {
     const resolved: Readonly<Record<string, unknown>> = { ...resolve(given as never) }
     for (const [option, text] of rows) {
       if (option in given) continue
-      // It depends on what else is on its way.
+      // The actual linger time depends on the requests in flight, so the docs give a maximum.
       if (option === 'lingerMs') expect(text).toBe(`up to ${resolved.lingerMs} ms`)
       else if (text === '') expect([option, resolved[option] ?? []]).toEqual([option, []])
       else {
@@ -125,7 +125,7 @@ for (const { page, heading, names, given, resolve } of optionTables) {
   })
 }
 
-test('the page of errors has every code of this side, and says which are worth another try', () => {
+test('the errors page lists every client error code, and marks the retriable errors', () => {
   const [, union = ''] = readFile('packages/client/src/errors.ts').split(
     'export type ClientErrorCode =',
   )
@@ -140,7 +140,7 @@ test('the page of errors has every code of this side, and says which are worth a
   }
 })
 
-test('the page of security has every API, with what it needs', () => {
+test('the security page lists every API with its required ACLs', () => {
   const rows: readonly (readonly [string, AccessRow])[] = Object.entries(accessTable)
   const needed = rows.map(([api, { whole, items = [], additionalChecks }]) => {
     const texts = [whole?.text, ...items.map(({ need }) => need.text), additionalChecks]
@@ -149,7 +149,7 @@ test('the page of security has every API, with what it needs', () => {
   expect(table('security', 'Required ACLs by API')).toEqual(needed)
 })
 
-test('what holds the checklist of security is there', () => {
+test('every file that the security checklist cites exists', () => {
   const [, held = ''] = readFile('docs/security.md').split('\n## Security checklist\n')
   const files = [...held.matchAll(/`([\w./-]+\.ts)`/g)].map(([, file]) => file ?? '')
   expect(files.length).toBeGreaterThan(30)
@@ -159,13 +159,13 @@ test('what holds the checklist of security is there', () => {
   expect(missing).toEqual([])
 })
 
-test('the page of events has all of them', () => {
+test('the client observability page lists every consumer event', () => {
   const events = table('client/observability', 'Consumer events').map(([name]) => name)
   const declared = membersOf('packages/client/src/consumer/events.ts', 'ConsumerEvents')
   expect(events).toEqual(declared.map(name => `\`${name}\``))
 })
 
-test('the page of channels has all of them, with what each tells', () => {
+test('the client observability page lists every diagnostics channel with its fields', () => {
   const source = readFile('packages/client/src/diagnostics.ts')
   const requestFields = membersOf('packages/client/src/network/call.ts', 'RequestTrace').join(', ')
   const declared = Object.entries(diagnostics).map(([property, channel]) => {
@@ -181,7 +181,7 @@ test('the page of channels has all of them, with what each tells', () => {
   expect(documented).toEqual(declared)
 })
 
-test('the page of observability names every metric, and no other', () => {
+test('the observability page lists exactly the metrics that are exposed', () => {
   const documented = table('observability', 'Metrics reference').flatMap(([names = '']) => {
     const [first = '', ...others] = [...names.matchAll(/`(\w+)`/g)].map(([, name]) => name ?? '')
     return first.endsWith('_') ? others.map(name => first + name) : [first, ...others]
@@ -189,7 +189,7 @@ test('the page of observability names every metric, and no other', () => {
   expect(documented.toSorted()).toEqual(Object.keys(metrics).toSorted())
 })
 
-test.each(['grafana.json', 'alerts.yaml'])('%s asks for metrics that there are', page => {
+test.each(['grafana.json', 'alerts.yaml'])('%s queries only metrics that exist', page => {
   const used = readFile(`docs/observability/${page}`).match(/\b(kafka|klamm)_\w+/g) ?? []
   const known = (name: string) => name in metrics || name.replace(/_(bucket|count)$/, '') in metrics
   expect(used.length).toBeGreaterThan(9)

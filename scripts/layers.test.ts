@@ -58,7 +58,7 @@ const replica = 'packages/broker/src/partition/core/leader.ts'
 const metadata = 'packages/broker/src/metadata/image/image.ts'
 
 const refused = [
-  // Packages import downwards.
+  // A package may import only from lower layers.
   ['packages/base/src/env/clock.ts', '@klamm/protocol'],
   ['packages/protocol/src/reader.ts', '@klamm/raft'],
   ['packages/raft/src/codec.ts', '@klamm/protocol'],
@@ -92,7 +92,7 @@ const refused = [
   ['packages/base/src/heap.ts', 'node:buffer'],
   ['packages/raft/src/log.ts', '@klamm/base/env'],
   ['packages/raft/src/log.ts', 'node:buffer'],
-  // The broker's folders import downwards.
+  // Within the broker, a folder may import only from lower layers.
   ['packages/broker/src/storage/broker-stores.ts', '../server/broker-options.ts'],
   ['packages/broker/src/network/listener.ts', '../request/handler.ts'],
   ['packages/broker/src/newcomer/a.ts', '../limits.ts'],

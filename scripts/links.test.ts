@@ -1,4 +1,4 @@
-// Links and file paths in the documentation lead somewhere.
+// Checks that the links and file paths in the documentation are not broken.
 
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -20,7 +20,7 @@ function anchorsOf(page: string): string[] {
   )
 }
 
-test('every relative link leads to a file and a heading', () => {
+test('every relative link points to an existing file and heading', () => {
   const links = pages.flatMap(page =>
     [...prose(page).matchAll(/\]\((?!\w+:)([^)\s]+)\)/g)].map(([, link = '']) => ({ page, link })),
   )

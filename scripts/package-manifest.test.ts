@@ -5,7 +5,7 @@ import { klamm } from './package/entries.ts'
 import { manifestOf } from './package/manifests.ts'
 import { readFile } from './repository.ts'
 
-test('the root manifest installs what the tarball does, and nothing that npm cannot resolve', () => {
+test('the root manifest has the tarball’s dependencies, and none that npm cannot resolve', () => {
   const text = readFile('package.json')
   const root = JSON.parse(text) as Record<string, unknown>
   const built = manifestOf(klamm) as Record<string, unknown>

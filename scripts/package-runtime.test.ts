@@ -1,4 +1,4 @@
-// The substitutes that the build injects behave as the built-ins of this Node do.
+// Checks that the polyfills injected by the build behave like this Node version's built-ins.
 
 import { expect, test } from 'vitest'
 import { AsyncStack, SyncStack } from './package/runtime/disposable-stacks.ts'
@@ -7,7 +7,10 @@ import { promiseTry, withResolvers } from './package/runtime/promises.ts'
 
 type AnyStack = Pick<AsyncStack, 'adopt' | 'defer' | 'disposed' | 'use'> & { move(): AnyStack }
 
-/** Everything observable while a stack with two failing resources is moved and disposed twice. */
+/**
+ * Records all observable effects of moving a stack that has two failing resources and disposing of
+ * it twice.
+ */
 async function traceOf(empty: object): Promise<unknown[]> {
   const stack = empty as AnyStack
   const trace: unknown[] = []
@@ -34,12 +37,12 @@ async function traceOf(empty: object): Promise<unknown[]> {
   return trace
 }
 
-test('the disposable stacks', async () => {
+test('the disposable stack polyfills behave like the built-in ones', async () => {
   expect(await traceOf(new SyncStack())).toEqual(await traceOf(new DisposableStack()))
   expect(await traceOf(new AsyncStack())).toEqual(await traceOf(new AsyncDisposableStack()))
 })
 
-test('an asynchronous stack starts at once, and waits for each resource in turn', async () => {
+test('an async stack starts disposing synchronously, and awaits each resource in order', async () => {
   for (const stack of [new AsyncStack(), new AsyncDisposableStack()]) {
     const trace: string[] = []
     const gate = withResolvers<void>()
@@ -56,7 +59,7 @@ test('an asynchronous stack starts at once, and waits for each resource in turn'
   }
 })
 
-test('groupBy and promiseTry', async () => {
+test('groupBy and promiseTry behave like Map.groupBy and Promise.try', async () => {
   const keyOf = (word: string, index: number): number => word.length + (index % 2)
   const words = new Set(['a', 'bb', 'cc', 'd'])
   expect([...groupBy(words, keyOf)]).toEqual([...Map.groupBy(words, keyOf)])

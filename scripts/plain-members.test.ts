@@ -1,11 +1,11 @@
-// Which private members a release makes plain ones.
+// Tests which `#private` members the release build rewrites as ordinary properties.
 
 import { expect, test } from 'vitest'
 import { withPlainMembers } from './plain-members.ts'
 
 const busy = 'packages/broker/src/storage/any.ts'
 
-test('fields, methods and accessors get plain names, and text that looks like them does not', () => {
+test('renames private fields, methods and accessors, but not text that looks like them', () => {
   const counter = (mark: string): string => `// Größe 𝄞: see \`#count\`
     class Counter {
       static ${mark}made = 0
@@ -22,7 +22,7 @@ test.each([
   ['so may one without a name', 'const B = class extends A { #x = 1 }'],
   ['it is asked whether an object has a member', 'class A { #x = 1; is(a) { return #x in a } }'],
   ['the plain name may be taken', 'class A { #x = 1; $x = 2 }'],
-])('a file stays as it is when %s', (_, text) => {
+])('leaves a file unchanged when %s', (_, text) => {
   expect(withPlainMembers(busy, text)).toBeUndefined()
 })
 
@@ -32,10 +32,10 @@ test.each([
   'packages/protocol/src/sasl/scram.ts',
   'packages/broker/src/security/authentication/sasl-session.ts',
   'packages/client/src/network/connection.ts',
-])('what knows of secrets keeps them to itself: %s', path => {
+])('members stay private in a file that handles secrets: %s', path => {
   expect(withPlainMembers(path, 'class A { #x = 1 }')).toBeUndefined()
 })
 
-test('a file that cannot be read is an error', () => {
+test('throws for a file that cannot be parsed', () => {
   expect(() => withPlainMembers(busy, 'class {{')).toThrow(busy)
 })

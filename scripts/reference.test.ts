@@ -97,7 +97,7 @@ function brokerConfigRow([name, definition]: [string, ConfigDefinition]): Row {
   ]
 }
 
-test('the reference of configs is current', async () => {
+test('the config reference is up to date', async () => {
   const topicRows = inEffect(topicDefinitions).map(([name, definition]) => [
     code(name),
     configType(definition),
@@ -121,7 +121,7 @@ test('the reference of configs is current', async () => {
   ])
 })
 
-test('the reference of APIs is current', async () => {
+test('the API reference is up to date', async () => {
   const apis = (callers: 'anyone' | 'peer') =>
     table(
       ['key', 'API', 'versions', 'handled by'],
@@ -162,7 +162,7 @@ function commandSections(command: Command, name: string): string[] {
   ]
 }
 
-test('the reference of the command line is current', async () => {
+test('the CLI reference is up to date', async () => {
   await expectPage('cli', 'Commands and flags', [
     'The flags of `klamm` itself apply to every command that connects to a cluster. [The klamm command](../cli.md) is the guide.',
     ...commandSections(await newProgram([]), 'klamm'),
@@ -201,7 +201,7 @@ function keyRows({ properties = {}, required = [], items }: Schema, prefix: stri
   })
 }
 
-test('the reference of the broker file is current', async () => {
+test('the broker file reference is up to date', async () => {
   await expectPage('broker-file', 'Keys of the broker file', [
     'The file of `klamm broker --config`, its [environment variables](../hosts.md#environment-variables), and the options of\n' +
       '[`startBroker`](../service.md). [Several hosts](../hosts.md) has an example. A nested key is required only if its\n' +

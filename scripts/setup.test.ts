@@ -1,4 +1,4 @@
-// setup.cjs on machines without a usable pinned Node, in a checkout with a fake `npx`.
+// Tests setup.cjs on machines without a usable pinned Node, in a checkout with a fake `npx`.
 
 import { spawnSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -34,7 +34,7 @@ function setUp(platform: string, version: string, args: string[] = [], env = {})
 const works = { status: 0, stderr: '', hasInstalled: true }
 const sentence = expect.stringMatching(/^Install Node.js 24 or newer .* Node.js 22.3.0, .*\.\n$/)
 
-test('macOS uses its own Node 24, and with an older one says what to install', () => {
+test('on macOS, uses the system Node 24, and prints install instructions if Node is older', () => {
   expect(setUp('darwin', '22.3.0')).toEqual({ status: 1, stderr: sentence, hasInstalled: false })
   expect(setUp('darwin', '24.0.0')).toEqual(works)
 })

@@ -134,7 +134,7 @@ test('every file except a test needs a header comment of one to eight lines', ()
   expect(headMessages('export const a = 1\n', 'packages/a/src/a.test.ts')).toEqual([])
 })
 
-test('in tests a suite may be long, a single test may not', () => {
+test('a test suite may exceed the function length limit, but a single test may not', () => {
   const step = '  f()\n'
   const suite = `function suite() {\n${`  test('a', () => {\n${step.repeat(40)}  })\n`.repeat(3)}}`
   expect(messages(suite, 'packages/base/src/testing/storage-contract.ts')).toEqual([])

@@ -3,10 +3,10 @@
 import type { ApiSchema, RequestOf, ResponseOf } from '@klamm/protocol'
 import type { Operation, ResourceType } from './reference-authorizer.ts'
 
-/** Whether the asker may, by the ACLs of one moment. */
+/** Whether the client may perform the operation, according to the ACLs at one point in time. */
 export type May = (operation: Operation, type: ResourceType, name: string) => boolean
 
-/** What an answer shows: that the condition was true, or that it was not. */
+/** A condition on the client's permissions, and whether a response shows it to be true or false. */
 export interface Evidence {
   readonly what: string
   readonly condition: (may: May) => boolean
@@ -61,7 +61,7 @@ export const onCluster = (operation: Operation) => (may: May) =>
  */
 export const tellNothing = [100, 42, 35, 21, 14, 15, 16]
 
-/** One item with the code it was answered with. */
+/** The evidence from the error code of one response item. Undefined if the code reveals nothing. */
 export function item(
   what: string,
   condition: Evidence['condition'],
@@ -77,7 +77,7 @@ export function ofCluster(
   return errorCode => [item(`cluster: ${errorCode}`, onCluster(operation), errorCode)]
 }
 
-/** The id counts where there are both. */
+/** The name of the topic. If both an ID and a name are given, the ID takes precedence. */
 export function named(
   { topicName }: Pick<Answered<ApiSchema>, 'topicName'>,
   { name, topicId }: { readonly name?: string | null; readonly topicId?: string },

@@ -1,5 +1,6 @@
-// What an answer tells of what was allowed, API by API, from the protocol's table of authorization:
-// who is not refused an item has been allowed what it needs, and who is refused has not.
+// For each API, what a response reveals about the client's permissions, following the protocol's
+// authorization table. An item without an authorization error shows that the client had the
+// required permissions, and an item with one shows that it did not.
 
 import {
   AddOffsetsToTxn,
@@ -110,7 +111,8 @@ reads(Metadata, answered => {
     if (name === undefined || tellNothing.includes(topic.errorCode)) return []
     const mayCreate = (may: May) => onCluster('create')(may) || may('create', 'topic', name)
     const seen = onTopic('describe', name)
-    // Who may describe it is refused all the same where it would have to be created.
+    // A client that may describe the topic is still denied if the topic would have to be
+    // auto-created and the client may not create it.
     const isRefused = topic.errorCode === topicRefused
     const condition = isRefused ? (may: May) => seen(may) && mayCreate(may) : seen
     const bits = request.includeTopicAuthorizedOperations && topic.errorCode === 0
@@ -175,7 +177,7 @@ reads(OffsetFetch, answered => {
   const groups = version >= 8 ? response.groups : [own]
   return groups.flatMap(({ groupId, errorCode, topics }) => {
     const codes = topics.flatMap(({ partitions }) => partitions.map(each => each.errorCode))
-    // Version 1 has a place for errors only there.
+    // Version 1 has error codes only on partitions.
     if (version === 1 && codes.length === 0) return []
     const isRefused = errorCode === groupRefused || codes.includes(groupRefused)
     const group = item(
@@ -258,7 +260,7 @@ reads(CreateTopics, ({ response, version }) =>
     )
     return [
       item(`topic ${name}: ${errorCode}`, created, errorCode),
-      // Version 5 was the first to tell them.
+      // The response includes the topic's configs only from version 5 on.
       errorCode === 0 && version >= 5 ? configs : undefined,
     ]
   }),
@@ -335,7 +337,7 @@ reads(OffsetForLeaderEpoch, ({ response }) =>
 
 const ofResource = { 2: onTopic, 32: onGroup } as const
 
-/** Of topics and groups, and of everything else, which is the cluster's. */
+/** Topic and group configs are authorized on that resource, all other configs on the cluster. */
 function configEvidence(operation: Operation, resourceType: number, name: string, code: number) {
   const condition =
     resourceType === 2 || resourceType === 32
@@ -434,7 +436,7 @@ reads(WriteTxnMarkers, ({ response }) => {
   return partitions.map(({ errorCode }) => item(`cluster: ${errorCode}`, condition, errorCode))
 })
 
-/** Those with one error for all. */
+/** APIs that need a cluster permission and return one error code for the whole request. */
 const clusterReadings = [
   [DescribeAcls, 'describe'],
   [DescribeLogDirs, 'describe'],
@@ -451,7 +453,7 @@ const clusterReadings = [
 for (const [schema, operation] of clusterReadings) {
   reads<ApiSchema>(schema, ({ response, version }) => {
     const { errorCode } = schema.response
-    // In the first versions of some there is no place for it.
+    // Early versions of some of these APIs have no top-level error code.
     return isCarried(errorCode, version) ? ofCluster(operation)(Number(response.errorCode)) : []
   })
 }

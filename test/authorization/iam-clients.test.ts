@@ -1,4 +1,4 @@
-// IAM authentication in the simulator agrees with the model in every case that the model has.
+// IAM authentication in the simulator agrees with the model in every case that the model covers.
 
 import { expect, test } from 'vitest'
 import { runIamClients } from './iam-clients.ts'

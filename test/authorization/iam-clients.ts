@@ -42,7 +42,7 @@ const config = new Map([
 
 const clientCount = 20
 const connectionsPerClient = 8
-/** No request is sent this close to a time limit, since the network delay would decide. */
+/** Requests avoid a time limit by this margin, or the network delay would decide the result. */
 const marginMs = 2_000
 
 export async function runIamClients(seed: number): Promise<IamResult> {
@@ -76,7 +76,7 @@ interface ClientOptions {
   readonly result: IamResult
 }
 
-/** One connection: authenticates, waits, sends a request, and begins again until it is rejected. */
+/** One connection: authenticates, waits, sends a request, and repeats until it is rejected. */
 class IamClient {
   readonly #connection: RawConnection
   readonly #options: ClientOptions
@@ -153,7 +153,7 @@ class IamClient {
     return { request, flaw, user: key.user, expiresMs: nowMs + lifetimeMs }
   }
 
-  /** Only alice may do anything with the cluster. */
+  /** Infers the authenticated user: only alice is authorized for operations on the cluster. */
   async #principal(): Promise<string> {
     const body = {
       includeClusterAuthorizedOperations: true,

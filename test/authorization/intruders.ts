@@ -1,7 +1,7 @@
-// A simulated cluster among clients that ask for everything there is, and may have little of it,
-// some of them as a user and some as nobody in particular.
-// The ACLs change meanwhile. Every answer is compared with what the reference authorizer says
-// (SEC-2), and what nobody is ever allowed has to be as it was in the end.
+// Runs a simulated cluster with clients that send every kind of request but have few permissions.
+// Some authenticate as a user and some are anonymous. The ACLs change during the run. Every
+// response is compared with the reference authorizer's decision (SEC-2), and a topic that these
+// clients are never allowed to access must be unchanged at the end.
 
 import { present, type Random, seededRandom } from '@klamm/base'
 import { NetworkError, type Secrets } from '@klamm/base/env'
@@ -28,29 +28,30 @@ import { may } from './reference-authorizer.ts'
 
 export interface Tally {
   answers: number
-  /** Items that were allowed, and that were refused. */
+  /** The numbers of response items that were allowed and denied. */
   allowed: number
   refused: number
-  /** APIs whose answers told something. */
+  /** The APIs whose responses revealed something about permissions. */
   readonly apis: Set<string>
   readonly violations: Violation[]
 }
 
 const prey = ['prey-0', 'prey-1', 'prey-2']
 const groups = ['group-0', 'group-1', 'member']
-/** No ACL is ever about it. */
+/** A topic that no ACL ever lets the intruders access. */
 const secret = 'secret'
 const hosts = [1, 2, 3, 4]
 const alice = { name: 'alice', password: 'a secret of alice' }
 const brokerIds = [1, 2, 3]
-/** After that nobody waits for an answer any more, in ms. */
+/** How long a client waits for a response, in ms. */
 const patienceMs = 3_000
 const lawMs = 400
 const firstLaws = 30
 
 const config = new Map([
   ['authorizer.class.name', 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'],
-  // So that the first ACLs can be made: they are about everything.
+  // Allows the admin to create the first ACLs. Those cover every resource, so this setting has no
+  // effect afterwards.
   ['allow.everyone.if.no.acl.found', 'true'],
   ['offsets.topic.num.partitions', '2'],
   ['transaction.state.log.num.partitions', '2'],
@@ -101,14 +102,17 @@ export async function intrude(seed: number, requests: number): Promise<Tally> {
   return tally
 }
 
-/** Every broker knows that all are there. */
+/** Whether every broker sees all brokers as unfenced. */
 function isWhole({ running }: SimCluster): boolean {
   return running.every(({ quorum }) => {
     return brokerIds.every(id => quorum.image.cluster.isUnfenced(id))
   })
 }
 
-/** Topics, and ACLs that let only this network do anything. Resolves with the ids of the topics. */
+/**
+ * Creates the topics, and ACLs that give full access to the admin's subnet only. Resolves with the
+ * topic names by ID.
+ */
 async function prepare(admin: Admin): Promise<ReadonlyMap<string, string>> {
   const names = [...prey, secret]
   const created = await admin.createTopics({
@@ -124,7 +128,10 @@ async function prepare(admin: Admin): Promise<ReadonlyMap<string, string>> {
   return new Map(created.map(({ topicId }, i) => [topicId, present(names[i], 'one result each')]))
 }
 
-/** Effects show here, also of what has no answer. */
+/**
+ * Checks that the secret topic still exists and is empty. This also catches the effects of requests
+ * that have no response.
+ */
 async function mustBeUntouched(
   admin: Admin,
   topicIds: ReadonlyMap<string, string>,
@@ -161,7 +168,7 @@ interface IntruderOptions {
 class Intruder {
   readonly #host: string
   readonly #options: IntruderOptions
-  /** Of the present connection. */
+  /** The principal of the current connection. */
   #principal = ''
 
   constructor(host: string, options: IntruderOptions) {
@@ -213,7 +220,7 @@ class Intruder {
     }
   }
 
-  /** False when the connection is of no use any more. */
+  /** Returns false if the connection can no longer be used. */
   async #ask(
     connection: RawConnection,
     request: FuzzedRequest,
@@ -224,7 +231,7 @@ class Intruder {
     const askedAtMs = scheduler.nowMs
     try {
       const answer = connection.request(schema, version, body)
-      // It has none. What became of it shows in the end.
+      // Produce with acks=0 has no response. `mustBeUntouched` checks its effect at the end.
       if (schema === Produce && 'acks' in body && body.acks === 0) {
         answer.catch(() => {})
         return false
@@ -234,7 +241,8 @@ class Intruder {
       const reading = readingOf(schema)
       const topicName = (id: string) => this.#options.topicIds.get(id)
       const evidence = reading?.({ request: body, response, version, topicName }) ?? []
-      // What may wait is not told any more to who may not have it any more.
+      // A request that can wait is judged by the ACLs at the time of the response, because the
+      // broker must not return data to a client that lost its access while waiting.
       const fromMs = 'maxWaitMs' in body ? scheduler.nowMs : askedAtMs
       this.#judge(request, evidence, this.#options.laws.between(fromMs, scheduler.nowMs))
       return true

@@ -1,20 +1,21 @@
-// ACLs that change while clients ask, and which of them may have held at what time.
+// Changes ACLs while clients send requests, and tracks which sets of ACLs may have been in effect
+// at each time.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { Random } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
 import type { AclDescription, Admin } from '@klamm/client'
 
-/** How long brokers may take to hold everybody to a change that was acknowledged (META-3). */
+/** How long brokers may take to enforce an acknowledged ACL change (META-3). */
 const enforcedWithinMs = 1_000
 
 const mostLaws = 25
 
 interface State {
   readonly acls: readonly AclDescription[]
-  /** When somebody began to ask for it. */
+  /** When the change that led to this set of ACLs was requested. */
   readonly sinceMs: number
-  /** When its successor was acknowledged. */
+  /** When the next change was acknowledged. */
   untilMs: number
 }
 
@@ -22,14 +23,14 @@ export interface LawsOptions {
   readonly admin: Admin
   readonly clock: Clock
   readonly random: Random
-  /** What they are about. */
+  /** The resources that the ACLs apply to. */
   readonly topics: readonly string[]
   readonly groups: readonly string[]
-  /** The last part of the addresses 10.0.0.x of those they are for. */
+  /** The client hosts that the ACLs apply to, each as the x of the address 10.0.0.x. */
   readonly hosts: readonly number[]
 }
 
-/** Without ALTER: who may change ACLs may change these. */
+/** Omits ALTER, because that would let the clients change the ACLs themselves. */
 const ofCluster = ['describe', 'create', 'describeConfigs', 'idempotentWrite'] as const
 const ofTopic = [
   ...['all', 'read', 'write', 'create', 'delete', 'alter', 'describe'],
@@ -47,21 +48,21 @@ export class Laws {
     this.#states = [{ acls: [], sinceMs: 0, untilMs: Number.POSITIVE_INFINITY }]
   }
 
-  /** Those that may have been in force at some time between. */
+  /** The sets of ACLs that may have been in effect at some time between `fromMs` and `toMs`. */
   between(fromMs: number, toMs: number): (readonly AclDescription[])[] {
     return this.#states
       .filter(({ sinceMs, untilMs }) => sinceMs <= toMs && untilMs + enforcedWithinMs >= fromMs)
       .map(({ acls }) => acls)
   }
 
-  /** One that was there goes, or another one comes. */
+  /** Deletes an existing ACL or creates a new one. */
   async change(): Promise<void> {
     const { admin, clock, random } = this.#options
     const now = this.#states.at(-1)?.acls ?? []
     const mayGo = now.length >= mostLaws || random.chance(0.3)
     const gone = mayGo && now.length > 0 ? random.pick(now) : undefined
     const added = gone === undefined ? [this.#draw()] : []
-    // Who says the same twice has said it once.
+    // Creating an ACL that already exists does not add a duplicate.
     const isSame = (acl: AclDescription) => isDeepStrictEqual(acl, gone ?? added[0])
     const acls = [...now.filter(acl => !isSame(acl)), ...added]
     const next = { acls, sinceMs: clock.monotonicMs(), untilMs: Number.POSITIVE_INFINITY }

@@ -1,4 +1,5 @@
-// npm run intrude: clients that may have little ask a cluster for everything, seed by seed.
+// npm run intrude: for each seed, clients with few permissions send every kind of request to a
+// simulated cluster.
 
 import { Command, InvalidArgumentError } from 'commander'
 import { intrude } from './intruders.ts'
@@ -20,7 +21,7 @@ function whole(text: string): number {
   throw new InvalidArgumentError('a whole number')
 }
 
-/** A world is thrown away after so many. */
+/** After this many requests, a new simulation starts with the next seed. */
 const requestsPerSeed = 5_000
 
 let wrong = 0

@@ -1,6 +1,6 @@
-// Whether somebody may do something, read off the definition of ACLs (KIP-11, KIP-290) as plainly
-// as possible: every ACL is looked at, for every question. Shares no code with the broker, whose
-// answers are compared with it.
+// Decides whether a client may perform an operation. This is the simplest possible implementation
+// of the ACL semantics (KIP-11, KIP-290): it scans all ACLs for every decision. It shares no code
+// with the broker, whose decisions are compared with it.
 
 import type { AclDescription } from '@klamm/client'
 
@@ -43,7 +43,7 @@ function names({ patternType, resourceName }: AclDescription, name: string): boo
   return resourceName === '*' || resourceName === name
 }
 
-/** Whoever is allowed one of these is allowed the operation as well. */
+/** A principal that is allowed any of the returned operations is also allowed `operation`. */
 function impliedBy(operation: Operation): readonly Operation[] {
   if (operation === 'describe') return ['read', 'write', 'delete', 'alter']
   return operation === 'describeConfigs' ? ['alterConfigs'] : []

@@ -19,7 +19,7 @@ import {
   topicRefused,
 } from './evidence-items.ts'
 
-/** The permissions that these configs of a resource need on the topics that they name. */
+/** Setting these configs on a resource requires permissions on the topics that they name. */
 export function onWrittenTopics(
   resource: string,
   configs: readonly { readonly name: string; readonly value: string | null }[],
@@ -74,7 +74,8 @@ reads(DeleteShareGroupOffsets, ({ request, response: { errorCode, responses } })
   ),
 ])
 
-// A partition without an error, records or acknowledgements was not looked at.
+// For a partition with no error and no acquired records, the broker may not have checked the ACLs,
+// so it is not evidence.
 reads(ShareFetch, ({ request, response: { errorCode, responses }, topicName }) => [
   item(`group: ${errorCode}`, onGroup('read', request.groupId ?? ''), errorCode),
   ...responses.flatMap(({ topicId, partitions }) =>

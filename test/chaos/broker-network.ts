@@ -1,29 +1,29 @@
-// What the network between brokers can be made to do, however it is done.
+// The interface for injecting faults into the network between brokers.
 
-/** Of one broker to another; both directions have their own. */
+/** The state of the link from one broker to another. Each direction has its own state. */
 export interface LinkState {
-  /** Nothing arrives until it is over. */
+  /** No data arrives while the link is held. */
   readonly isHeld?: boolean
-  /** Everything arrives so much later, in ms. */
+  /** Extra latency, in ms. */
   readonly delayMs?: number
-  /** Of the packets; TCP sends again what was lost. */
+  /** The fraction of packets that are dropped. TCP retransmits them. */
   readonly lossShare?: number
 }
 
 export interface BrokerNetwork extends Disposable {
-  /** What it can do besides holding a link. */
+  /** The fault that this implementation supports in addition to holding a link. */
   readonly can: 'delay' | 'lose'
-  /** Whether brokers reach each other at a port for that, not where the broker listens. */
+  /** Whether brokers connect to each other through a proxy port rather than directly. */
   readonly hasProxies: boolean
   /** The address of a broker. */
   host(brokerId: number): string
-  /** What a program of that host is started with, before its own name. */
+  /** The command prefix that runs a program on the broker's host. */
   command(brokerId: number): readonly string[]
-  /** The broker is about to listen on `port`, and the others will look for it at `proxyPort`. */
+  /** Called before the broker listens on `port`. With proxies, its peers connect to `proxyPort`. */
   open(brokerId: number, proxyPort: number, port: number): Promise<void>
-  /** Its process has ended: whoever connects is refused. */
+  /** Called when the broker's process exits, so that new connections to it are refused. */
   close(brokerId: number): void
   set(from: number, to: number, state: LinkState): void
-  /** All links are well again. */
+  /** Removes the faults from all links. */
   heal(): void
 }

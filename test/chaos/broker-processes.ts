@@ -1,5 +1,5 @@
-// A cluster as on several hosts, all of them this machine: one `klamm broker` per process, which a
-// fault hits as it would hit a real one.
+// Emulates a multi-host cluster on this machine. Each broker is a separate `klamm broker` process,
+// so faults affect it as they would in production.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -14,14 +14,14 @@ import type { IllHost } from './ill-host.ts'
 const thisCheckout = fileURLToPath(new URL('../..', import.meta.url))
 const clusterId = '4kq2Jt0hQ3GmDq0mVvY0dw'
 
-/** What each broker has a port for; `proxy` is where the others may have to call. */
+/** The ports of each broker. If the network uses proxies, other brokers connect to `proxy`. */
 const ports = ['clients', 'peers', 'metrics', 'proxy'] as const
 
 export interface BrokerHost {
   readonly brokerId: number
-  /** Where this machine can make hosts ill. */
+  /** Injects disk and clock faults. Undefined if this machine does not support that. */
   readonly illHost?: IllHost | undefined
-  /** Where it can give them a disk of their own. */
+  /** The broker's own file system. Undefined if this machine cannot mount one. */
   readonly disk?: Disk | undefined
   /** The checkout that the broker runs from at its next start; by default this one. */
   checkout?: string | undefined
@@ -29,7 +29,7 @@ export interface BrokerHost {
 
 interface Running {
   readonly child: ChildProcess
-  /** Resolves with how it has ended: a code or a signal. */
+  /** Resolves with the exit code or the signal when the process exits. */
   readonly ended: Promise<string>
 }
 
@@ -52,7 +52,7 @@ export class BrokerProcesses implements AsyncDisposable {
     this.#firstPort = firstPort
   }
 
-  /** Resolves when all of them serve. Data and logs are in `directory`. */
+  /** Starts all brokers and waits until they are ready. Data and log files go in `directory`. */
   static async start(
     directory: string,
     hosts: readonly BrokerHost[],
@@ -72,12 +72,12 @@ export class BrokerProcesses implements AsyncDisposable {
     return this.brokerIds.map(id => this.#address(id, 'clients'))
   }
 
-  /** Resolves when the broker serves, or has ended: false. */
+  /** Resolves with true when the broker is ready, or with false if it exits first. */
   async start(brokerId: number): Promise<boolean> {
     const { network } = this
     await network.open(brokerId, this.#port(brokerId, 'proxy'), this.#port(brokerId, 'peers'))
     const file = join(this.#directory, `broker-${brokerId}.yaml`)
-    // What is JSON is YAML as well.
+    // JSON is valid YAML.
     writeFileSync(file, JSON.stringify(this.#settings(brokerId)))
     const variables = this.hosts.get(brokerId)?.illHost?.variables ?? []
     const checkout = this.hosts.get(brokerId)?.checkout ?? thisCheckout
@@ -96,7 +96,7 @@ export class BrokerProcesses implements AsyncDisposable {
     const ended = once(child, 'close').then(([code, signal]) => {
       log.end()
       ready.resolve(false)
-      // Whoever calls is to find out at once.
+      // Close the proxy, so that connection attempts fail immediately.
       if (this.#running.get(brokerId)?.child === child) network.close(brokerId)
       return `${code ?? signal}`
     })
@@ -104,7 +104,7 @@ export class BrokerProcesses implements AsyncDisposable {
     return ready.promise
   }
 
-  /** As `kill` of the system does; returns at once. */
+  /** Sends a signal to the broker without waiting for it to exit. */
   signal(brokerId: number, signal: NodeJS.Signals): void {
     this.#running.get(brokerId)?.child.kill(signal)
   }
@@ -114,20 +114,21 @@ export class BrokerProcesses implements AsyncDisposable {
     return child?.exitCode === null && child.signalCode === null
   }
 
-  /** Resolves with how the broker has ended, by itself or by a signal that it got. */
+  /** Waits for the broker to exit, and resolves with its exit code or signal. */
   async ended(brokerId: number): Promise<string> {
     return (await this.#running.get(brokerId)?.ended) ?? 'never started'
   }
 
-  /** Resolves when a broker ends that runs now, with its id and how. */
+  /** Resolves when the first of the brokers exits, with its ID and its exit code or signal. */
   firstEnd(): Promise<string> {
     const ends = [...this.#running].map(async ([id, { ended }]) => `broker ${id}: ${await ended}`)
     return Promise.race(ends)
   }
 
-  /** Resolves with how the broker has ended. */
+  /** Sends the signal, and resolves with the exit code or signal when the broker exits. */
   async end(brokerId: number, signal: 'SIGTERM' | 'SIGKILL'): Promise<string> {
-    // Before: the others call at once to find out whether there is anybody left.
+    // Close the proxy first: the other brokers reconnect immediately to check whether this broker
+    // is still alive.
     if (signal === 'SIGKILL') this.network.close(brokerId)
     this.signal(brokerId, signal)
     return this.ended(brokerId)

@@ -1,5 +1,5 @@
-// Brokers that are killed between two steps of what they do: each death has a step, and work that
-// leads there.
+// Faults that kill a broker at a specific file operation. Each has a crash point, and optionally a
+// workload that makes the broker reach it.
 
 import { randomBytes, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
@@ -10,18 +10,18 @@ interface Death {
   readonly name: string
   readonly description: string
   readonly step: Omit<Step, 'count'>
-  /** The first such step or a later one, up to this. */
+  /** The broker is killed at a random occurrence of the step, from the first up to this one. */
   readonly atMost: number
-  /** Does it again and again until it is told that the broker has ended. */
+  /** Drives the broker to the step. Runs until `signal` reports that the broker has exited. */
   readonly work?: (context: FaultContext, signal: AbortSignal) => Promise<void>
-  /** Takes back what the work has changed, when the broker is there again. */
+  /** Reverts the changes made by `work`, after the broker has restarted. */
   readonly undo?: (context: FaultContext) => Promise<void>
 }
 
-/** A broker that has not come to its step by then never does. */
+/** How long to wait for a broker to reach its crash point. */
 const patienceMs = 180_000
 
-/** Bytes that cannot be compressed. */
+/** The size of a record value. The values are random bytes, so they cannot be compressed. */
 const recordBytes = 100_000
 
 const duringWork: readonly Death[] = [
@@ -115,7 +115,7 @@ async function inflict(context: FaultContext, { step, atMost, work, undo }: Deat
   const host = brokers.hosts.get(brokerId)?.illHost
   const over = new AbortController()
   host?.killAt({ ...step, count: 1 + random.below(atMost) })
-  // What was asked of the broker when it died may fail.
+  // Requests that are in flight when the broker is killed may fail.
   const working = work?.(context, over.signal).then(
     () => undefined,
     (error: unknown) => error,
@@ -157,7 +157,10 @@ async function writeTheSameKeys({ kafka }: FaultContext, signal: AbortSignal): P
   }
 }
 
-/** What belonged to a deleted topic is given back when the disk is as good as full. */
+/**
+ * Deletes a topic and makes the disk look almost full, so that the broker reclaims the topic's disk
+ * space.
+ */
 async function wasteRoom(context: FaultContext, signal: AbortSignal): Promise<void> {
   const { kafka } = context
   await using admin = kafka.admin()
@@ -173,14 +176,17 @@ async function wasteRoom(context: FaultContext, signal: AbortSignal): Promise<vo
   if (!signal.aborted) await once(signal, 'abort')
 }
 
-/** What has to be free on the disk of the broker; null: as usual. */
+/** Sets the broker's minimum free disk space. Null restores the default. */
 async function reserve({ kafka, brokerId }: FaultContext, bytes: number | null): Promise<void> {
   await using admin = kafka.admin()
   const configs = { 'log.dir.min.free.bytes': bytes }
   await admin.alterConfigs({ resources: [{ type: 'broker', name: `${brokerId}`, configs }] })
 }
 
-/** So many changes that a broker that missed them gets a snapshot; see the configs of brokers. */
+/**
+ * Makes enough metadata changes that a broker that missed them must fetch a snapshot. The snapshot
+ * threshold is set in broker-processes.ts.
+ */
 async function outgrowMetadataLog({ kafka }: FaultContext): Promise<void> {
   await using admin = kafka.admin()
   for (let i = 0; i < 250; i++) {

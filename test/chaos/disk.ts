@@ -1,5 +1,5 @@
-// A disk of its own for a broker: a real file system in a file, which somebody else fills to the
-// last byte and empties again.
+// A dedicated disk for a broker: a real file system on a loop device. A test can fill it to the
+// last byte with an unrelated file, and free the space again.
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import {
@@ -15,7 +15,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 
-/** Takes room only for what is written to it. */
+/** The image is a sparse file, so it uses space only for the data written to it. */
 const diskBytes = 64 * 1024 ** 3
 
 export class Disk implements Disposable {
@@ -27,7 +27,10 @@ export class Disk implements Disposable {
     this.#foreignFile = join(path, '.foreign-file')
   }
 
-  /** Undefined where that cannot be done. What is on it stays in the file `path`.disk. */
+  /**
+   * Mounts a new file system at `path`, backed by the image file `path`.disk. Returns undefined if
+   * this machine cannot do that.
+   */
   static mount(path: string): Disk | undefined {
     const image = `${path}.disk`
     writeFileSync(image, '')
@@ -44,13 +47,13 @@ export class Disk implements Disposable {
     return undefined
   }
 
-  /** Somebody takes all the room there is. */
+  /** Uses up all free space, as another program might. */
   fill(): void {
     const file = this.#foreignFile
     const descriptor = openSync(file, 'w')
     try {
       const { bavail, bsize } = statfsSync(file)
-      // At once, but for a little that goes into keeping account of it.
+      // Allocate most of the space in one call, leaving 16 MiB for file system metadata.
       execFileSync('fallocate', ['--length', `${bavail * bsize - 16 * 1024 ** 2}`, file])
       const end = bavail * bsize
       for (let at = end - 16 * 1024 ** 2; ; at += 65_536) {

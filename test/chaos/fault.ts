@@ -1,4 +1,4 @@
-// A fault as a value, and what it may use.
+// The type of a fault, and the context that is passed to it.
 
 import type { Random } from '@klamm/base'
 import type { Kafka } from '@klamm/client'
@@ -7,22 +7,22 @@ import type { BrokerProcesses } from './broker-processes.ts'
 export interface FaultContext {
   readonly brokers: BrokerProcesses
   readonly brokerId: number
-  /** For work that is none of the load. */
+  /** A client for the fault's own requests, separate from the load. */
   readonly kafka: Kafka
   readonly random: Random
-  /** Resolves when every partition was written to again. */
+  /** Resolves when every partition has acknowledged another write. */
   readonly flows: () => Promise<void>
   readonly sleep: (ms: number) => Promise<void>
   readonly pauseMs: number
 }
 
-/** What a machine may be unable to do. */
+/** A fault injection capability that a machine may lack. */
 export type Ability = 'delay' | 'lose' | 'disk' | 'host'
 
 export interface Fault {
   readonly name: string
   readonly description: string
   readonly needs?: Ability
-  /** Resolves when the broker can do its work again. */
+  /** Injects the fault, and resolves after the fault has been removed. */
   readonly inflict: (context: FaultContext) => Promise<void>
 }

@@ -1,11 +1,11 @@
-// What can happen to a broker, as data: each fault is inflicted, lasts, and is taken back.
+// The faults that can be injected into a broker. Each is applied for a while and then reverted.
 
 import type { LinkState } from './broker-network.ts'
 import { deaths } from './deaths.ts'
 import type { Fault, FaultContext } from './fault.ts'
 import type { HostState } from './ill-host.ts'
 
-/** Less than an hour: with more the records of clients are from a future that nobody believes. */
+/** Less than an hour, or brokers would reject clients' timestamps as too far in the future. */
 const clockErrorMs = 50 * 60_000
 
 export const faults: readonly Fault[] = [
@@ -63,7 +63,7 @@ export const faults: readonly Fault[] = [
       disk?.fill()
       await sleep(pauseMs)
       disk?.empty()
-      // It may end when the room goes in the middle of a write.
+      // The broker may exit if the disk fills up in the middle of a write.
       if (!brokers.isRunning(brokerId)) await brokers.start(brokerId)
     },
   },
@@ -100,7 +100,7 @@ export const faults: readonly Fault[] = [
   ...deaths,
 ]
 
-/** For a while the links between the broker and all others are like this. */
+/** Applies the given states to the broker's outgoing and incoming peer links for `pauseMs`. */
 async function withLinks(
   { brokers, brokerId, sleep, pauseMs }: FaultContext,
   ofIt: LinkState,
@@ -115,7 +115,7 @@ async function withLinks(
   brokers.network.heal()
 }
 
-/** For a while the host of the broker is like this. */
+/** Applies the given state to the broker's host for `pauseMs`. */
 async function withHost(
   { brokers, brokerId, sleep, pauseMs }: FaultContext,
   state: HostState,

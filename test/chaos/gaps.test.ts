@@ -1,9 +1,9 @@
-// How long nothing was acknowledged.
+// Tests the measurement of gaps between acknowledgements.
 
 import { expect, test } from 'vitest'
 import { GapMeter } from './gaps.ts'
 
-test('the longest wait of each partition counts, also one that is not over', () => {
+test('reports the longest gap per partition, including a gap that is still open', () => {
   const meter = new GapMeter(3)
   meter.begin(1_000)
   for (const [partition, nowMs] of [

@@ -1,14 +1,14 @@
-// How long partitions were without an acknowledgement. Pure.
+// Measures how long partitions went without an acknowledgement. Does no I/O and reads no clock.
 
 export interface Gaps {
-  /** Of the partition that waited longest, in ms. */
+  /** The longest gap on any partition, in ms. */
   readonly worstMs: number
   readonly medianMs: number
-  /** None of all partitions had any for so long. */
+  /** The longest time during which no partition had an acknowledgement. */
   readonly allMs: number
 }
 
-/** Watches from `begin` on; what waits at the moment counts as well. */
+/** Measures gaps since the last call to `begin`, including gaps that are still open. */
 export class GapMeter {
   readonly #lastMs: number[]
   readonly #longestMs: number[]
@@ -35,7 +35,7 @@ export class GapMeter {
     this.#allLastMs = nowMs
   }
 
-  /** Whether every partition had an acknowledgement since. */
+  /** Whether every partition has had an acknowledgement after `sinceMs`. */
   isFlowingSince(sinceMs: number): boolean {
     return this.#lastMs.every(lastMs => lastMs > sinceMs)
   }

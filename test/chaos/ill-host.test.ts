@@ -1,4 +1,4 @@
-// What a program sees of an ill host, and where it is killed.
+// Tests the disk and clock faults and the crash points that `IllHost` injects into a process.
 
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -12,7 +12,7 @@ afterAll(() => rmSync(directory, { recursive: true }))
 const library = compileIllHost(directory)
 const file = join(directory, 'written')
 
-/** Runs a program there; `fs` and `file` are what it uses. */
+/** Runs a script with the host's faults. The script can use the variables `fs` and `file`. */
 function run(host: IllHost, program: string) {
   const variables = host.variables.map(variable => variable.split('='))
   const env = { ...process.env, ...Object.fromEntries(variables) }
@@ -21,7 +21,7 @@ function run(host: IllHost, program: string) {
   return { stdout: stdout.trim(), signal }
 }
 
-test.skipIf(library === undefined)('flushes fail and the clock is wrong when it is told', () => {
+test.skipIf(library === undefined)('injects flush failures and clock skew on request', () => {
   const host = new IllHost(library ?? '', join(directory, 'orders'))
   const program = `
     const descriptor = fs.openSync(file, 'w')
@@ -37,7 +37,7 @@ test.skipIf(library === undefined)('flushes fail and the clock is wrong when it 
   expect(clocks(run(host, program).stdout)).toEqual({ flushed: 'EIO', isBehind: true })
 })
 
-test.skipIf(library === undefined)('a program is killed between two steps', () => {
+test.skipIf(library === undefined)('kills a process at the configured file operation', () => {
   const host = new IllHost(library ?? '', join(directory, 'orders'))
   const program = `
     const descriptor = fs.openSync(file, 'w')

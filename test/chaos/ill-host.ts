@@ -1,43 +1,43 @@
-// What goes wrong on the host of one broker, below its process: disk and clock. The broker is
-// started with `ill-host.c` before it, which reads from a file how things are.
+// Injects disk and clock faults into one broker, below its process. The broker starts with
+// `ill-host.c` preloaded, which reads the current fault settings from a file.
 
 import { closeSync, openSync, writeFileSync, writeSync } from 'node:fs'
 import { compilePreloaded } from '../integration/preloaded.ts'
 
 export interface HostState {
-  /** Every flush takes so much longer. */
+  /** Extra latency for every flush. */
   readonly flushDelayMs?: number
-  /** Every flush ends with an I/O error. */
+  /** Every flush fails with an I/O error. */
   readonly isFlushFailing?: boolean
-  /** The time of day is later by so much, or earlier. */
+  /** The offset added to the wall clock. It may be negative. */
   readonly clockAheadMs?: number
 }
 
 /** In the order of `enum step` in ill-host.c. */
 const stepKinds = ['none', 'write', 'flush', 'flushed', 'remove', 'renamed'] as const
 
-/** A point in what a broker does to its files. */
+/** A crash point: a file operation at which the broker can be killed. */
 export interface Step {
-  /** In the middle of a write, before and after a flush, before a removal, after a renaming. */
+  /** Respectively: mid-write, before a flush, after a flush, before a removal, after a rename. */
   readonly kind: Exclude<(typeof stepKinds)[number], 'none'>
-  /** A part of the path, at most 39 bytes. */
+  /** A substring of the file's path, at most 39 bytes long. */
   readonly about: string
-  /** The so-manieth such step from now on; 1 is the next. */
+  /** Which matching operation to kill at, counting from now. 1 is the next one. */
   readonly count: number
 }
 
-/** Bytes of `struct orders`: what a host is like, and after that the step to be killed at. */
+/** Sizes in `struct orders`, which holds the host state followed by the crash point. */
 const stateBytes = 16
 const ordersBytes = 64
 const inputOutputError = 5
 
-/** Undefined where nothing can be compiled. */
+/** Returns the path of the compiled library, or undefined if this machine cannot compile it. */
 export function compileIllHost(directory: string): string | undefined {
   return compilePreloaded(new URL('./ill-host.c', import.meta.url), directory)
 }
 
 export class IllHost {
-  /** What the broker finds in its environment; nobody between may have it. */
+  /** Environment variables for the broker process only, not for the commands that launch it. */
   readonly variables: readonly string[]
   readonly #file: string
 
@@ -47,7 +47,7 @@ export class IllHost {
     this.#file = file
   }
 
-  /** The host is like this at once; what is left out is well. */
+  /** Applies the state immediately. Omitted faults are turned off. */
   set({ flushDelayMs = 0, isFlushFailing = false, clockAheadMs = 0 }: HostState): void {
     const orders = Buffer.alloc(stateBytes)
     orders.writeBigInt64LE(BigInt(clockAheadMs), 0)
@@ -56,14 +56,14 @@ export class IllHost {
     this.#write(orders, 0)
   }
 
-  /** The broker is killed there, as by `kill -9`; undefined: no more. */
+  /** Kills the broker at `step`, like `kill -9`. Undefined clears the crash point. */
   killAt(step: Step | undefined): void {
     const { kind, about, count } = step ?? { kind: 'none', about: '', count: 0 }
     const orders = Buffer.alloc(ordersBytes - stateBytes)
     orders.writeUInt32LE(count, 4)
     orders.write(about, 8)
     this.#write(orders, stateBytes)
-    // Last: the process may look at any moment.
+    // Write the kind last, because the process may read the file at any moment.
     this.#write(Uint8Array.of(stepKinds.indexOf(kind)), stateBytes)
   }
 

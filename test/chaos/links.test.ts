@@ -1,4 +1,4 @@
-// A link that is held or slow, in one direction only.
+// Tests proxied links that are held or delayed in one direction.
 
 import { once } from 'node:events'
 import { type AddressInfo, createConnection, createServer, type Socket } from 'node:net'
@@ -11,7 +11,7 @@ afterEach(() => {
   for (const close of closing.splice(0)) close()
 })
 
-/** Broker 1 has connected to broker 2; `heard` is what each got of the other so far. */
+/** Connects broker 1 to broker 2. `heard` holds the data that each has received so far. */
 async function connected() {
   const server = createServer()
   server.listen(0, '127.0.0.1')
@@ -38,7 +38,7 @@ async function connected() {
   return { links, one, two, heard }
 }
 
-test('what is held back in one direction arrives later, in order, and its end last', async () => {
+test('a held link delivers its data in order once healed, and only then the close', async () => {
   const { links, one, two, heard } = await connected()
   links.set(1, 2, { isHeld: true })
   one.write('a')
@@ -52,7 +52,7 @@ test('what is held back in one direction arrives later, in order, and its end la
   expect(heard).toEqual({ one: 'b', two: 'ac' })
 })
 
-test('a slow link keeps the order', async () => {
+test('a delayed link preserves the order of the data', async () => {
   const { links, one, two, heard } = await connected()
   const startedMs = performance.now()
   links.set(1, 2, { delayMs: 30 })

@@ -1,11 +1,11 @@
-// The network between brokers, with a hand on every link: a proxy before each broker, through which
-// the others reach it. What is held back arrives later, as TCP sends again what a network has lost.
+// Injects network faults with a TCP proxy in front of each broker, through which its peers connect.
+// Held data is delivered later, just as TCP would retransmit packets that a network had lost.
 
 import { once } from 'node:events'
 import { createConnection, createServer, type Server, type Socket } from 'node:net'
 import type { BrokerNetwork, LinkState } from './broker-network.ts'
 
-/** More than this is not taken from a sender whose link is held, in bytes. */
+/** The proxy stops reading from a sender once it has buffered more than this many bytes. */
 const maxHeldBytes = 4 * 1024 * 1024
 
 const well: LinkState = {}
@@ -26,7 +26,7 @@ export class Links implements BrokerNetwork {
     return []
   }
 
-  /** Whoever connects to `proxyPort` is led to broker `to`, which listens on `port`. */
+  /** Forwards connections on `proxyPort` to broker `to`, which listens on `port`. */
   async open(to: number, proxyPort: number, port: number): Promise<void> {
     const server = createServer(caller => this.#connected(caller, to, port))
     this.#servers.set(to, server)
@@ -34,7 +34,7 @@ export class Links implements BrokerNetwork {
     await once(server, 'listening')
   }
 
-  /** Connections are refused from now on, as where nobody listens; those that are there stay. */
+  /** Stops listening, so that new connections are refused. Existing connections stay open. */
   close(to: number): void {
     this.#servers.get(to)?.close()
     this.#servers.delete(to)
@@ -44,7 +44,7 @@ export class Links implements BrokerNetwork {
     this.#states.set(`${from}-${to}`, state)
   }
 
-  /** All links are well again. */
+  /** Removes the faults from all links. */
   heal(): void {
     this.#states.clear()
     for (const pipe of this.#pipes) pipe.flush()
@@ -60,11 +60,11 @@ export class Links implements BrokerNetwork {
     for (const socket of [caller, callee]) {
       this.#sockets.add(socket)
       socket.setNoDelay(true)
-      // It ends with `close`, which the other side is told of.
+      // An error is followed by a `close` event, which is propagated to the other socket.
       socket.on('error', () => undefined)
       socket.on('close', () => this.#sockets.delete(socket))
     }
-    // Who calls says so first; see greeting.ts in packages/cluster.
+    // The connecting broker sends its ID first; see greeting.ts in packages/cluster.
     let from: number | undefined
     const there = new Pipe(caller, callee, () => this.#stateOf(from, to))
     const back = new Pipe(callee, caller, () => this.#stateOf(to, from))
@@ -89,7 +89,7 @@ class Pipe {
   readonly #source: Socket
   readonly #target: Socket
   readonly #state: () => LinkState
-  /** In order; an undefined chunk is the end of the connection. */
+  /** The chunks waiting to be forwarded, in order. An undefined chunk closes the connection. */
   readonly #queue: { readonly chunk: Buffer | undefined; readonly atMs: number }[] = []
   #queuedBytes = 0
   #timer: NodeJS.Timeout | undefined

@@ -1,5 +1,5 @@
-// Full speed on every partition by several clients, whose doings are recorded; how long nothing was
-// acknowledged, and whether all that they were told fits together.
+// Puts full load on every partition with several clients, and records their operations. Measures
+// the gaps between acknowledgements, and checks that the recorded history is consistent.
 
 import { join } from 'node:path'
 import { type Random, seededRandom } from '@klamm/base'
@@ -13,7 +13,7 @@ import { eventually } from '../integration/eventually.ts'
 import { GapMeter, type Gaps } from './gaps.ts'
 
 const topic = 'chaos'
-/** Its old records are compacted away while brokers fail. */
+/** A topic whose old records are compacted while brokers fail. */
 const compactedTopic = 'chaos-keys'
 const compaction = {
   'cleanup.policy': 'compact',
@@ -27,17 +27,17 @@ const maxLifeMs = 30_000
 export interface LoadOptions {
   readonly bootstrapServers: readonly string[]
   readonly partitionCount: number
-  /** Where the history is kept. */
+  /** The directory for the history file. */
   readonly directory: string
   readonly seed: number
-  /** After each send that is not in a transaction; 0 by default, which is full load. */
+  /** The pause after each non-transactional send. The default of 0 gives full load. */
   readonly sendPauseMs?: number
 }
 
 export interface Findings {
   readonly recordCount: number
   readonly eventCount: number
-  /** What is not as it was promised, in words; none: all is well. */
+  /** Descriptions of the violated guarantees. Empty if there are none. */
   readonly violations: readonly string[]
 }
 
@@ -71,12 +71,12 @@ export class Load {
       partitionCount,
       random: random.fork('load'),
       recordsPerCall,
-      // Others try again less often, and would blur how long a partition was away.
+      // Other clients retry less often, which would overstate how long a partition was unavailable.
       onAcked: (partition, client) => {
         if (client === 'klamm') this.#meter.acked(partition, performance.now())
       },
     })
-    // Few: whoever compacts them takes time from the brokers.
+    // Send few records, because compacting them takes time away from the brokers' other work.
     this.#compacted = new MixedLoad({
       ...common,
       topic: compactedTopic,
@@ -130,7 +130,7 @@ export class Load {
     return this.#meter.gaps(performance.now())
   }
 
-  /** Resolves when every partition has had an acknowledgement from now on. */
+  /** Resolves when every partition has had a new acknowledgement since this call. */
   async flows(): Promise<void> {
     const sinceMs = performance.now()
     await eventually(
@@ -139,12 +139,12 @@ export class Load {
     )
   }
 
-  /** Resolves when nothing more is sent. */
+  /** Resolves when all producers have stopped. */
   async stop(): Promise<void> {
     await Promise.all([this.#load.stop(), this.#compacted.stop(), this.#transactions.stop()])
   }
 
-  /** Who leads how many partitions, the most first. */
+  /** The IDs of the partition leaders, sorted by how many partitions each leads, descending. */
   async leaders(): Promise<number[]> {
     await using admin = this.#kafka.admin()
     const [described] = await admin.describeTopics([topic])
@@ -168,7 +168,7 @@ export class Load {
     await eventually(isWhole, 'all replicas in sync', 300_000)
   }
 
-  /** Reads everything back, and compares it with all that any client was told. */
+  /** Reads all records back, and checks them against the history that the clients recorded. */
   async check(): Promise<Findings> {
     const recordCount = (await this.#load.readAll()) + (await this.#compacted.readAll())
     await this.#transactions.readAll()

@@ -1,4 +1,4 @@
-// Makes hosts of this machine, as ill as it allows, and says what it does not.
+// Sets up emulated hosts on this machine, and reports which kinds of fault it supports.
 
 import { join } from 'node:path'
 import type { BrokerNetwork } from './broker-network.ts'
@@ -16,7 +16,7 @@ export interface Machine {
   readonly can: ReadonlySet<Ability>
 }
 
-/** Why a fault is left out. */
+/** For each missing capability, the reason to print when a fault is skipped. */
 export const missing: Readonly<Record<Ability, string>> = {
   delay: 'only --network proxies can hold packets back',
   lose: 'losing packets takes --network wires: Linux, namespaces and tc with bpf',
@@ -24,7 +24,10 @@ export const missing: Readonly<Record<Ability, string>> = {
   host: 'ill hosts take Linux and a C compiler (cc)',
 }
 
-/** `network`: as asked for, or the best there is. Throws when what was asked for cannot be had. */
+/**
+ * Uses the requested kind of `network`, or by default the best one available. Throws if the
+ * requested kind is not available.
+ */
 export function prepareMachine(
   directory: string,
   brokerIds: readonly number[],

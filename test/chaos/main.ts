@@ -1,5 +1,5 @@
-// npm run chaos: real brokers in processes of their own, real faults, and full load. Prints how
-// long nothing was acknowledged, and whether what clients were told fits together.
+// npm run chaos: injects real faults into real broker processes under full load. Prints the gaps
+// between acknowledgements, and whether the history that the clients recorded is consistent.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -35,7 +35,7 @@ interface Outcome extends Gaps {
 }
 
 const brokerIds = [1, 2, 3]
-/** Between two faults, at most; by the seed. */
+/** The maximum pause between two faults. The actual pause depends on the seed. */
 const quietMs = 2_000
 
 const program = new Command('chaos')
@@ -74,7 +74,7 @@ const program = new Command('chaos')
   .option('--send-pause-ms <ms>', 'how long producers wait after each send; 0: full load', whole, 0)
   .parse()
 const elsewhere = isOwnMachine ? undefined : await runInOwnMachine()
-// After a failure clients may wait for brokers that are no more.
+// Exit explicitly, because after a failure clients may still be waiting for stopped brokers.
 process.exit(elsewhere ?? (await main(program.opts<Options>())))
 
 function whole(text: string): number {
@@ -124,7 +124,7 @@ async function main(options: Options): Promise<number> {
   return 0
 }
 
-/** Says what this machine cannot do. */
+/** Returns the named faults that this machine supports, and prints why the others are skipped. */
 function possible({ can }: Machine, names: readonly string[]): Fault[] {
   return faults.filter(({ name, needs }) => {
     if (!names.includes(name)) return false
@@ -179,7 +179,7 @@ async function inflictAll(
   return outcomes
 }
 
-/** Rejects when a broker ends that nobody has ended. */
+/** Waits until all replicas are in sync. Rejects if a broker exits unexpectedly. */
 async function allInSync(brokers: BrokerProcesses, load: Load): Promise<void> {
   const end = brokers.firstEnd().then(how => Promise.reject(new Error(`ended by itself: ${how}`)))
   await Promise.race([load.whole(), end])

@@ -1,6 +1,6 @@
-// Networks and mounts of our own, for this program and all it starts: what is changed there nobody
-// else notices, and nothing is left of it when the last process has ended. No special rights are
-// needed where the kernel gives them to everybody within such a place.
+// Private network and mount namespaces for this program and its children. Changes in them are
+// invisible to other processes, and disappear when the last process exits. Root is not required if
+// the kernel allows unprivileged user namespaces.
 
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -9,11 +9,14 @@ const marker = 'KLAMM_OWN_MACHINE'
 
 export const isOwnMachine = process.env[marker] !== undefined
 
-/** Runs this program once more in there, and gives its exit code. Undefined where that fails. */
+/**
+ * Runs this program again inside the namespaces and returns its exit code. Returns undefined if the
+ * namespaces cannot be created.
+ */
 export async function runInOwnMachine(): Promise<number | undefined> {
   const rights = process.getuid?.() === 0 ? [] : ['--map-root-user']
   const unshare = ['--net', '--mount', ...rights, 'sh', '-c']
-  // Names of networks are kept in /run.
+  // Mount a private /run, because `ip netns` stores the names of network namespaces there.
   const prepare = 'mount -t tmpfs tmpfs /run && ip link set lo up'
   if (spawnSync('unshare', [...unshare, prepare]).status !== 0) return undefined
   const program = [process.execPath, ...process.execArgv, ...process.argv.slice(1)]
@@ -21,7 +24,7 @@ export async function runInOwnMachine(): Promise<number | undefined> {
     stdio: 'inherit',
     env: { ...process.env, [marker]: '1' },
   })
-  // Ctrl-C reaches both; whoever cleans up is the other one.
+  // Ctrl-C reaches both processes. Ignore it here, and leave the cleanup to the child.
   process.on('SIGINT', () => undefined)
   const [code] = await once(child, 'exit')
   return (code as number | null) ?? 1

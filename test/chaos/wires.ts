@@ -1,7 +1,7 @@
-// Each broker is a host of its own, a network namespace, and every packet between two of them goes
-// through this one. Packets are dropped, so what becomes of connections is up to the kernel: they
-// stay silent for as long as it waits before it sends again. Takes a network of our own, see
-// own-machine.ts.
+// Runs each broker in its own network namespace, and routes all packets between brokers through
+// this process's namespace. Faults drop real packets, so the kernel's TCP stack decides what
+// happens to connections: they stall until its next retransmission. Requires a private network
+// namespace; see own-machine.ts.
 
 import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
@@ -12,7 +12,7 @@ export class Wires implements BrokerNetwork {
   readonly hasProxies = false
   readonly #filters = new Set<string>()
 
-  /** Throws where the kernel or its tools have not all it takes. */
+  /** Throws if the kernel or its tools (`ip`, `tc`) lack a required feature. */
   constructor(brokerIds: readonly number[]) {
     writeFileSync('/proc/sys/net/ipv4/ip_forward', '1')
     for (const id of brokerIds) {
@@ -59,7 +59,7 @@ export class Wires implements BrokerNetwork {
     this.#filters.clear()
   }
 
-  /** All of it goes with the network of our own. */
+  /** No cleanup is needed: everything is removed with the private network namespace. */
   [Symbol.dispose](): void {}
 
   #gateway(brokerId: number): string {
@@ -71,15 +71,15 @@ function wire(brokerId: number): string {
   return `wire-${brokerId}`
 }
 
-/** A program of the kernel's packet filter that drops a share of the packets from an address. */
+/** A BPF program that drops the given fraction of the packets from an address. */
 function dropping(address: string, share: number): string {
   const source = address.split('.').reduce((sum, byte) => sum * 256 + Number(byte), 0)
   const below = Math.min(Math.floor(share * 2 ** 32), 2 ** 32 - 1)
   const instructions = [
-    '32 0 0 26', // load the source, after 14 bytes of Ethernet and 12 of IP
-    `21 0 3 ${source}`, // another one: go to the end
+    '32 0 0 26', // load the source address, after 14 bytes of Ethernet and 12 of IP header
+    `21 0 3 ${source}`, // a different source: jump to the end
     '32 0 0 4294963256', // load a random number
-    `53 1 0 ${below}`, // not below the share: go to the end
+    `53 1 0 ${below}`, // not below the threshold: jump to the end
     '6 0 0 2', // drop
     '6 0 0 4294967295', // let other filters decide
   ]

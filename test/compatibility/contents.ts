@@ -1,5 +1,5 @@
-// What the recorded clusters contain, and how it is read back. Uses only the public API, so that
-// the same code runs against the release that wrote the data and against every later one.
+// Writes the contents of the recorded clusters, and reads them back. Uses only the public API, so
+// that the same code runs against the release that wrote the data and against every later one.
 
 import { Buffer } from 'node:buffer'
 import { createHash } from 'node:crypto'
@@ -122,7 +122,8 @@ async function sendAndCompactPrices(kafka: Kafka): Promise<void> {
   await admin.alterConfigs({ resources: [{ type: 'broker', name: '', configs: cleaner }] })
   await eventually(async () => {
     if ((await recordsOf(kafka, 'prices')).length !== 4) return undefined
-    // Any replica may be the leader when the data is opened.
+    // Wait for every replica to be compacted, because any of them may be the leader when the data
+    // is reopened.
     const partitions = [{ topic: 'prices', partition: 0 }]
     const brokers = await admin.describeLogDirs({ partitions })
     const sizes = brokers.map(({ logDirs }) => logDirs[0]?.replicas[0]?.sizeBytes)

@@ -17,7 +17,7 @@ import { RawClient } from '../integration/raw-client.ts'
 import { leaves, missingFrom, type Surface } from './surface.ts'
 import { typedSurface } from './typed-surface.ts'
 
-/** `released` guides the listing of types: see `typedSurface`. */
+/** `released` determines which type members are listed; see `typedSurface`. */
 export async function currentSurface(released?: Surface): Promise<Surface> {
   return new Map([
     ...typedSurface(released),
@@ -56,7 +56,7 @@ function schemaSurface(schema: object): Surface {
   return new Map([...leaves(choices.map(choice => `'${choice}'`)), ...keys])
 }
 
-/** As a running cluster with a topic and a consumer group serves them. */
+/** The routes, metrics and Kafka APIs of a running cluster with a topic and a consumer group. */
 async function servedSurface(releasedMetrics: Surface = new Map()): Promise<Surface> {
   await using cluster = await startCluster({ mode: 'inline', metricsPort: 0, logLevel: 'error' })
   await cluster.ready()
@@ -90,7 +90,7 @@ async function servedSurface(releasedMetrics: Surface = new Map()): Promise<Surf
   ])
 }
 
-/** Names, types and labels. The metrics of Node itself differ by platform and are left out. */
+/** The metrics' names, types and labels. Node's own metrics differ by platform and are omitted. */
 function metricsSurface(text: string): Surface {
   const surface: Surface = new Map()
   for (const [, name, type] of text.matchAll(/^# TYPE ((?:kafka|klamm)_\S+) (\w+)$/gm)) {

@@ -22,7 +22,8 @@ if (!/^\w[\w.-]*$/.test(name) || existsSync(release)) {
 const scratch = mkdtempSync(join(tmpdir(), 'klamm-release-'))
 try {
   const contents = {
-    // One broker is killed and two shut down, so that both kinds of directory are there.
+    // One broker is killed and two shut down gracefully, so that both unclean and clean data
+    // directories are recorded.
     fsync: await writeDataDirectory('fsync', [3]),
     // Every broker is killed. On any other machine, or after a reboot, the boot id differs too.
     os: await writeDataDirectory('os', [1, 2, 3]),

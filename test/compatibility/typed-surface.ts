@@ -1,5 +1,5 @@
 // Lists what the public packages export, as the type checker sees it: names, members, parameters,
-// options, results and the strings that they may be.
+// options, results and string literal values.
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -19,7 +19,7 @@ const publicPackages = ['client', 'cluster']
 /** Programs get these from a factory; their constructors take internal objects. */
 const madeByFactory = new Set(['Admin', 'Consumer', 'Producer', 'PartitionStream', 'Cluster'])
 
-/** Levels of the tree. Deeper members belong to types that are exported and listed themselves. */
+/** The maximum tree depth. Deeper members belong to exported types, which are listed separately. */
 const maxDepth = 7
 
 /**
@@ -132,7 +132,7 @@ class TypeLister {
     const members: Members = checker
       .getPropertiesOfType(type)
       .filter(property => isOurs(property) && !property.name.includes('#'))
-      // The name of a well-known symbol ends in an id of this run.
+      // The compiler's name for a well-known symbol ends in an ID that varies between runs.
       .map(property => [
         property.name.replace(/^__@(\w+)@\d+$/, '[$1]'),
         checker.getTypeOfSymbol(property),

@@ -1,5 +1,5 @@
-// One connection after the other to a broker, full of requests that make sense, requests that make
-// none, and bytes that are no requests. What is well-formed has to be answered, whatever it says.
+// Opens one connection after another to a broker, and sends valid requests, nonsensical requests
+// and malformed bytes. The broker must respond to every well-formed request, whatever it contains.
 
 import type { Random } from '@klamm/base'
 import { type Address, type ByteStream, type Env, tlsMismatchAlert } from '@klamm/base/env'
@@ -20,7 +20,7 @@ export interface AttackerOptions {
   readonly address: Address
   readonly random: Random
   readonly vocabulary: Vocabulary
-  /** Set for an attacker that sends the requests of this queue instead of random ones. */
+  /** Set for an attacker that sends requests for this queue instead of random ones. */
   readonly queue: QueueNames | undefined
   readonly tally: Tally
   readonly isAlive: () => boolean
@@ -36,11 +36,11 @@ export interface Tally {
   readonly violations: Violation[]
 }
 
-/** How long an answer is waited for, in ms: longer than anything is asked to wait. */
+/** The response timeout, in ms. It is longer than the wait times in ordinary fuzzed requests. */
 const patienceMs = 30_000
-/** Chance that a frame is damaged before it is sent. */
+/** The probability that a frame is corrupted before it is sent. */
 const harm = 0.3
-/** The same on a connection that uses a queue, whose share session must last to get anywhere. */
+/** The probability on a queue connection is lower, so that its share session lasts long enough. */
 const queueHarm = 0.02
 const maxFramesPerConnection = 40
 
@@ -51,12 +51,12 @@ export class Attacker {
     this.#options = options
   }
 
-  /** Resolves after so many frames. Rejects with Violation. */
+  /** Resolves after sending `frames` frames. Violations are added to the tally. */
   async attack(frames: number): Promise<void> {
     const { env, address, random, tally, isAlive } = this.#options
     for (let sent = 0; sent < frames && isAlive(); ) {
       const stream = await env.network.connect(address).catch(() => undefined)
-      // The broker has ended, which is told elsewhere.
+      // The broker has crashed, which `fuzz` reports.
       if (stream === undefined) return
       const queue = this.#options.queue && new QueueRequests(random, this.#options.queue)
       const connection = new Connection(stream, tally, this.#options.vocabulary, queue)
@@ -70,14 +70,14 @@ export class Attacker {
     }
   }
 
-  /** False when nothing more can come of this connection. */
+  /** Returns false if the connection should not be used again. */
   async #send(connection: Connection): Promise<boolean> {
     const { random, vocabulary, tally, env } = this.#options
     const request = connection.queue?.next() ?? randomRequest(random, vocabulary)
     tally.frames += 1
     if (random.chance(connection.queue ? queueHarm : harm)) {
       connection.write(damaged(random, bytesOf(request, tally.frames)))
-      // It may be the beginning of a frame that never ends.
+      // The broker may now be waiting for the rest of a frame that will never arrive.
       return random.chance(0.5)
     }
     const answered = connection.ask(request, tally.frames)
@@ -95,12 +95,15 @@ function bytesOf({ schema, version, body }: FuzzedRequest, correlationId: number
   return Buffer.concat(encodeRequest(schema, version, correlationId, 'fuzz', body))
 }
 
-/** Whether it has no answer. */
+/** Whether the request has no response (Produce with acks=0). */
 function isSilent({ schema, body }: FuzzedRequest): boolean {
   return schema === Produce && 'acks' in body && body.acks === 0
 }
 
-/** Closing is how a broker rejects a Produce without a response, or an overtaken v1 EndTxn. */
+/**
+ * A broker closes the connection to reject a Produce with acks=0, or an EndTxn of transaction
+ * protocol v1 that arrives on a connection that its client has since replaced.
+ */
 function mayClose(request: FuzzedRequest): boolean {
   return isSilent(request) || (request.schema === EndTxn && request.version < 5)
 }
@@ -112,7 +115,7 @@ function describe({ schema, version, body }: FuzzedRequest): string {
 class Connection {
   readonly #stream: ByteStream
   readonly #waiting = new Map<number, { readonly request: FuzzedRequest; done(): void }>()
-  /** Nothing that was not understood has been sent. */
+  /** True as long as no corrupt frame has been sent. */
   #isSane = true
   isClosed = false
   readonly queue: QueueRequests | undefined
@@ -124,8 +127,9 @@ class Connection {
     let isToldInTls: boolean | undefined
     stream.handle({
       onData: chunk => {
-        // Whose first bytes happen to be those of TLS is told in TLS, and that is all he is told.
-        // The first byte shows it, for no answer is as long as that would say; more may come later.
+        // If a client's first bytes look like TLS, the broker sends a TLS alert and nothing else.
+        // The first byte identifies the alert, because as a length prefix it would imply an
+        // impossibly large response. The rest of the alert may arrive in later chunks.
         isToldInTls ??= chunk[0] === tlsMismatchAlert[0]
         if (isToldInTls) return
         frames.push(chunk)
@@ -142,7 +146,10 @@ class Connection {
     })
   }
 
-  /** Whether an answer may take for ever: what comes before it is answered first. */
+  /**
+   * Whether a response may be delayed indefinitely. Responses are sent in order, so one blocked
+   * request or incomplete frame delays all later ones.
+   */
   get mayWait(): boolean {
     const asked = [...this.#waiting.values()]
     return !this.#isSane || asked.some(({ request }) => waitsForOthers(request))
@@ -188,7 +195,7 @@ class Connection {
       rememberProducer(vocabulary, waiting.request, body)
       this.queue?.answered(waiting.request, body)
     } catch (error) {
-      // What was sent here may be the end of something else, and ask for something else.
+      // After a corrupt frame, the broker may have parsed these bytes as part of another request.
       if (!this.#isSane) return
       const problem = `the answer to ${describe(waiting.request)}: ${error}`
       violations.push(new Violation('RES-1', problem))

@@ -11,14 +11,14 @@ const frames = Number(process.env.FUZZ_FRAMES ?? 6_000)
 test('a broker that receives malformed frames keeps serving a well-behaved client', async () => {
   const { violations, answers, refused, acquired, served } = await fuzz(1, frames)
   expect(violations).toEqual([])
-  // Otherwise it would not have been an attack, or nobody would have been there to be harmed.
+  // Check that both the attackers and the well-behaved client did a meaningful amount of work.
   expect(answers).toBeGreaterThan(frames / 3)
   expect(refused).toBeGreaterThan(frames / 50)
   expect(acquired).toBeGreaterThan(frames / 500)
   expect(served).toBeGreaterThan(frames / 50)
 })
 
-test('a broker that leaks request frames is caught', async () => {
+test('the fuzzer detects a broker that leaks request frames', async () => {
   const kept: Uint8Array[] = []
   const undo = method(RequestMeter.prototype, 'begin', original => {
     return function (frame, ...more) {

@@ -1,5 +1,5 @@
-// A broker among attackers, in virtual time: it has to live, to answer what is well-formed, to hold
-// no more than it must, and to serve an honest client meanwhile as if it were alone.
+// Fuzzes a broker in virtual time. The broker must stay up, respond to well-formed requests, not
+// leak memory, and keep serving a well-behaved client without disruption.
 
 import { seededRandom } from '@klamm/base'
 import { type Address, addressText, type Env } from '@klamm/base/env'
@@ -13,9 +13,9 @@ import { Violation } from '../simulation/violation.ts'
 import { Attacker, type Tally } from './attacker.ts'
 
 export interface FuzzResult extends Tally {
-  /** Messages of the honest client that were stored and read meanwhile. */
+  /** The number of messages that the well-behaved client produced and consumed during the run. */
   readonly served: number
-  /** What the process holds more than after the first frames, besides what was stored since. */
+  /** Memory growth since the warm-up, excluding the data stored on the simulated disk. */
   readonly grownBytes: number
 }
 
@@ -28,19 +28,21 @@ const queue = {
   scheduleTopic: 'jobs.later',
   deadLetterTopic: 'dlq.jobs',
 }
-/** What the honest client may have to wait, in simulated ms. */
+/** The maximum latency allowed for the well-behaved client, in simulated ms. */
 const honestPatienceMs = 5_000
 
-/** Of the frames: by then code is compiled and caches are full. */
+/**
+ * The fraction of the frames used as a warm-up, after which code is compiled and caches are full.
+ */
 const warmUpShare = 1 / 3
-/** After so long nobody waits for anything that he has asked for, in simulated ms. */
+/** The idle time after which all pending requests have completed or timed out, in simulated ms. */
 const calmMs = 60_000
 /**
- * What each value on the simulated disk takes besides its bytes: there, and in the index and the
- * cache of the store. Measured; nearly all of it are the objects around a few bytes.
+ * The measured memory overhead of each stored value: on the simulated disk, and in the store's
+ * index and cache. Nearly all of it comes from the objects that wrap a few bytes of data.
  */
 const storedValueBytes = 1_024
-/** However many frames there were. */
+/** The memory growth allowed, regardless of the number of frames. */
 const maxGrownBytes = 2 * 1024 * 1024
 
 const config = new Map([
@@ -84,7 +86,7 @@ export async function fuzz(seed: number, frames: number): Promise<FuzzResult> {
     return heldBytes() - storedBytes(cluster.node(1).disk)
   }
   const work = honest.work()
-  // It is waited for only while there is a broker.
+  // Avoid an unhandled rejection: `work` is awaited only if the broker survives.
   work.catch(() => {})
   const grownBytes = -(await attack(warmUpShare)) + (await attack(1 - warmUpShare))
   if (grownBytes > maxGrownBytes) {
@@ -144,7 +146,7 @@ class Honest {
     return new Map(apiKeys.map(each => [each.apiKey, [each.minVersion, each.maxVersion]]))
   }
 
-  /** Until `end`; resolves with how many came back. */
+  /** Runs until `end` is called. Resolves with the number of messages that were read back. */
   async work(): Promise<number> {
     const { clock } = this.#env
     await using producer = this.#kafka.producer({ value: string() })

@@ -1,4 +1,4 @@
-// npm run fuzz: a broker among attackers, seed by seed, for as long as told.
+// npm run fuzz: fuzzes a simulated broker with successive seeds, for the given number of frames.
 
 import { Command, InvalidArgumentError } from 'commander'
 import { fuzz } from './fuzz.ts'
@@ -20,7 +20,7 @@ function whole(text: string): number {
   throw new InvalidArgumentError('a whole number')
 }
 
-/** A world is thrown away after so many. */
+/** After this many frames, a new simulation starts with the next seed. */
 const framesPerSeed = 20_000
 
 let wrong = 0

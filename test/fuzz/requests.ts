@@ -1,5 +1,5 @@
-// Requests by seed that a broker takes seriously: random messages of every API and version, in
-// which names, ids and sizes are often ones that there are.
+// Generates seeded requests that are plausible enough to pass a broker's validation: random
+// messages of every API and version, whose names, IDs and sizes are often replaced with valid ones.
 
 import { present, type Random, type Uuid } from '@klamm/base'
 import {
@@ -26,9 +26,9 @@ export interface FuzzedRequest {
   readonly body: RequestOf<ApiSchema>
 }
 
-/** What attackers know of the broker. */
+/** What the attackers know about the broker. */
 export interface Vocabulary {
-  /** What it speaks: versions by API key. */
+  /** The supported version range of each API, by API key. */
   readonly served: ReadonlyMap<number, readonly [number, number]>
   readonly topics: readonly string[]
   readonly topicIds: readonly Uuid[]
@@ -48,7 +48,10 @@ export function rememberProducer(
   producers.set(body.transactionalId, { producerId, producerEpoch: Number(producerEpoch) })
 }
 
-/** Whoever may ask for these may end a broker: that is what they are for. */
+/**
+ * These APIs are not fuzzed, because by design an authorized caller can shut a broker down with
+ * them.
+ */
 const deadly: ReadonlySet<ApiSchema> = new Set<ApiSchema>([
   AddRaftVoter,
   RemoveRaftVoter,
@@ -56,13 +59,13 @@ const deadly: ReadonlySet<ApiSchema> = new Set<ApiSchema>([
 ])
 const schemas = apiSchemas.filter(schema => !deadly.has(schema))
 
-/** Answered when others have done something, which may take for ever. */
+/** Whether the response depends on other clients, and so may be delayed indefinitely. */
 export function waitsForOthers({ schema, body }: FuzzedRequest): boolean {
   if ('maxWaitMs' in body) return Number(body.maxWaitMs) > maxOrdinaryMs
   return schema === JoinGroup || schema === SyncGroup
 }
 
-/** Of most waits and time-outs that are asked for. */
+/** The upper bound of most wait times and timeouts in generated requests. */
 const maxOrdinaryMs = 2_000
 
 const otherNames = [
@@ -73,7 +76,7 @@ const otherNames = [
 export function randomRequest(random: Random, vocabulary: Vocabulary): FuzzedRequest {
   const schema = random.pick(schemas.filter(({ key }) => vocabulary.served.has(key)))
   const [first, last] = present(vocabulary.served.get(schema.key), 'it is served')
-  // Earlier ones are only announced, for librdkafka's sake.
+  // Produce versions before 3 are advertised for librdkafka's sake, but are not supported.
   const lowest = schema === Produce ? Math.max(first, 3) : first
   const version = lowest + random.below(last - lowest + 1)
   const message = randomMessage(random, schema.request, version)
@@ -175,12 +178,12 @@ function batch(random: Random): Uint8Array {
   const bytes = builder.build({ compression: codec })
   if (random.chance(0.5)) return bytes
   for (let i = random.below(3); i >= 0; i--) bytes[random.below(bytes.length)] = random.below(256)
-  // As an attacker would, who wants to be read.
+  // Usually recompute the CRC, as an attacker would, so that the broker parses the corrupt batch.
   if (random.chance(0.8)) sealCrc(bytes)
   return bytes
 }
 
-/** What is left of a frame after somebody meant harm, or knew no better. */
+/** Corrupts a frame as a malicious or buggy client might. */
 export function damaged(random: Random, frame: Uint8Array): Uint8Array {
   const bytes = Uint8Array.from(frame)
   const at = random.below(bytes.length)
@@ -204,7 +207,7 @@ export function damaged(random: Random, frame: Uint8Array): Uint8Array {
   }
 }
 
-/** Who else may ring at this port. */
+/** The first bytes of other protocols that may reach this port: HTTP, TLS and Redis. */
 const strangers = [
   'GET / HTTP/1.1\r\nHost: broker\r\n\r\n',
   '\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03',

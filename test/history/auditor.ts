@@ -1,5 +1,5 @@
-// Asks a cluster what it has, while clients are at work and when all is over. What it is told is
-// part of the history.
+// Queries the cluster's offsets while the clients run, and reads all records at the end. The
+// results are recorded in the history.
 
 import { type Admin, Kafka } from '@klamm/client'
 import type { Place } from './clients/client.ts'
@@ -25,7 +25,7 @@ export class Auditor implements AsyncDisposable {
     this.#process.end()
   }
 
-  /** Asks where partitions end. Empty when there was no answer. */
+  /** Queries the end offsets of the partitions. Returns an empty list if the query fails. */
   async ends(): Promise<readonly PartitionOffset[]> {
     const result = await this.#process.operation({ asksEnds: true }, async () => {
       const offsets = await this.#admin.fetchTopicOffsets(this.#topic)
@@ -34,7 +34,7 @@ export class Auditor implements AsyncDisposable {
     return 'told' in result ? result.told : []
   }
 
-  /** Asks what a group has committed. */
+  /** Queries a group's committed offsets. */
   async committed(groupId: string): Promise<void> {
     await this.#process.operation({ asksGroup: groupId }, async () => {
       const [found] = await this.#admin.fetchOffsets({ groupId, topics: [this.#topic] })
@@ -47,7 +47,7 @@ export class Auditor implements AsyncDisposable {
     })
   }
 
-  /** Everything was sent: reads it all. Resolves with the number of records. */
+  /** Reads all records, after sending has finished. Resolves with the number of records. */
   async readAll(): Promise<number> {
     const ends = await this.ends()
     if (ends.length === 0) throw new Error(`nobody says where the partitions of ${this.#topic} end`)

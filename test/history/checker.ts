@@ -1,5 +1,5 @@
-// Takes a history, event by event, and finds what must not be in it: see `rules.ts`. Pure; needs
-// neither the events again nor more than a few bytes for each record.
+// Checks a history, event by event, for violations of the rules in `rules.ts`. It does no I/O,
+// needs only one pass over the events, and stores only a few bytes per record.
 
 import type {
   Assign,
@@ -16,15 +16,15 @@ import { PartitionLog } from './partition-log.ts'
 import { Findings } from './rules.ts'
 import { type RecordedTransaction, TransactionLog } from './transaction-log.ts'
 
-/** Partitions, each with a number that was known of it when an operation began. */
+/** For each partition, a lower bound on an offset, as known when an operation started. */
 type Bounds = Map<string, number>
 
-/** What has begun, as who is told of it when it ends. */
+/** An operation in progress, with the state that must be updated when it completes. */
 interface Operation {
   readonly sends: readonly { log: PartitionLog; sending: ReturnType<PartitionLog['invoked']> }[]
   readonly commits: readonly { group: GroupLog; begun: CommitBegun }[]
   readonly ends: Bounds | undefined
-  /** Of the group that it asks about. */
+  /** Lower bounds for the committed offsets of the group that the operation queries. */
   readonly committed: Bounds | undefined
   readonly asksGroup: string | undefined
   readonly transaction: RecordedTransaction | undefined
@@ -32,11 +32,11 @@ interface Operation {
 
 interface Process {
   readonly operations: Map<number, Operation>
-  /** The next offset of each partition that it reads. */
+  /** The next offset of each partition that the process reads. */
   readonly positions: Map<string, number>
-  /** What it was told of partitions that it asked for their ends. */
+  /** The highest end offset that a query has returned to the process, by partition. */
   readonly ends: Map<string, number>
-  /** Where the group had committed, at least, when a partition was assigned. */
+  /** A lower bound for the group's committed offset at the time each partition was assigned. */
   readonly beginnings: Map<string, number>
   group: string | undefined
   isLoose: boolean
@@ -56,7 +56,7 @@ export class HistoryChecker {
   /** By group, then partition. */
   readonly #groups = new Map<string, Map<string, GroupLog>>()
   readonly #processes = new Map<string, Process>()
-  /** What members have left out, if there is anything. */
+  /** Offset ranges that group members skipped. They are violations only if they contain records. */
   readonly #gaps: Gap[] = []
   readonly #transactions = new TransactionLog(this.findings, name => this.#partition(name))
   #eventCount = 0
@@ -107,7 +107,7 @@ export class HistoryChecker {
     }
   }
 
-  /** The history has no more. */
+  /** Runs the final checks after the last event, and returns all findings. */
   end(): Findings {
     for (const [name, process] of this.#processes) this.#forget(name, process)
     for (const log of this.#partitions.values()) log.end()
@@ -214,7 +214,10 @@ export class HistoryChecker {
     } else log.passed(name, position, offset)
   }
 
-  /** A member has, or says that it has, everything of its group before `to`. */
+  /**
+   * Notes that a member has read or committed up to `to`, and records a gap if `from` is beyond the
+   * records delivered to its group so far.
+   */
   #delivered(
     process: string,
     group: Map<string, GroupLog>,
@@ -229,7 +232,10 @@ export class HistoryChecker {
     log.deliveredEnd = Math.max(log.deliveredEnd, to)
   }
 
-  /** Others may know more: a leader that was cut off does not know that it was replaced. */
+  /**
+   * End offsets must not go backwards for one process. They are not compared across processes,
+   * because a partitioned leader does not know that it was replaced and may return a stale offset.
+   */
   #toldEnd({ ends }: Process, partition: string, end: number, endBefore: number): void {
     ends.set(partition, Math.max(end, ends.get(partition) ?? 0))
     this.#partition(partition).learnsEnd(end)
@@ -269,7 +275,7 @@ export class HistoryChecker {
     }
   }
 
-  /** What it had begun may have been done or not. */
+  /** Removes a process that has ended. The outcome of its pending operations is unknown. */
   #forget(name: string, { operations, positions, commitsAgain }: Process): void {
     for (const partition of positions.keys()) this.#partition(partition).forgets(name)
     for (const { sends, commits } of operations.values()) {

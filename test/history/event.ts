@@ -1,44 +1,49 @@
-// What client processes did and were told, as the lines of a history: one JSON object each, in the
-// order in which things happened. Values are numbers. Each is sent once to its partition, and a
-// process sends ascending ones: so a log can be checked without keeping what was sent.
+// The events of a history: the operations of client processes and their results, as one JSON object
+// per line, in chronological order. Record values are numbers. Each is sent only once to its
+// partition, and each process sends them in ascending order, so a log can be checked without
+// storing the records that were sent.
 //
-// An operation begins (`invoke`) and ends `ok`, `fail`: it surely had no effect, or `info`: nobody
-// knows. One that never ends is as unknown. A transaction is one operation.
+// An operation starts with `invoke` and ends with `ok`, `fail` (it certainly had no effect) or
+// `info` (its outcome is unknown). An operation that never ends also has an unknown outcome.
+// A transaction is one operation.
 
-/** `partition` is written as Kafka writes it: `orders-3`. */
+/** `count` consecutive values from `value` on. `partition` is in Kafka's notation: `orders-3`. */
 export type SentRun = readonly [partition: string, value: number, count: number]
-/** Offsets and values both go up by one. */
+/** `count` records whose offsets and values both increase by one from each record to the next. */
 export type PolledRun = readonly [partition: string, offset: number, value: number, count: number]
 export type PartitionOffset = readonly [partition: string, offset: number]
 
 interface Happening {
-  /** One client object. Who does not know what became of a send begins anew, as another one. */
+  /**
+   * Identifies one client instance. A client that is replaced after a send with an unknown outcome
+   * continues as a new process.
+   */
   readonly process: string
-  /** Since the history began. */
+  /** The time since the start of the history. */
   readonly atMs: number
 }
 
 export interface Invoke extends Happening {
   readonly event: 'invoke'
-  /** Another number for each operation of a history. */
+  /** The operation's ID, unique within the history. */
   readonly op: number
   readonly sends?: readonly SentRun[]
   /** The sends are one transaction: `ok` means committed, and `fail` aborted. */
   readonly isTransaction?: true
-  /** By a member of a group, which says what it will have read. */
+  /** The offsets that a group member commits. Each is the next offset to read. */
   readonly commits?: readonly PartitionOffset[]
-  /** Asks what the group has committed. */
+  /** The operation queries the committed offsets of this group. */
   readonly asksGroup?: string
-  /** Asks for the ends of partitions. */
+  /** The operation queries the end offsets of partitions. */
   readonly asksEnds?: true
 }
 
 export interface Ok extends Happening {
   readonly event: 'ok'
   readonly op: number
-  /** Of the first record of each run that was sent; -1 when the broker has no more details. */
+  /** The offset of the first record of each `SentRun`, or -1 if the broker did not return it. */
   readonly offsets?: readonly number[]
-  /** What was asked for. */
+  /** The offsets that a query returned. */
   readonly told?: readonly PartitionOffset[]
 }
 
@@ -51,25 +56,28 @@ export interface NotOk extends Happening {
 export interface Poll extends Happening {
   readonly event: 'poll'
   readonly polled: readonly PolledRun[]
-  /** Places of records that are not as they were sent: key, value, headers or time. */
+  /** The positions of records whose key, value, headers or timestamp differ from those sent. */
   readonly altered?: readonly PartitionOffset[]
 }
 
 /**
- * The process reads these from now on, and none of them where it was before: at the beginning, or
- * where its group has committed. All groups begin at the beginning.
+ * The process starts reading these partitions. Any previous position is reset to the start of the
+ * log, or to its group's committed offset. A new group starts at the earliest offset.
  */
 export interface Assign extends Happening {
   readonly event: 'assign'
   readonly partitions: readonly string[]
   readonly group?: string
-  /** The client goes back, or on, by itself around a rebalance: only its group is held to order. */
+  /**
+   * The client may rewind or skip ahead around a rebalance, so order is checked only for its group
+   * as a whole.
+   */
   readonly isLoose?: true
-  /** When a commit is refused, the client joins again and commits the same anew. */
+  /** When a commit is rejected, the client rejoins the group and retries the same commit. */
   readonly commitsAgain?: true
 }
 
-/** The coordinator has told a member all that it owns in this generation. */
+/** A member has received its full assignment for this generation from the coordinator. */
 export interface Own extends Happening {
   readonly event: 'own'
   readonly group: string
@@ -77,15 +85,15 @@ export interface Own extends Happening {
   readonly partitions: readonly string[]
 }
 
-/** Everything was sent, and the process has read all of these partitions, to their end. */
+/** Sending has finished, and the process has read each of these partitions to its end. */
 export interface Complete extends Happening {
   readonly event: 'complete'
   readonly partitions: readonly string[]
 }
 
 /**
- * These partitions are compacted: the last record of each key stays. Values have the same key when
- * they are equal modulo `keyCount`. Said before anything is sent there.
+ * These partitions are compacted, so only the last record of each key must remain. Values have the
+ * same key if they are equal modulo `keyCount`. This event precedes all sends to the partitions.
  */
 export interface Compact extends Happening {
   readonly event: 'compact'
@@ -100,7 +108,7 @@ export interface Copy extends Happening {
   readonly to: string
 }
 
-/** Closed or crashed: what it had begun never ends. */
+/** The process has closed or crashed, so its pending operations never complete. */
 export interface End extends Happening {
   readonly event: 'end'
 }

@@ -1,16 +1,16 @@
-// The few operations that a finding is about, in words: taken from a second reading of the history,
-// so that the first one need not keep any.
+// Describes the few operations that a finding involves. They are collected in a second pass over
+// the history, so that the first pass does not need to store any.
 
 import type { HistoryEvent, Invoke, Poll } from './event.ts'
 import type { Finding } from './rules.ts'
 
-/** Of who has read one place or value, and the like. */
+/** The maximum number of events of one kind that are listed for the same offset or value. */
 const maxOfEach = 2
 
 export class Explanation {
   readonly finding: Finding
   readonly #lines: string[] = []
-  /** How often each value and offset was mentioned, and by what. */
+  /** How often each value and offset has been mentioned, per kind of event. */
   readonly #mentions = new Map<string, number>()
   readonly #operations = new Set<number>()
 
@@ -92,7 +92,7 @@ export class Explanation {
     }
   }
 
-  /** Whether any of them is concerned and was not mentioned often enough. */
+  /** Whether the finding involves any of these numbers with fewer than `maxOfEach` mentions. */
   #isNew(by: string, numbers: readonly number[]): boolean {
     const { offsets, values } = this.finding
     let isNew = false

@@ -1,13 +1,13 @@
-// One partition as the members of one group know it: what they were given, have committed, and who
-// owned it when.
+// The state of one partition in one group: which records its members have received, which offsets
+// they have committed, and which member owned it in each generation.
 
-/** A commit that may be the last one. */
+/** A commit that may be the one currently in effect. */
 interface Commit {
   readonly offset: number
-  /** How often the partition had been assigned when it was last sent, as far as anybody knows. */
+  /** How many times the partition had been assigned when the commit was last known to be sent. */
   term: number
   state: 'begun' | 'done' | 'unknown'
-  /** Place in the history. */
+  /** The position in the history at which the commit completed. */
   endedAt: number
 }
 
@@ -17,14 +17,14 @@ export interface CommitBegun {
 }
 
 export class GroupLog {
-  /** Members were given everything before it. */
+  /** All records before this offset have been delivered to members of the group. */
   deliveredEnd = 0
-  /** By generation. */
+  /** The partition's owner, by generation. */
   readonly #owners = new Map<number, string>()
   #commits: Commit[] = [{ offset: 0, term: 0, state: 'done', endedAt: 0 }]
   #term = 0
 
-  /** What the group may have committed, at least. */
+  /** A lower bound for the group's committed offset. */
   get committedAtLeast(): number {
     return Math.min(...this.#commits.map(({ offset }) => offset))
   }
@@ -33,14 +33,16 @@ export class GroupLog {
     this.#term += 1
   }
 
-  /** The member that owned it already in this generation. */
+  /**
+   * Records the owner. Returns another member that owned the partition in this generation, if any.
+   */
   owned(generation: number, process: string): string | undefined {
     const owner = this.#owners.get(generation) ?? process
     this.#owners.set(generation, owner)
     return owner === process ? undefined : owner
   }
 
-  /** `at` are places in the history. */
+  /** `at` is the position of the event in the history. */
   commitBegins(offset: number, at: number): CommitBegun {
     const commit: Commit = { offset, term: this.#term, state: 'begun', endedAt: 0 }
     this.#commits.push(commit)
@@ -48,8 +50,9 @@ export class GroupLog {
   }
 
   /**
-   * Whatever was done before it began is gone; and so is what nobody knows about and was asked for
-   * under an earlier assignment: after this one it would be refused.
+   * A successful commit supersedes those that completed before it started. It also supersedes
+   * commits with an unknown outcome from an earlier assignment, which the coordinator would reject
+   * from now on.
    */
   committed({ commit, beganAt }: CommitBegun, at: number): void {
     commit.state = 'done'
@@ -60,7 +63,7 @@ export class GroupLog {
     })
   }
 
-  /** `mayBeNew`: it may have been sent once more, in the generation that there is now. */
+  /** `mayBeNew` means that the client may have retried the commit in the current generation. */
   commitUnknown({ commit }: CommitBegun, mayBeNew: boolean): void {
     if (mayBeNew) commit.term = this.#term
     commit.state = 'unknown'

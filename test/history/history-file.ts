@@ -1,10 +1,10 @@
-// A history on disk: written while it happens, read as often as it is needed.
+// A history file. Events are appended as they happen, and the file can be read repeatedly.
 
 import { closeSync, createReadStream, openSync, writeSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import type { HistoryEvent } from './event.ts'
 
-/** Written together. */
+/** The number of lines that are buffered for one write. */
 const linesAtOnce = 100
 
 export class HistoryFile implements Disposable {
@@ -33,7 +33,7 @@ export class HistoryFile implements Disposable {
   }
 }
 
-/** A last line that was cut off when its writer died is left out. */
+/** Skips a last line that is incomplete because the writer crashed. */
 export async function* readHistory(path: string): AsyncGenerator<HistoryEvent> {
   const lines = createInterface({
     input: createReadStream(path),

@@ -1,11 +1,11 @@
-// Where the records of each key of a compacted partition are known to have been, and who has read
-// how far. The last record of a key is never compacted away, so whoever reads everything finds, of
-// each key, something at its last known place or after it.
+// Tracks the last known offset of each key in a compacted partition, and how far each process has
+// read. Compaction never removes the last record of a key, so a process that reads the whole log
+// must find a record of each key at or after that offset.
 
 import { NumberTable } from './number-table.ts'
 
 export interface LostKey {
-  /** The last of its key that is known. */
+  /** The last known value of the key. */
   readonly value: number
   readonly offset: number
 }
@@ -14,7 +14,7 @@ export class KeyPlaces {
   readonly #keyCount: number
   /** By key: the offset + 1 of the last record that is known. */
   readonly #known = new NumberTable()
-  /** By key: its value. */
+  /** By key: the value of that record. */
   readonly #values = new NumberTable()
   /** By process, then by key: the offset + 1 of the last record that it has read. */
   readonly #read = new Map<string, NumberTable>()
@@ -23,7 +23,7 @@ export class KeyPlaces {
     this.#keyCount = keyCount
   }
 
-  /** A value is at this offset, or after it. */
+  /** Notes that `value` is stored at or after `offset`. */
   learns(value: number, offset: number): void {
     const key = value % this.#keyCount
     if (offset < this.#known.get(key)) return
@@ -38,12 +38,12 @@ export class KeyPlaces {
     read.set(value % this.#keyCount, offset + 1)
   }
 
-  /** What the process has read says nothing of what it will find. */
+  /** Discards the record of a process's reads, which do not predict what it will find next. */
   forgets(process: string): void {
     this.#read.delete(process)
   }
 
-  /** Whether nothing of its key is known to come after it: then it is still there. */
+  /** Whether this is the last known record of its key, which compaction must not have removed. */
   isLast(value: number, offset: number): boolean {
     return this.#known.get(value % this.#keyCount) === offset + 1
   }

@@ -1,4 +1,4 @@
-// npm run history -- FILE: checks what was recorded in a run, once more.
+// npm run history -- FILE: checks a recorded history again.
 
 import { Command } from 'commander'
 import { readHistory } from './history-file.ts'

@@ -1,5 +1,5 @@
-// A topic under load of several clients, each with producers and with a group whose members come
-// and go. All that they do is recorded.
+// Puts load on a topic with several client libraries. Each runs producers and a consumer group
+// whose members join and leave. All of their operations are recorded.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Random } from '@klamm/base'
@@ -12,26 +12,28 @@ import { platformatic } from './clients/platformatic.ts'
 export interface MixedLoadOptions extends Place {
   readonly partitionCount: number
   readonly random: Random
-  /** Of each call, to one partition. */
+  /** The number of records per send. Each send goes to one partition. */
   readonly recordsPerCall: number
-  /** After each call; 0 by default, which is full load. */
+  /** The pause after each send. The default of 0 gives full load. */
   readonly sendPauseMs?: number
-  /** How long a member of a group lives, at most, in ms. Read again for each member. */
+  /** The maximum lifetime of a group member, in ms. This option is read again for each member. */
   readonly maxLifeMs: number
-  /** Whether members go without a word: their group waits until their sessions end. */
+  /**
+   * Whether members may stop without leaving the group, which then waits for the session timeout.
+   */
   readonly membersVanish: boolean
-  /** Left out: all that there are. Our own takes part in any case. */
+  /** Default: all other clients. Klamm's own client always takes part. */
   readonly otherClients?: readonly RecordedClient[]
-  /** The topic is: see `Compact`. */
+  /** Whether the topic is compacted; see `Compact`. */
   readonly isCompacted?: boolean
   readonly onAcked?: (partition: number, client: string) => void
 }
 
-/** Calls of one partition that wait for their answer; of our client, which keeps their order. */
+/** The number of concurrent sends per partition for Klamm's client, which preserves their order. */
 const callsAtOnce = 4
 const membersPerGroup = 2
 const auditPauseMs = 250
-/** After another client has given up. */
+/** The pause after another library's client has failed. */
 const calmMs = 500
 
 export class MixedLoad {
@@ -40,7 +42,7 @@ export class MixedLoad {
   readonly #stopping = new AbortController()
   #over: Promise<readonly PromiseSettledResult<void>[]> = Promise.resolve([])
   ackedCount = 0
-  /** Sends that our own client gave up. */
+  /** The errors of the sends that failed in Klamm's client. */
   readonly givenUp: string[] = []
 
   constructor(options: MixedLoadOptions) {
@@ -64,13 +66,13 @@ export class MixedLoad {
     ])
   }
 
-  /** Resolves when nothing more is sent, and nobody is left. Rejects if our own client failed. */
+  /** Resolves when all producers and consumers have stopped. Rejects if Klamm's client failed. */
   async stop(): Promise<void> {
     this.#stopping.abort()
     for (const result of await this.#over) if (result.status === 'rejected') throw result.reason
   }
 
-  /** Resolves with the number of records that are there. */
+  /** Reads the whole topic and resolves with the number of records. */
   async readAll(): Promise<number> {
     await using auditor = new Auditor(this.#options)
     for (const client of this.#clients) await auditor.committed(this.#groupOf(client))
@@ -105,7 +107,7 @@ export class MixedLoad {
     await producer.close()
   }
 
-  /** To one partition after the other. Whoever does not know what became of a call begins anew. */
+  /** Sends to the partitions round-robin. After a failed send, starts over with a new producer. */
   async #sendWith(client: RecordedClient): Promise<void> {
     let partition = 0
     const send = async (): Promise<void> => {
@@ -144,7 +146,7 @@ export class MixedLoad {
     while (!this.#isStopping) await (client === klamm ? live() : this.#tolerate(live))
   }
 
-  /** Other clients may give up: what matters is what they were told until then. */
+  /** Other libraries' clients may fail. Only the results they received until then are checked. */
   async #tolerate(work: () => Promise<void>): Promise<void> {
     try {
       await work()
@@ -162,7 +164,7 @@ export class MixedLoad {
     }
   }
 
-  /** Ends early when the load does. */
+  /** Resolves early if the load is stopped. */
   async #pause(ms: number): Promise<void> {
     await sleep(ms, undefined, { signal: this.#stopping.signal }).catch(() => undefined)
   }

@@ -1,5 +1,5 @@
-// Numbers by a number: as an array that is empty at first, whose indexes may begin anywhere, and
-// that never has to be copied. A history has tens of millions of them.
+// A sparse array of 32-bit numbers. It is stored in chunks, so its indexes can start anywhere and
+// it never has to be copied in order to grow. A history needs tens of millions of entries.
 
 const chunkBits = 14
 const chunkSize = 2 ** chunkBits
@@ -9,7 +9,7 @@ export class NumberTable {
   #lastIndex = -1
   #last: Uint32Array = new Uint32Array(0)
 
-  /** 0 for what was never set. */
+  /** Returns 0 for an index that was never set. */
   get(index: number): number {
     const chunk = Math.floor(index / chunkSize)
     if (chunk !== this.#lastIndex) {
@@ -21,7 +21,7 @@ export class NumberTable {
     return this.#last[index & (chunkSize - 1)] ?? 0
   }
 
-  /** `value` is below 2^32. */
+  /** `value` must be below 2^32. */
   set(index: number, value: number): void {
     const chunk = Math.floor(index / chunkSize)
     if (chunk !== this.#lastIndex) {
@@ -33,7 +33,7 @@ export class NumberTable {
     this.#last[index & (chunkSize - 1)] = value
   }
 
-  /** Those that are not 0, by ascending index. */
+  /** The non-zero entries, by ascending index. */
   *entries(): Generator<readonly [index: number, value: number]> {
     for (const chunk of [...this.#chunks.keys()].sort((a, b) => a - b)) {
       const values = this.#chunks.get(chunk) ?? []

@@ -1,4 +1,5 @@
-// What an error of a client says about the operation that it ended, whichever client it is of.
+// Classifies an error from any of the clients: did the operation certainly fail, or is its outcome
+// unknown?
 
 import { KafkaError } from '@klamm/client'
 import type { NotOk } from './event.ts'
@@ -6,20 +7,21 @@ import type { NotOk } from './event.ts'
 export type Failure = Pick<NotOk, 'event' | 'error'>
 
 /**
- * Nothing happened: the client sent nothing, or no broker ever takes any record of such a request.
- * Others say no more than how the last try ended, and clients try again by themselves: an earlier
- * one may have been stored, though this one was refused for its sequence, epoch or leader.
+ * Errors that prove that the operation had no effect: the client sent nothing, or no broker ever
+ * accepts any record of such a request. Other errors describe only the last attempt. Clients retry
+ * automatically, so an earlier attempt may have been stored even though the last one was rejected
+ * for its sequence number, epoch or leader.
  */
 const certain: ReadonlySet<string> = new Set([
   'CLUSTER_AUTHORIZATION_FAILED',
   'GROUP_AUTHORIZATION_FAILED',
   'INVALID_TOPIC_EXCEPTION',
   'TOPIC_AUTHORIZATION_FAILED',
-  // Of @klamm/client.
+  // Errors of @klamm/client.
   'ERR_BUFFER_FULL',
   'ERR_INVALID_ARGUMENT',
   'ERR_SERIALIZATION',
-  // Of @platformatic/kafka.
+  // Errors of @platformatic/kafka.
   'PLT_KFK_USER',
 ])
 
@@ -29,7 +31,7 @@ export function outcomeOf(error: unknown): Failure {
   return { event: isCertain ? 'fail' : 'info', error: names.join(', ') || String(error) }
 }
 
-/** Kafka's name where there is one: KafkaJS has it as the type, @platformatic/kafka as an id. */
+/** Prefers Kafka's error name, which is `type` in KafkaJS and `apiId` in @platformatic/kafka. */
 function namesOf(error: unknown): string[] {
   if (!(error instanceof Error)) return []
   if (KafkaError.is(error)) return [error.code]

@@ -1,27 +1,27 @@
-// One partition as its clients know it: what was sent, acknowledged and read, by value and by
-// offset. Takes time and memory in proportion to the number of records.
+// The clients' view of one partition: the values that were sent, acknowledged and read, indexed by
+// value and by offset. Time and memory are linear in the number of records.
 
 import { KeyPlaces } from './key-places.ts'
 import { NumberTable } from './number-table.ts'
 import type { Findings } from './rules.ts'
 
-/** Values of one call. */
+/** The values of one send. */
 interface Sending {
   readonly value: number
   readonly count: number
-  /** The end that was known when it began. */
+  /** The highest known end offset when the send started. */
   readonly endBefore: number
 }
 
 interface Passage {
   readonly process: string
-  /** Where it was expected. */
+  /** The offset that the process was expected to read next. */
   readonly from: number
-  /** Where it went on. */
+  /** The offset that the process actually read next. */
   readonly to: number
 }
 
-/** In `#told`: 0 is no answer; an offset is kept as the offset + 2. */
+/** Special values in `#told`. There, 0 means no response, and an offset is stored as offset + 2. */
 const ackedSomewhere = 1
 const failed = 0xffff_ffff
 
@@ -32,22 +32,22 @@ export class PartitionLog {
   readonly #findings: Findings
   readonly #processes: string[] = ['']
   readonly #processIndexes = new Map<string, number>()
-  /** By value: who sent it, as an index. */
+  /** By value: the process that sent it, as an index into `#processes`. */
   readonly #writers = new NumberTable()
-  /** By value: what its sender was told. */
+  /** By value: the result that its sender received. */
   readonly #told = new NumberTable()
   /** By value: the offset + 1 at which it was first read. */
   readonly #offsets = new NumberTable()
   /** By offset: the value + 1 that was first read there. */
   readonly #values = new NumberTable()
-  /** What was sent without learning its offset. */
+  /** The sends for which no offset was returned. */
   readonly #unplaced: Sending[] = []
   readonly #passages: Passage[] = []
-  /** Exclusive: nothing that is sent from now on comes before it. */
+  /** The highest known end offset. Records sent from now on must not be stored before it. */
   #knownEnd = 0
   #readEnd = 0
   #isComplete = false
-  /** When it is compacted. */
+  /** Set only if the partition is compacted. */
   #keys: KeyPlaces | undefined
 
   constructor(name: string, findings: Findings) {
@@ -55,12 +55,17 @@ export class PartitionLog {
     this.#findings = findings
   }
 
-  /** Of values that are equal modulo `keyCount` the last one stays; the others may go. */
+  /**
+   * Marks the partition as compacted. Values that are equal modulo `keyCount` share a key, and only
+   * the last of them must remain.
+   */
   compacts(keyCount: number): void {
     this.#keys ??= new KeyPlaces(keyCount)
   }
 
-  /** Whether every value that is in the log, and that compaction cannot remove, was read. */
+  /**
+   * Whether every value ever stored in the log was read. Always false for a compacted partition.
+   */
   get isFullyRead(): boolean {
     return this.#isComplete && this.#keys === undefined
   }
@@ -69,7 +74,7 @@ export class PartitionLog {
     return this.#offsets.get(value) > 0
   }
 
-  /** In the order of their offsets. */
+  /** The values that were read, in offset order. */
   *readValues(): Generator<number, undefined> {
     for (const [, valueAndOne] of this.#values.entries()) yield valueAndOne - 1
   }
@@ -107,7 +112,7 @@ export class PartitionLog {
     }
   }
 
-  /** Nobody knows what became of it. */
+  /** Records a send whose outcome is unknown. */
   unknown(sending: Sending): void {
     this.#unplaced.push(sending)
   }
@@ -121,22 +126,22 @@ export class PartitionLog {
     this.learnsEnd(offset + count)
   }
 
-  /** A process that was at `from` goes on at `to`. */
+  /** Records that a process at position `from` continued reading at `to`. */
   passed(process: string, from: number, to: number): void {
     if (to > from) this.#passages.push({ process, from, to })
   }
 
-  /** There is something, or was, everywhere before it. */
+  /** Records that all offsets before `end` have been assigned. */
   learnsEnd(end: number): void {
     this.#knownEnd = Math.max(this.#knownEnd, end)
   }
 
-  /** What the process has read so far says nothing of what it reads from now on. */
+  /** Discards the record of a process's reads, which do not predict what it will read next. */
   forgets(process: string): void {
     this.#keys?.forgets(process)
   }
 
-  /** Everything was sent, and the process has read all that there is. */
+  /** Called when sending has finished and the process has read the whole partition. */
   complete(process: string): void {
     this.#isComplete = true
     for (const { value, offset } of this.#keys?.lostTo(process) ?? []) {
@@ -149,8 +154,8 @@ export class PartitionLog {
   }
 
   /**
-   * The first value that anybody has read from `from` to `to` (exclusive), with its offset. Leaves
-   * out what may have been compacted away.
+   * The first value that any process has read between `from` and `to` (exclusive), with its offset.
+   * Skips records that compaction may have removed.
    */
   firstBetween(from: number, to: number): { offset: number; value: number } | undefined {
     for (let offset = from; offset < Math.min(to, this.#readEnd); offset++) {
@@ -160,7 +165,7 @@ export class PartitionLog {
     return undefined
   }
 
-  /** The history has no more. */
+  /** Runs the final checks after the last event. */
   end(): void {
     this.#findLost()
     this.#findDisorder()
@@ -182,7 +187,10 @@ export class PartitionLog {
     }
   }
 
-  /** A later record of its key may be one that nobody knows of, unless everything was read. */
+  /**
+   * Whether the record cannot have been compacted away. Until the whole partition has been read, an
+   * unknown later record may have the same key.
+   */
   #mustBeThere(value: number, offset: number): boolean {
     return this.#keys === undefined || (this.#isComplete && this.#keys.isLast(value, offset))
   }
@@ -221,11 +229,11 @@ export class PartitionLog {
     }
   }
 
-  /** Acknowledged and never read. */
+  /** Finds values that were acknowledged but never read. */
   #findLost(): void {
-    // Where it was compacted only the last of each key has to be there: see `complete`.
+    // In a compacted partition, only the last record of each key must remain; see `complete`.
     if (this.#keys !== undefined) return
-    // Of those whose offset was not told: the last place before them that is known.
+    // The last known offset so far, used for values that were acknowledged without an offset.
     let place = 0
     for (const [value, told] of this.#told.entries()) {
       if (told === failed) continue
@@ -248,7 +256,7 @@ export class PartitionLog {
       const value = valueAndOne - 1
       const writer = this.#writers.get(value)
       const before = last[writer] ?? -1
-      // Of what nobody has sent, and of what is there twice, is said enough.
+      // Values that were never sent, and duplicates, are already reported under other rules.
       if (writer === 0 || this.#offsets.get(value) - 1 !== offset) continue
       if (before > value) {
         const what = `${this.#processes[writer]} sent ${value} before ${before}, which is before it`

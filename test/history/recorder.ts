@@ -1,5 +1,5 @@
-// Writes down what clients do, in the order in which it happens. Gives out the numbers that are
-// sent, and knows from each what its record looks like.
+// Records the clients' operations in chronological order. Also allocates the numbers that are sent
+// as values, and derives the full record from each number.
 
 import type { Assign, HistoryEvent, Invoke, Ok, PartitionOffset } from './event.ts'
 import { type Failure, outcomeOf } from './outcome.ts'
@@ -12,7 +12,7 @@ export interface RecordedMessage {
   readonly timestamp: number
 }
 
-/** What a client has read, with texts as they came. */
+/** A record that a client has read, with its fields decoded as strings but not yet parsed. */
 export interface ReadMessage {
   readonly topic: string
   readonly partition: number
@@ -36,7 +36,9 @@ interface OpenPoll {
 export class Recorder {
   readonly #add: (event: HistoryEvent) => void
   readonly #startMs = performance.now()
-  /** Records get times from here on: brokers refuse, or delete, what is far from now. */
+  /**
+   * The base for record timestamps. Brokers reject or delete records that are far from the present.
+   */
   readonly #timestamp = Date.now()
   readonly #sentCounts = new Map<string, number>()
   readonly #processCounts = new Map<string, number>()
@@ -47,19 +49,19 @@ export class Recorder {
     this.#add = add
   }
 
-  /** One client object, from its start to its end. */
+  /** Creates the recorded process for one client instance. */
   process(name: string): RecordedProcess {
     const count = (this.#processCounts.get(name) ?? 0) + 1
     this.#processCounts.set(name, count)
     return new RecordedProcess(this, `${name}-${count}`)
   }
 
-  /** How many values were given out for a partition. */
+  /** How many values were allocated for a partition. */
   sentCount(partition: string): number {
     return this.#sentCounts.get(partition) ?? 0
   }
 
-  /** The first of as many new values. */
+  /** Allocates `count` new values and returns the first. */
   take(partition: string, count: number): number {
     const first = this.sentCount(partition)
     this.#sentCounts.set(partition, first + count)
@@ -80,7 +82,7 @@ export class Recorder {
     return this.#operationCount
   }
 
-  /** Reads of one process that follow each other become one event. */
+  /** Consecutive reads by one process are merged into one event. */
   read(process: string, message: ReadMessage): void {
     const open = this.#poll?.process === process ? this.#poll : this.#openPoll(process)
     const { offset } = message
@@ -134,7 +136,7 @@ export class RecordedProcess {
     this.name = name
   }
 
-  /** Records that it begins, and how it ends. Resolves with what `work` gives, unless it failed. */
+  /** Records the start and the outcome of `work`. Resolves with its result, or with the failure. */
   async operation<T extends Pick<Ok, 'offsets' | 'told'>>(
     what: Omit<Invoke, 'event' | 'process' | 'op' | 'atMs'>,
     work: () => Promise<T>,

@@ -1,4 +1,5 @@
-// Every rule finds what it is for, under its own name, and nothing that only looks like it.
+// Checks that each rule reports its own violations, and does not report similar but valid
+// histories.
 
 import { expect, test } from 'vitest'
 import { HistoryChecker } from './checker.ts'
@@ -479,18 +480,18 @@ const cases = (kind: keyof Examples) =>
     Object.entries(of[kind]).map(([name, history]) => ({ rule, name, history })),
   )
 
-test.each(cases('broken'))('$rule is found: $name', ({ rule, history }) => {
+test.each(cases('broken'))('reports $rule: $name', ({ rule, history }) => {
   expect(broken(history)).toEqual([rule])
 })
 
-test.each(cases('kept'))('$rule is not taken for broken: $name', ({ history }) => {
+test.each(cases('kept'))('does not report $rule: $name', ({ history }) => {
   expect(broken(history)).toEqual([])
 })
 
-test('who reads a value before it is sent reads a phantom', () => {
+test('reports a value that is read before it is sent as a phantom', () => {
   expect(broken([read('r', 0, 0), ...stored(1)])).toContain('phantom')
 })
 
-test('every rule has a definition', () => {
+test('every rule has test cases', () => {
   expect(Object.keys(examples)).toEqual(Object.keys(rules))
 })

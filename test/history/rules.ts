@@ -1,4 +1,5 @@
-// What must not be in a history, by name. "Known" is what was acknowledged, or read by anybody.
+// The anomalies that must not occur in a history, by name. A record is "known" once it has been
+// acknowledged, or read by any process.
 
 export const rules = {
   phantom: 'a value is read that nobody had sent by then',
@@ -28,16 +29,16 @@ export type RuleName = keyof typeof rules
 export interface Finding {
   readonly rule: RuleName
   readonly partition: string
-  /** The example in words. */
+  /** A description of this occurrence. */
   readonly what: string
-  /** What an explanation has to show: sends of the values, who read them or these offsets. */
+  /** The explanation lists the sends and reads of these values, and the reads at these offsets. */
   readonly values: readonly number[]
   readonly offsets: readonly number[]
-  /** When only what these did concerns it. */
+  /** If not empty, the explanation lists only the events of these processes. */
   readonly processes: readonly string[]
 }
 
-/** Keeps the first findings of each rule and partition, and counts the others. */
+/** Stores the first finding for each rule and partition, and counts all findings per rule. */
 export class Findings {
   readonly counts = new Map<RuleName, number>()
   readonly examples: Finding[] = []

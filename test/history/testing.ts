@@ -1,11 +1,11 @@
-// Short histories in short words, most of them about one partition.
+// Helpers for writing short test histories, most of which use a single partition.
 
 import type { HistoryEvent, Invoke } from './event.ts'
 
 export const partition = 'p-0'
 const atMs = 0
 
-/** A send begins: of so many values from the first on. */
+/** The start of a send of `count` consecutive values, from `value` on. */
 export function send(process: string, op: number, value: number, count = 1): HistoryEvent {
   return begin(process, op, { sends: [[partition, value, count]] })
 }
@@ -18,12 +18,12 @@ export function begin(
   return { event: 'invoke', process, op, atMs, ...what }
 }
 
-/** A send was acknowledged, its first record at this offset. */
+/** The acknowledgement of a send whose first record is stored at `offset`. */
 export function acked(process: string, op: number, offset = -1): HistoryEvent {
   return { event: 'ok', process, op, atMs, offsets: [offset] }
 }
 
-/** A question was answered, or a commit acknowledged. */
+/** The response to an offset query, or the acknowledgement of a commit. */
 export function told(process: string, op: number, offset?: number): HistoryEvent {
   return {
     event: 'ok',
@@ -38,7 +38,7 @@ export function ended(event: 'fail' | 'info', process: string, op: number): Hist
   return { event, process, op, atMs, error: 'NETWORK_EXCEPTION' }
 }
 
-/** Values in a row are read, the first of them at this offset. */
+/** A read of `count` consecutive values, the first of them at `offset`. */
 export function read(process: string, offset: number, value: number, count = 1): HistoryEvent {
   return { event: 'poll', process, atMs, polled: [[partition, offset, value, count]] }
 }
@@ -52,17 +52,17 @@ export function complete(process: string): HistoryEvent {
   return { event: 'complete', process, atMs, partitions: [partition] }
 }
 
-/** Of values that are equal modulo `keyCount` only the last one has to stay. */
+/** Marks the partition as compacted. Values that are equal modulo `keyCount` share a key. */
 export function compact(keyCount: number): HistoryEvent {
   return { event: 'compact', process: 'admin', atMs, partitions: [partition], keyCount }
 }
 
-/** Values from 0 on were sent by `a`, and are in the log from its beginning. */
+/** Process `a` sends `count` values starting at 0, and they are acknowledged at offset 0. */
 export function stored(count: number): HistoryEvent[] {
   return [send('a', 0, 0, count), acked('a', 0, 0)]
 }
 
-/** Values 0 and 1 of this partition and value 0 of `q-0`. */
+/** A transaction that sends values 0 and 1 to `p-0` and value 0 to `q-0`. */
 export const transaction = (outcome: HistoryEvent): HistoryEvent[] => [
   begin('a', 0, {
     sends: [

@@ -38,7 +38,7 @@ export class TransactionLog {
     for (const { from, to } of this.#copies) this.#checkCopy(from, to)
   }
 
-  /** A read of an aborted transaction is reported by its partition. */
+  /** Reads of an aborted transaction's records are reported by `PartitionLog` instead. */
   #checkTransaction({ sends, outcome }: RecordedTransaction): void {
     if (outcome === 'fail') return
     let read: string | undefined

@@ -1,5 +1,6 @@
-// Transactions over several partitions, some of them aborted; a read_committed reader; and copiers
-// that come and go, and write each committed record to a second topic exactly once.
+// A transactional load: a producer whose transactions span several partitions and are sometimes
+// aborted, a read_committed consumer, and copiers that are restarted repeatedly and write each
+// committed record to a second topic exactly once.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Random } from '@klamm/base'
@@ -15,7 +16,7 @@ export interface TransactionalLoadOptions extends Place {
   readonly copyTopic: string
   readonly partitionCount: number
   readonly random: Random
-  /** How long a producer or a copier lives, at most, in ms. */
+  /** The maximum lifetime of a producer or a copier, in ms. */
   readonly maxLifeMs: number
 }
 
@@ -23,7 +24,7 @@ const copierCount = 2
 const recordsPerPartition = 5
 const abortChance = 0.2
 const transactionTimeoutMs = 10_000
-/** Between two transactions, so that they do not dominate the load, in ms. */
+/** The pause between two transactions, in ms, so that they do not dominate the load. */
 const pauseMs = 20
 const aborted = new Error('the producer aborts its transaction')
 
@@ -74,7 +75,7 @@ export class TransactionalLoad {
     while (!this.#stopping.signal.aborted) await live()
   }
 
-  /** One producer's life. It may be closed in the middle of a transaction. */
+  /** Runs one producer until it is closed, possibly in the middle of a transaction. */
   async #produce(): Promise<void> {
     const { recorder, topic } = this.#options
     const process = recorder.process('transactional-producer')
@@ -115,14 +116,15 @@ export class TransactionalLoad {
       this.committedCount += 1
     } catch (error) {
       if (error !== aborted && !KafkaError.is(error)) throw error
-      // After any other error, the client guarantees that the transaction never commits.
+      // After any error other than ERR_COMMIT_UNKNOWN, the client guarantees that the transaction
+      // never commits.
       const code = KafkaError.is(error) ? error.code : 'aborted'
       const event = code === 'ERR_COMMIT_UNKNOWN' ? 'info' : 'fail'
       recorder.write({ event, ...now(), error: code })
     }
   }
 
-  /** One copier's life. Half of them stop without finishing their transaction. */
+  /** Runs one copier until it is closed. Half of the copiers do not finish their transaction. */
   async #copy(): Promise<void> {
     const pipeline = this.#pipeline()
     const running = this.#run(pipeline).catch((error: unknown) => {
@@ -190,7 +192,7 @@ export class TransactionalLoad {
     return this.#pause(maxLifeMs * (0.2 + 0.8 * random.float()))
   }
 
-  /** Ends early when the load does. */
+  /** Resolves early if the load is stopped. */
   async #pause(ms: number): Promise<void> {
     const { signal } = this.#stopping
     await sleep(Math.min(ms, 2 ** 31 - 1), undefined, { signal }).catch(() => undefined)

@@ -1,4 +1,4 @@
-// What is said of a broken history, and of what a client throws.
+// Tests the explanations of violations, and the classification of client errors.
 
 import { KafkaError } from '@klamm/client'
 import kafkajs from 'kafkajs'
@@ -7,7 +7,7 @@ import { outcomeOf } from './outcome.ts'
 import { ended, read, send, stored } from './testing.ts'
 import { verdictOf } from './verdict.ts'
 
-test('a finding comes with the operations that it is about, and no others', async () => {
+test('the explanation of a finding lists only the operations involved', async () => {
   const history = [
     ...stored(3),
     send('b', 1, 3, 2),
@@ -42,6 +42,6 @@ test.each([
     }),
   ],
   ['info', 'not even an error'],
-])('an operation ends as %s with %s', (event, error) => {
+])('the outcome is %s for the error %s', (event, error) => {
   expect(outcomeOf(error)).toMatchObject({ event })
 })

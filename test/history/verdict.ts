@@ -1,4 +1,4 @@
-// Checks a history and explains what is wrong with it: reads it once, and once more if needed.
+// Checks a history in one pass. If there are violations, a second pass builds their explanations.
 
 import { HistoryChecker } from './checker.ts'
 import type { HistoryEvent } from './event.ts'
@@ -7,9 +7,9 @@ import type { RuleName } from './rules.ts'
 
 export interface Verdict {
   readonly eventCount: number
-  /** How often each rule was broken. */
+  /** How often each rule was violated. */
   readonly counts: ReadonlyMap<RuleName, number>
-  /** The first of each rule and partition, with the operations that it is about. */
+  /** The first violation of each rule in each partition, with the operations involved. */
   readonly explanations: readonly string[]
 }
 

@@ -1,5 +1,5 @@
-// Users and their ACLs with real clients: who may not write writes nothing, who may not read reads
-// nothing, and neither learns what there is.
+// Tests users and ACLs with real clients: a user without permission can neither write nor read, and
+// cannot see which topics exist.
 
 import { json } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
@@ -24,7 +24,7 @@ beforeAll(async () => {
 
 afterAll(() => cluster?.close())
 
-/** As whoever comes by the listener that asks for no login. */
+/** Runs the CLI as the anonymous super user, through the listener without authentication. */
 function klamm(...args: string[]) {
   const [broker] = cluster.brokers
   const open = broker?.listeners.find(({ name }) => name === 'PLAINTEXT')
@@ -63,7 +63,7 @@ async function read(topic: string): Promise<string> {
   }
 }
 
-test('a user may do what was allowed and nothing else', async () => {
+test('a user can perform only the operations that its ACLs allow', async () => {
   const admin = bob().admin()
   await admin.connect()
   expect(await admin.listTopics()).toEqual([])
@@ -95,7 +95,7 @@ test('a user may do what was allowed and nothing else', async () => {
   await admin.disconnect()
 })
 
-test('the command creates, lists and deletes them', async () => {
+test('klamm acl creates, lists and deletes ACLs', async () => {
   const about = ['--user', 'alice', '--topic', 'orders-*']
   expect((await klamm('acl', 'create', ...about)).code).toBe(2)
   expect((await klamm('acl', 'create', ...about, '--allow', 'eat')).err).toContain(
@@ -134,7 +134,7 @@ test('the command creates, lists and deletes them', async () => {
   expect(await listed()).toEqual([])
 })
 
-test('who has changed what is in a topic that nobody else writes to', async () => {
+test('changes are recorded in the audit log topic, to which clients cannot produce', async () => {
   await klamm('topic', 'create', 'audited')
   await using consumer = cluster.client().consumer({
     groupId: 'auditors',
@@ -153,7 +153,7 @@ test('who has changed what is in a topic that nobody else writes to', async () =
   await expect(forged).rejects.toThrow('clients cannot produce to an internal topic')
 })
 
-test('a command that has to log in and does not says at once how it can', async () => {
+test('a command without SASL credentials fails immediately and explains how to pass them', async () => {
   const brokers = cluster.bootstrapServers.join(',')
   const { code, err } = await klammCommand('--brokers', brokers, '--timeout', '600', 'topic', 'ls')
   expect(code).toBe(1)

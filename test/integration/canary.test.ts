@@ -1,4 +1,4 @@
-// Secrets that are looked for in all that a cluster and its clients write and answer (SEC-5).
+// Searches all output and responses of a cluster and its clients for canary secrets (SEC-5).
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -17,7 +17,7 @@ import { testConfig } from './test-cluster.ts'
 const canary = 'canary-7f3a'
 const mechanisms = ['plain', 'scram-sha-512', 'oauthbearer'] as const
 
-test('no password, key or token is in a log, an answer, a metric or an error', async () => {
+test('no password, key or token appears in a log, a response, a metric or an error', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'klamm-'))
   const ca = await authority()
   const { cert, key } = await signed(ca, 'localhost')
@@ -83,7 +83,7 @@ test('no password, key or token is in a log, an answer, a metric or an error', a
     rmSync(directory, { recursive: true })
   }
   const text = written.join('\n')
-  // It was there to be found.
+  // Confirm that the captured text includes the places where a secret could have leaked.
   expect(text).toContain('authentication failed')
   expect(text).toContain('SaslAuthenticate')
   expect(text).toContain('create bob ended with 0')
@@ -96,7 +96,7 @@ function saslOf(mechanism: (typeof mechanisms)[number], secret: string) {
   return { mechanism, oauthBearerProvider: () => ({ value: secret }) }
 }
 
-/** Writes the keys of its issuer where brokers look for them. */
+/** Returns a JWT for alice, and writes the issuer's JWKS to the file `keys` for the brokers. */
 async function tokenOfAlice(keys: string): Promise<string> {
   const { publicKey, privateKey } = await generateKeyPair('ES256')
   writeFileSync(keys, JSON.stringify({ keys: [await exportJWK(publicKey)] }))
@@ -106,7 +106,7 @@ async function tokenOfAlice(keys: string): Promise<string> {
     .sign(privateKey)
 }
 
-/** What Kafka's own tools log in with. */
+/** A client properties file with credentials, in the format that Kafka's own tools use. */
 function propertiesOf(authority: string): string {
   return [
     'security.protocol=SASL_SSL',

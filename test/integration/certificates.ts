@@ -1,4 +1,4 @@
-// Certificates for tests, signed by an authority that lives as long as they do.
+// Certificates for tests, signed by a temporary certificate authority (CA).
 
 import { generate } from 'selfsigned'
 
@@ -7,7 +7,7 @@ export interface Certificate {
   readonly key: string
 }
 
-/** Whoever believes it believes those that it has signed. */
+/** Creates a self-signed CA certificate. */
 export async function authority(): Promise<Certificate> {
   const extensions = [
     { name: 'basicConstraints' as const, cA: true, critical: true },
@@ -16,7 +16,7 @@ export async function authority(): Promise<Certificate> {
   return certificate('authority', { extensions })
 }
 
-/** For `localhost` and 127.0.0.1, or for a client of that name. */
+/** A certificate signed by `ca`: for `localhost` and 127.0.0.1, or for a client called `name`. */
 export async function signed(ca: Certificate, name: string): Promise<Certificate> {
   return certificate(name, { ca })
 }

@@ -1,4 +1,4 @@
-// The shortest form of `npm run chaos:queue`: one broker, and one kill of it and of a worker.
+// The shortest run of `npm run chaos:queue`: the only broker and one worker are each killed once.
 
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'

@@ -1,4 +1,4 @@
-// One real fault, as `npm run chaos` inflicts many.
+// A short run of `npm run chaos` that injects one real fault.
 
 import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
@@ -7,8 +7,8 @@ import { expect, test } from 'vitest'
 
 const main = fileURLToPath(new URL('../chaos/main.ts', import.meta.url))
 
-test('a broker that is killed under load, before it has flushed, takes nothing with it', async () => {
-  // Where nothing can be compiled it is killed at any moment.
+test('no acknowledged record is lost when a broker is killed under load before a flush', async () => {
+  // Without a C compiler only `kill` is available, which kills the broker at an arbitrary moment.
   const faults = ['--fault', 'kill-before-flush', 'kill', '--minutes', '0']
   const load = ['--partitions', '2', '--send-pause-ms', '100']
   const { stdout } = await promisify(execFile)(process.execPath, [main, ...faults, ...load])

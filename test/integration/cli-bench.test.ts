@@ -1,4 +1,5 @@
-// `klamm bench` with its threads, against a cluster. test/simulation/bench.test.ts has the timing.
+// Runs `klamm bench` with real threads against a cluster. test/simulation/bench.test.ts covers the
+// timing.
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -35,7 +36,7 @@ async function storedIn(topic: string): Promise<number> {
   return (await admin.fetchTopicOffsets(topic)).reduce((sum, { high }) => sum + high, 0)
 }
 
-test('latency in two threads writes a chart, and deletes its topic', async () => {
+test('bench latency with two threads writes a chart and deletes its topic', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'klamm-bench-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
   const chart = join(directory, 'chart.html')
@@ -50,13 +51,13 @@ test('latency in two threads writes a chart, and deletes its topic', async () =>
   expect(await contents()).toEqual(['orders'])
 })
 
-test('queue runs its jobs, and deletes its topics and its group', async () => {
+test('bench queue runs its jobs, and deletes its topics and its group', async () => {
   const result = JSON.parse((await bench('queue', '--rate', '100', ...briefly)).out)
   expect(result).toMatchObject({ errors: [], latencyMs: { max: expect.any(Number) } })
   expect(await contents()).toEqual(['orders'])
 })
 
-test('a record that the topic rejects ends the run at once, with the reason', async () => {
+test('a record that the topic rejects aborts the run immediately and prints the reason', async () => {
   const { code, out, err } = await bench('produce', '-c', 'max.message.bytes=100')
   expect({ code, out }).toEqual({ code: 1, out: '' })
   expect(err).toContain('max.message.bytes')
@@ -91,7 +92,7 @@ test.each([
   ['produce --chart /missing/chart.html', 2, "cannot write '/missing/chart.html'"],
   ['produce -t missing', 3, 'missing'],
   ['produce -r 3', 1, 'replication factor'],
-])('bench %s is rejected, and leaves nothing', async (line, code, message) => {
+])('bench %s is rejected, and leaves no topic or group behind', async (line, code, message) => {
   expect(await bench(...line.split(' '))).toEqual({
     code,
     out: '',

@@ -1,5 +1,5 @@
-// Commands whose cluster is missing, silent, or goes away. A command that is given a --timeout
-// longer than the test's own can only pass by failing without waiting for it.
+// Tests commands whose cluster is missing, does not respond, or shuts down. Some get a --timeout
+// longer than the test's timeout, so the test passes only if the command fails without waiting.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
@@ -24,7 +24,7 @@ test.each(commands)('%s fails immediately when connections are refused', async l
   expect(err).toContain('`klamm up`')
 })
 
-test('a name that does not resolve fails immediately', async () => {
+test('a command fails immediately if the host name does not resolve', async () => {
   const resolver = `
     import dns from 'node:dns'
     import { syncBuiltinESMExports } from 'node:module'
@@ -44,7 +44,7 @@ test('a name that does not resolve fails immediately', async () => {
   })
 })
 
-test.each(commands)('%s gives a silent server --timeout', async line => {
+test.each(commands)('%s fails after --timeout if the server does not respond', async line => {
   const port = await freePorts(1)
   const sockets: Socket[] = []
   const server = (await listen(port)).on('connection', socket => sockets.push(socket))
@@ -68,7 +68,7 @@ test('cluster health --wait waits for a cluster that has not started yet', async
   const address = `127.0.0.1:${port}`
   const args = ['-b', address, '--timeout', '120', '--page', `http://${address}`]
   const waiting = klamm('cluster', 'health', '--wait', ...args)
-  // The client has been refused by the time a later command has.
+  // Once this later command has been refused a connection, the waiting one has been refused too.
   await finished(startKlamm(['topic', 'ls', '-b', address]))
   await using _cluster = await testCluster({ ...small, port })
   expect((await waiting).code).toBe(0)
@@ -90,7 +90,7 @@ test('wrong credentials fail immediately', async () => {
   expect({ code, err }).toEqual({ code: 1, err: expect.stringMatching(/authentication|password/i) })
 })
 
-test('produce and consume give up after --timeout when the cluster stops midway', async () => {
+test('produce and consume fail after --timeout when the cluster stops midway', async () => {
   await using cluster = await testCluster(small)
   const args = ['-b', cluster.bootstrapServers.join(','), '--timeout', '3']
   await klamm('topic', 'create', 't', ...args)

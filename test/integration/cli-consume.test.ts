@@ -1,4 +1,5 @@
-// klamm consume: a group commits exactly the records that were written, however the command ends.
+// Tests that klamm consume commits exactly the records that it has written to its output,
+// regardless of how it exits.
 
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -11,7 +12,7 @@ import { finished, klammMain, startKlamm, startProcess } from './klamm-process.t
 import { testCluster } from './test-cluster.ts'
 
 const recordCount = 20_000
-/** With the line feed. */
+/** The length of an output line, including the line feed. */
 const lineBytes = 100
 const soon = { timeout: 60_000 }
 
@@ -37,7 +38,7 @@ afterAll(() => cluster?.close())
 const consume = (...args: string[]) => klamm('consume', ...brokers, ...args)
 const member = (group: string) => ['consume', ...brokers, 'many', '--from', 'start', '-g', group]
 
-/** Runs a member of the group in a shell script, where it is "$@". */
+/** Runs a shell script in which "$@" is a klamm consume command that joins the group. */
 function inShell(script: string, group: string) {
   const command = [process.execPath, klammMain, ...member(group)]
   return finished(startProcess('bash', ['-o', 'pipefail', '-c', script, 'bash', ...command]))
@@ -69,7 +70,7 @@ test('repeated runs read each record of several partitions once', async () => {
   expect(all.split('\n').sort().join('')).toBe('uvwxyz')
 })
 
-test('behind head it exits quietly and commits no more than the pipe took', async () => {
+test('when piped to head, exits quietly and commits only records written to the pipe', async () => {
   const { code, err, out } = await inShell('"$@" | head -2', 'head')
   expect({ code, err, bytes: out.length }).toEqual({ code: 0, err: '', bytes: 2 * lineBytes })
   // A pipe holds 64 KiB, and head reads at most that much.
@@ -77,7 +78,7 @@ test('behind head it exits quietly and commits no more than the pipe took', asyn
 })
 
 test.each(['SIGINT', 'SIGTERM'] as const)(
-  'with a stalled reader it stays in its group, and %s commits what the reader can read',
+  'stays in its group while stdout is blocked, and on %s commits only written records',
   async signal => {
     const { child, code, err } = startKlamm(member(signal))
     if (signal === 'SIGINT') {
@@ -94,7 +95,7 @@ test.each(['SIGINT', 'SIGTERM'] as const)(
   },
 )
 
-test('a file that cannot grow fails the command, and its missing end is not committed', async () => {
+test('fails when the output file cannot grow, and does not commit the unwritten records', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'klamm-consume-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
   const file = join(directory, 'out')
@@ -106,13 +107,13 @@ test('a file that cannot grow fails the command, and its missing end is not comm
   expect(count * lineBytes).toBeLessThanOrEqual(readFileSync(file).length)
 })
 
-test.runIf(existsSync('/dev/full'))('a full device commits nothing', async () => {
+test.runIf(existsSync('/dev/full'))('commits nothing when the output device is full', async () => {
   const { code, err } = await inShell('"$@" > /dev/full', 'full')
   expect({ code, err }).toEqual({ code: 1, err: expect.stringMatching(/^klamm: .*ENOSPC.*\n$/) })
   expect(await committed('full')).toBe(0)
 })
 
-test('on a terminal it says that it waits, and --timeout-ms ends the wait', async () => {
+test('prints a waiting notice on a terminal, and --timeout-ms ends the wait', async () => {
   process.stderr.isTTY = true
   onTestFinished(() => void Reflect.deleteProperty(process.stderr, 'isTTY'))
   expect(await consume('letters', '-g', 'idle', '--timeout-ms', '100')).toEqual({

@@ -39,7 +39,7 @@ test('a healthy topic is printed as JSON, and the exit code is 0', async () => {
   expect(code).toBe(0)
 })
 
-test('an unknown name and a window that is too long fail at once', async () => {
+test('an unknown name and a window that is too long fail immediately', async () => {
   expect(await explain('group', 'nope')).toEqual({
     code: 3,
     out: '',

@@ -1,4 +1,5 @@
-// The flags of Apache Kafka's tools on the administrative commands, and conflicts between flags.
+// Tests that the admin commands accept the flags of Apache Kafka's tools, and reject conflicting
+// flags.
 
 import type { Cluster } from '@klamm/cluster'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
@@ -60,7 +61,7 @@ test('offsets are reset with the flags of kafka-consumer-groups', async () => {
   await succeeds('group delete --group g --yes')
 })
 
-test('an alias takes precedence over the environment', async () => {
+test('a Kafka-style flag alias takes precedence over an environment variable', async () => {
   vi.stubEnv('KLAMM_BROKERS', 'unix:')
   await succeeds('cluster info')
   expect((await run('topic ls --consumer.config missing.file')).err).toContain('missing.file')
@@ -87,7 +88,7 @@ test.each([
   expect(await run(line)).toMatchObject({ code: 2, err: expect.stringContaining(message) })
 })
 
-test('setting a config without effect gets a notice', async () => {
+test('setting a config that has no effect prints a notice', async () => {
   const notice = /^flush\.messages: No effect in Klamm\. The durability setting .*$/m
   for (const line of [
     'topic create flushed -c flush.messages=1',

@@ -1,5 +1,6 @@
-// Whole clusters in virtual time under faults, by seed: every invariant after every event, then
-// progress once everything is healed. SEED=n replays one, SEEDS=n runs many.
+// Runs whole clusters in virtual time with seeded fault injection. Checks every invariant after
+// every event, then checks for progress once all faults are healed. SEED=n replays one seed,
+// SEEDS=n runs n seeds.
 
 import { seeds } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
@@ -16,7 +17,7 @@ test('the same seed gives the same run', () => {
   for (const seed of [3, 4]) expect(simulate({ seed })).toEqual(simulate({ seed }))
 })
 
-test('what is rare in one run happens in some of them', () => {
+test('20 seeds cover rare events such as snapshot installs, truncations and voter changes', () => {
   const total = { committed: 0, elections: 0, reads: 0, installs: 0, truncations: 0, changes: 0 }
   for (let seed = 1; seed <= 20; seed++) {
     const { committed, counts } = simulate({ seed })

@@ -1,5 +1,5 @@
-// Stories of a few nodes, step by step, with everything they do. See testing/scripts; REWRITE=1
-// writes what happens into them.
+// Runs the scripted scenarios in testing/scripts, which step through a few nodes and list all of
+// their output. REWRITE=1 replaces the expected output in the scripts with the actual output.
 
 import { readdirSync } from 'node:fs'
 import { runScript } from '@klamm/base/testing'
@@ -24,7 +24,7 @@ for (const file of readdirSync(folder).filter(name => name.endsWith('.txt'))) {
       const run = commands.get(command.name)
       if (run === undefined) return command.unknown()
       run(env, command)
-      // Steps that are not what the story is about.
+      // `quiet` hides the output of setup steps that are not the point of the scenario.
       if (command.has('quiet')) env.silence()
       return env.takeOutput()
     })

@@ -18,7 +18,7 @@ function chunk(offset: number, length: number, other: Partial<SnapshotChunk> = {
   }
 }
 
-test('a snapshot is complete when all its pieces came in order', () => {
+test('a snapshot is complete once all its chunks have arrived in order', () => {
   const partial = new PartialSnapshot(chunk(0, 2))
   for (const piece of [chunk(0, 2), chunk(2, 2), chunk(4, 1)]) {
     expect(partial.isComplete).toBe(false)
@@ -33,7 +33,7 @@ test('a snapshot is complete when all its pieces came in order', () => {
   })
 })
 
-test('repeated, early and overlong pieces are left out', () => {
+test('ignores duplicate, out-of-order and oversized chunks', () => {
   const partial = new PartialSnapshot(chunk(0, 2))
   partial.add(chunk(0, 2))
   partial.add(chunk(0, 2))
@@ -42,7 +42,7 @@ test('repeated, early and overlong pieces are left out', () => {
   expect(partial.receivedBytes).toBe(2)
 })
 
-test('pieces of another snapshot, or of another leader, are no part of it', () => {
+test('chunks of another snapshot or from another leader do not belong to a partial snapshot', () => {
   const partial = new PartialSnapshot(chunk(0, 2))
   expect(partial.isPartOf(chunk(2, 2))).toBe(true)
   for (const other of [
@@ -55,6 +55,6 @@ test('pieces of another snapshot, or of another leader, are no part of it', () =
   }
 })
 
-test('an empty snapshot is complete from the beginning', () => {
+test('an empty snapshot is complete immediately', () => {
   expect(new PartialSnapshot(chunk(0, 0, { totalBytes: 0 })).isComplete).toBe(true)
 })

@@ -1,4 +1,4 @@
-// The simulated network against the contract, and the faults that only it can arrange.
+// Runs the network contract tests on the simulated network, and tests its fault injection.
 
 import type { ByteStream, Env } from '@klamm/base/env'
 import { networkContract } from '@klamm/base/testing'
@@ -20,7 +20,7 @@ networkContract('the simulated network', async () => {
 
 const peer = { kind: 'peer', brokerId: 1 } as const
 
-test('a blockade delays bytes and loses none of them', async () => {
+test('a blocked link delays bytes without losing any', async () => {
   const { world, near, far } = await connectedPair()
   near.stream.write([bytes('before ')])
   await world.scheduler.runFor(10)
@@ -36,7 +36,7 @@ test('a blockade delays bytes and loses none of them', async () => {
   expect([near.isClosed, far.isClosed]).toEqual([false, false])
 })
 
-test('a blockade is one way', async () => {
+test('block() affects one direction only', async () => {
   const { world, near, far } = await connectedPair()
   world.network.block('a', 'b')
   far.stream.write([bytes('still heard')])
@@ -45,7 +45,7 @@ test('a blockade is one way', async () => {
   expect([near.text, far.text]).toEqual(['still heard', ''])
 })
 
-test('a blockade of one plane leaves the other open', async () => {
+test('blocking peer traffic does not affect client traffic', async () => {
   const { world, near, far } = await connectedPair('client')
   world.network.block('a', 'b', ['peer'])
   near.stream.write([bytes('client traffic')])
@@ -53,7 +53,7 @@ test('a blockade of one plane leaves the other open', async () => {
   expect(far.text).toBe('client traffic')
 })
 
-test('a long blockade breaks the sending end, and the other when it hears of it', async () => {
+test('a long block closes the sender’s end, and the receiver’s end once the link heals', async () => {
   const { world, near, far } = await connectedPair()
   world.network.block('a', 'b')
   near.stream.write([bytes('stuck')])
@@ -80,7 +80,7 @@ test('a partition stops new connections until it heals', async () => {
   expect(stream.remoteAddress).toBe('peer:1')
 })
 
-test('a clog holds everything back and breaks nothing', async () => {
+test('a clogged link delays all data without closing the connection', async () => {
   const { world, near, far } = await connectedPair()
   world.network.clog('a', 'b', 60_000)
   near.stream.write([bytes('patience')])
@@ -90,7 +90,7 @@ test('a clog holds everything back and breaks nothing', async () => {
   expect([far.text, near.isClosed]).toEqual(['patience', false])
 })
 
-test('a cut closes what is open and leaves the way free', async () => {
+test('cut() closes open connections but allows new ones', async () => {
   const { world, near, far, a } = await connectedPair()
   world.network.cut('b', 'a')
   await world.scheduler.runFor(10)
@@ -98,7 +98,7 @@ test('a cut closes what is open and leaves the way free', async () => {
   await world.scheduler.settle(a.peers.connect(peer))
 })
 
-test('losses stall a stream and never leave a gap', async () => {
+test('packet loss stalls a stream but never leaves a gap in it', async () => {
   const { world, near, far } = await connectedPair()
   world.network.setAllLinks({ lossProbability: 0.3, splitProbability: 0.5 })
   let expected = ''
@@ -113,7 +113,7 @@ test('losses stall a stream and never leave a gap', async () => {
   expect(far.text).toBe(expected)
 })
 
-test('a link that resets breaks both ends', async () => {
+test('a connection reset closes both ends', async () => {
   const { world, near, far } = await connectedPair()
   world.network.setLink('a', 'b', { resetProbability: 1 })
   near.stream.write([bytes('x')])
@@ -121,7 +121,7 @@ test('a link that resets breaks both ends', async () => {
   expect([near.isClosed, far.isClosed, far.text]).toEqual([true, true, ''])
 })
 
-test('a slow link takes its time for many bytes', async () => {
+test('a bandwidth limit delays a large write in proportion to its size', async () => {
   const { world, near, far } = await connectedPair()
   world.network.setLink('a', 'b', { bytesPerMs: 100 })
   near.stream.write([new Uint8Array(10_000)])
@@ -131,7 +131,7 @@ test('a slow link takes its time for many bytes', async () => {
   expect(far.text).toHaveLength(10_000)
 })
 
-test('the death of a process is noticed soon, and its port is free for the next one', async () => {
+test('the peer detects a process crash quickly, and a new process can reuse the port', async () => {
   const { world, near, far, a } = await connectedPair()
   far.stream.write([bytes('last words')])
   world.node('b').crash()
@@ -146,7 +146,7 @@ test('the death of a process is noticed soon, and its port is free for the next 
   await world.scheduler.settle(a.peers.connect(peer))
 })
 
-test('of what a dying process had sent, a prefix arrives', async () => {
+test('a prefix of the data that a process sent before it crashed is delivered', async () => {
   const received = new Set<string>()
   for (let seed = 1; seed <= 40; seed++) {
     const { world, near, far } = await connectedPair('peer', seed)
@@ -162,7 +162,7 @@ test('of what a dying process had sent, a prefix arrives', async () => {
   expect([...received].sort()).toEqual(['', 'one ', 'one two ', 'one two three'])
 })
 
-test('a machine without power does not answer, and is noticed late', async () => {
+test('after a power failure, the peer detects the loss late and new connections time out', async () => {
   const { world, near, a } = await connectedPair()
   world.node('b').crash('power')
   await world.scheduler.runFor(10)
@@ -174,7 +174,7 @@ test('a machine without power does not answer, and is noticed late', async () =>
   })
 })
 
-test('a frozen node reads nothing, and everything when it wakes', async () => {
+test('a frozen node receives no data until it resumes, and then receives all of it', async () => {
   const { world, near, far } = await connectedPair()
   world.node('b').freeze(5_000)
   near.stream.write([bytes('zzz')])
@@ -184,7 +184,7 @@ test('a frozen node reads nothing, and everything when it wakes', async () => {
   expect([far.text, near.stream.queuedBytes]).toEqual(['zzz', 0])
 })
 
-test('connections that are over are forgotten', async () => {
+test('the network stops tracking closed connections', async () => {
   const { world, near } = await connectedPair()
   expect(world.network.openStreams).toBe(2)
   near.stream.end()

@@ -1,4 +1,4 @@
-// A node's clocks, its death and its standstill.
+// Tests a simulated node's clocks, crashes and freezes.
 
 import { expect, test } from 'vitest'
 import { wallStartMs } from './clock.ts'
@@ -14,7 +14,7 @@ test('both clocks follow virtual time, the wall clock with an offset of its own'
   expect([clock.monotonicMs(), clock.wallMs()]).toEqual([1_500, wallStartMs - 3_598_500])
 })
 
-test('the timers of a killed node never fire, those of its successor do', async () => {
+test('the timers of a killed process never fire, but those of the restarted process do', async () => {
   const world = new SimWorld({ seed: 1 })
   const node = world.node('a')
   const seen: string[] = []
@@ -35,7 +35,7 @@ test('the timers of a killed node never fire, those of its successor do', async 
   expect(node.incarnation).toBe(2)
 })
 
-test('a frozen node finds everything overdue at once, in order', async () => {
+test('when a freeze ends, all overdue timers fire immediately and in order', async () => {
   const world = new SimWorld({ seed: 1 })
   const node = world.node('a')
   const { clock } = node.start()
@@ -48,7 +48,7 @@ test('a frozen node finds everything overdue at once, in order', async () => {
     note('b')
     cancelled.cancel()
   })
-  // Due when the node wakes: behind everything that was due before.
+  // This timer is due exactly when the freeze ends, and must fire after the overdue ones.
   clock.setTimer(105, () => note('d'))
   clock.setTimer(120, () => note('e'))
   await world.scheduler.runFor(5)
@@ -57,7 +57,7 @@ test('a frozen node finds everything overdue at once, in order', async () => {
   expect(seen).toEqual(['a at 105', 'b at 105', 'c at 105', 'd at 105', 'e at 120'])
 })
 
-test('a node that is woken finds what is overdue, in order, and nothing twice', async () => {
+test('waking a frozen node early fires its overdue timers in order, each only once', async () => {
   const world = new SimWorld({ seed: 1 })
   const node = world.node('a')
   const { clock } = node.start()
@@ -72,7 +72,7 @@ test('a node that is woken finds what is overdue, in order, and nothing twice', 
   expect(seen).toEqual(['10 at 50', '20 at 50', '70 at 70'])
 })
 
-test('a node that is killed while frozen stays silent', async () => {
+test('a node that is killed while frozen never fires its timers', async () => {
   const world = new SimWorld({ seed: 1 })
   const node = world.node('a')
   const { clock } = node.start()
@@ -85,7 +85,7 @@ test('a node that is killed while frozen stays silent', async () => {
   expect(seen).toEqual([])
 })
 
-test('one process at a time runs on a machine', () => {
+test('a machine runs only one process at a time', () => {
   const world = new SimWorld({ seed: 1 })
   const node = world.node('a')
   node.start()
@@ -94,7 +94,7 @@ test('one process at a time runs on a machine', () => {
   node.start()
 })
 
-test('what a node logs is in the trace, from its level on', () => {
+test('the trace includes a node’s log messages at or above the log level', () => {
   const world = new SimWorld({ seed: 1, trace: { keepLines: 10 } })
   const { log } = world.node('a').start()
   log.debug('not interesting')
@@ -117,7 +117,7 @@ test('random numbers of one node do not depend on the other nodes', () => {
   expect(alone.random('faults').u32()).not.toBe(alone.random('workload').u32())
 })
 
-test('time has gone on when a timer fires, however little of a delay rounding has left', async () => {
+test('the clock advances before a timer fires, even if its delay is lost to rounding', async () => {
   const world = new SimWorld({ seed: 1 })
   const { clock } = world.node('machine').start()
   await world.scheduler.runFor(10_000.123)

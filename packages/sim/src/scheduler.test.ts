@@ -1,4 +1,4 @@
-// Virtual time: order, settled promises, cancelled events.
+// Tests the virtual-time scheduler: event order, promise settlement and cancellation.
 
 import { expect, test } from 'vitest'
 import { Scheduler } from './scheduler.ts'
@@ -25,13 +25,13 @@ test('between two events every promise that can settle has settled, however long
     for (let i = 0; i < length; i++) await undefined
     seen.push(`${name} at ${scheduler.nowMs}`)
   }
-  // Enough of them to go through several batches of turns.
+  // Enough events to span several of the scheduler's batches of event loop iterations.
   for (let i = 0; i < 1_000; i++) scheduler.at(i, () => void chain(`${i}`, i % 7 === 0 ? 500 : 3))
   await scheduler.runUntil(2_000)
   expect(seen).toEqual(Array.from({ length: 1_000 }, (_, i) => `${i} at ${i}`))
 })
 
-test('an event in the past happens now, after what is due already', async () => {
+test('an event scheduled in the past runs now, after the events that are already due', async () => {
   const scheduler = new Scheduler()
   const seen: string[] = []
   scheduler.at(10, () => {
@@ -43,7 +43,7 @@ test('an event in the past happens now, after what is due already', async () => 
   expect(seen).toEqual(['due', 'late at 10', 'later'])
 })
 
-test('a cancelled event does not happen, and thousands of them leave no trace', async () => {
+test('cancelled events do not run and do not stay queued, even thousands of them', async () => {
   const scheduler = new Scheduler()
   const seen: number[] = []
   const timers = Array.from({ length: 5_000 }, (_, i) => scheduler.at(i, () => seen.push(i)))
@@ -55,7 +55,7 @@ test('a cancelled event does not happen, and thousands of them leave no trace', 
   expect([scheduler.eventCount, scheduler.nextAtMs]).toEqual([5, undefined])
 })
 
-test('a run ends as soon as its condition holds, or at its limit', async () => {
+test('runUntilTrue() returns as soon as its condition holds, or at its time limit', async () => {
   const scheduler = new Scheduler()
   let count = 0
   const tick = (): void => {
@@ -79,7 +79,7 @@ test('a promise can be waited for in virtual time', async () => {
   await expect(scheduler.settle(new Promise(() => {}), 100)).rejects.toThrow('did not settle')
 })
 
-test('what an event throws ends the run', async () => {
+test('an error thrown by an event aborts the run', async () => {
   const scheduler = new Scheduler()
   const seen: number[] = []
   scheduler.at(1, () => {
@@ -92,7 +92,7 @@ test('what an event throws ends the run', async () => {
   expect(seen).toEqual([2])
 })
 
-test('two runs at once are a mistake', async () => {
+test('rejects a second run while one is in progress', async () => {
   const scheduler = new Scheduler()
   scheduler.at(1, () => {})
   const running = scheduler.runUntil(10)

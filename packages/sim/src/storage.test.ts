@@ -1,4 +1,5 @@
-// The simulated disk against the contract, and what only it can do: crash by seed, fail, rot.
+// Runs the storage contract tests on the simulated disk, and tests its fault injection: seeded
+// crashes, I/O failures and bit rot.
 
 import type { Environment, Put, StorageEngine } from '@klamm/base/env'
 import { type StorageHarness, seededTest, storageContract } from '@klamm/base/testing'
@@ -66,7 +67,7 @@ seededTest(
   },
 )
 
-test('a crash may keep all, some or nothing of what was not flushed', async () => {
+test('a crash may preserve all, some or none of the unflushed commits', async () => {
   const counts = new Set<number>()
   for (let seed = 1; seed <= 40; seed++) {
     const node = new SimWorld({ seed }).node('machine')
@@ -91,7 +92,7 @@ test('a commit is visible before it is durable', async () => {
   expect(isDurable).toBe(true)
 })
 
-test('one flush serves all commits that were waiting for it', async () => {
+test('one flush makes all waiting commits durable', async () => {
   const world = new SimWorld({
     seed: 1,
     disk: { minFlushMs: 10, meanExtraFlushMs: 0 },
@@ -107,7 +108,7 @@ test('one flush serves all commits that were waiting for it', async () => {
   ])
 })
 
-test('a stalled disk holds commits back and nothing else', async () => {
+test('a stalled disk delays the completion of commits, but not reads', async () => {
   const world = new SimWorld({ seed: 1 })
   const node = world.node('machine')
   const log = node.start().storage.open('log')
@@ -122,7 +123,7 @@ test('a stalled disk holds commits back and nothing else', async () => {
   expect(isDurable).toBe(true)
 })
 
-test('what a failed flush held may be there after the restart, and the disk works again', async () => {
+test('a commit whose flush failed may survive a restart, after which the disk works again', async () => {
   const outcomes = new Set<string>()
   for (let seed = 1; seed <= 30; seed++) {
     const world = new SimWorld({ seed })
@@ -139,7 +140,7 @@ test('what a failed flush held may be there after the restart, and the disk work
   expect([...outcomes].sort()).toEqual(['', 'a'])
 })
 
-test('a full disk fails the commit for good, and space that is given back helps the next process', async () => {
+test('after a disk-full error, commits fail until the process restarts and frees space', async () => {
   const world = new SimWorld({ seed: 1, disk: { capacityBytes: 1_000 } })
   const node = world.node('machine')
   const { storage } = node.start()
@@ -156,7 +157,7 @@ test('a full disk fails the commit for good, and space that is given back helps 
   await world.scheduler.settle(after.open('log').commit([put('b', 'x'.repeat(500))]))
 })
 
-test('others on the machine can fill the disk, and what has spare room goes on', async () => {
+test('an environment with reserved space can still commit when other programs fill the disk', async () => {
   const world = new SimWorld({ seed: 1, disk: { capacityBytes: 1_000 } })
   const node = world.node('machine')
   const { storage } = node.start()
@@ -171,7 +172,7 @@ test('others on the machine can fill the disk, and what has spare room goes on',
   await world.scheduler.settle(log.commit([put('a', 'x')]))
 })
 
-test('without flushes a power cut leaves a prefix of the append-only environments', async () => {
+test('without flushes, a power failure leaves a prefix of the append-only environments', async () => {
   const outcomes = new Set<string>()
   for (let seed = 1; seed <= 60; seed++) {
     const world = new SimWorld({ seed, disk: { durability: 'os' } })
@@ -190,7 +191,7 @@ test('without flushes a power cut leaves a prefix of the append-only environment
   expect([...outcomes].sort()).toEqual(['0 0', '1 0', '2 0', '2 1', '2 2'])
 })
 
-test('without flushes a dead process loses nothing that it was told', async () => {
+test('without flushes, a process crash loses no acknowledged commits', async () => {
   for (let seed = 1; seed <= 30; seed++) {
     const world = new SimWorld({ seed, disk: { durability: 'os' } })
     const node = world.node('machine')
@@ -203,7 +204,7 @@ test('without flushes a dead process loses nothing that it was told', async () =
   }
 })
 
-test('a disk that lies about flushes loses acknowledged commits in a power cut', async () => {
+test('a disk that lies about flushes loses acknowledged commits in a power failure', async () => {
   const counts = new Set<number>()
   for (let seed = 1; seed <= 20; seed++) {
     const world = new SimWorld({ seed })
@@ -217,7 +218,7 @@ test('a disk that lies about flushes loses acknowledged commits in a power cut',
   expect([...counts].sort()).toEqual([0, 1, 2])
 })
 
-test('an image brings back what the disk held', async () => {
+test('restoring a disk image brings back the contents from when it was taken', async () => {
   const world = new SimWorld({ seed: 1 })
   const node = world.node('machine')
   const log = node.start().storage.open('log')
@@ -232,7 +233,7 @@ test('an image brings back what the disk held', async () => {
   expect(node.start().storage.list()).toEqual([])
 })
 
-test('rot flips one bit or loses one key, for good', async () => {
+test('bit rot permanently flips one bit or drops one key', async () => {
   const world = new SimWorld({ seed: 1 })
   const node = world.node('machine')
   const log = node.start().storage.open('log')
@@ -247,7 +248,7 @@ test('rot flips one bit or loses one key, for good', async () => {
   expect(keys(node.start().storage.open('log'))).toHaveLength(1)
 })
 
-test('a second process on one disk is refused while the first lives', () => {
+test('a second process cannot lock the disk while the first is running', () => {
   const world = new SimWorld({ seed: 1 })
   const disk = world.node('machine').disk
   const first = new Gate(world.scheduler)
@@ -258,7 +259,7 @@ test('a second process on one disk is refused while the first lives', () => {
   disk.lock(second)
 })
 
-test('an append-only environment refuses what does not append', async () => {
+test('an append-only environment rejects out-of-order keys and deletions', async () => {
   const world = new SimWorld({ seed: 1 })
   const log = world.node('machine').start().storage.open('log', { appendOnly: true })
   await world.scheduler.settle(log.commit([put('b', 'x')]))

@@ -1,4 +1,4 @@
-// The promise everything else rests on: a seed is a run.
+// Tests determinism, which all simulation tests rely on: the seed fully determines the run.
 
 import type { Env } from '@klamm/base/env'
 import { seeds } from '@klamm/base/testing'
@@ -20,7 +20,7 @@ test('different seeds give different runs', async () => {
   expect(new Set(hashes).size).toBe(3)
 })
 
-/** Three nodes that talk, store and fail for a while. */
+/** Runs three nodes that exchange and store messages while random faults are injected. */
 async function run(seed: number): Promise<{ hash: string; lines: readonly string[] }> {
   const world = new SimWorld({ seed, trace: { keepLines: 100_000 } })
   const names = ['a', 'b', 'c']
@@ -51,7 +51,7 @@ async function run(seed: number): Promise<{ hash: string; lines: readonly string
   return { hash: world.trace.hash, lines: world.trace.lines() }
 }
 
-/** Sends a greeting to everybody, over and over, and stores what it hears. */
+/** Repeatedly sends random bytes to a random node, and stores and echoes the bytes it receives. */
 async function chat(env: Env, id: number): Promise<void> {
   const store = env.storage.open('heard')
   let heard = 0

@@ -1,5 +1,5 @@
-// Each client works alone through large record batches, which the broker cuts down to the acquired
-// records. Without faults, the number of runs of every job is known exactly.
+// Each client in turn works through large record batches, which the broker trims to the acquired
+// records. No faults are injected, so the number of runs of every job is known exactly.
 
 import assert from 'node:assert/strict'
 import { Kafka, string } from '@klamm/client'
@@ -9,7 +9,7 @@ import { Workers } from './workers.ts'
 
 const attempts = 3
 
-/** The last batch is larger than the window of a share partition. */
+/** The last batch is larger than the in-flight window of a share partition. */
 const batches = [
   { records: 300, compression: 'none' },
   { records: 300, compression: 'lz4' },
@@ -65,7 +65,7 @@ export async function clients(scenario: Scenario): Promise<string> {
   return `every job ran as often as expected on ${programs.map(({ client }) => client).join(', ')}`
 }
 
-/** A plain record is a valid job. Resolves with the numbers of the jobs. */
+/** Produces ordinary records, which are valid jobs too. Resolves with the job numbers. */
 async function produceBatches(kafka: Kafka, topic: string): Promise<number[]> {
   const numbers: number[] = []
   for (const { records, compression } of batches) {

@@ -8,7 +8,7 @@ test.each<[JobKind, string, boolean, string?]>([
   ['plain', 'accept 9', false, 'ran before it was due'],
   ['plain', 'accept 10, confirmed 11, accept 12', false, 'ran after its completion was confirmed'],
   ['flaky', 'release 10', true, 'is a dead letter after 1 runs of 5'],
-])('a %s job that is due at 10: %s; dead: %s', (kind, lines, isDead, problem) => {
+])('checks a %s job due at time 10 (events: %s; dead: %s)', (kind, lines, isDead, problem) => {
   const events = lines.split(', ').map(line => {
     const [event = '', time] = line.split(' ')
     return { worker: 'w', event, n: 0, timeMs: Number(time) }

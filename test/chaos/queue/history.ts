@@ -1,4 +1,4 @@
-// What happened to the jobs of a run, and the rules that it must satisfy.
+// The history of the jobs in a test run, and the rules that this history must satisfy.
 
 export type JobKind = 'plain' | 'flaky' | 'failing' | 'invalid' | 'endless'
 
@@ -20,7 +20,7 @@ export interface WorkerEvent {
 export interface History {
   readonly added: readonly AddedJob[]
   readonly events: readonly WorkerEvent[]
-  /** The numbers of the dead letters. */
+  /** The numbers of the jobs that were dead-lettered. */
   readonly dead: ReadonlySet<number>
   readonly attempts: number
 }
@@ -38,7 +38,8 @@ export function violations({ added, events, dead, attempts }: History): string[]
       'ran before it was due': runs.some(({ timeMs }) => timeMs < runAtMs),
       'ran after its completion was confirmed':
         confirmedMs !== undefined && runs.some(({ timeMs }) => timeMs > confirmedMs),
-      // A run has far fewer faults than a job has attempts.
+      // A job has far more attempts than the test injects faults, so faults alone cannot
+      // dead-letter it.
       [`is a dead letter after ${runs.length} runs of ${attempts}`]: dead.has(n) && !mustFail,
     }
     return Object.keys(problems)

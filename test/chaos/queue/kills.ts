@@ -1,5 +1,5 @@
-// Workers and brokers are killed with SIGKILL: under load no job is lost, and the jobs of a killed
-// worker soon run elsewhere.
+// Kills workers and brokers with SIGKILL under load. Checks that no job is lost, and that the jobs
+// of a killed worker soon run on another worker.
 
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
@@ -12,7 +12,7 @@ import { Workers } from './workers.ts'
 
 const attempts = 8
 
-/** The most that one call lists. */
+/** The maximum number of dead letters that one call can list. */
 const maxDeadLetters = 10_000
 
 export async function kills(scenario: Scenario): Promise<string> {

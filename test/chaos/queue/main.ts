@@ -46,7 +46,7 @@ function count(text: string): number {
   throw new InvalidArgumentError('must be a number from 1 to 999')
 }
 
-// Exiting, unlike dying of the signal, also kills the workers.
+// Call process.exit(), whose exit handler kills the workers. Dying from the signal would not.
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
 
 const own = await workerProgram('klamm')

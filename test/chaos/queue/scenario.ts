@@ -1,4 +1,4 @@
-// What the scenarios of `npm run chaos:queue` share: their settings and their clusters.
+// The settings and the cluster setup shared by the scenarios of `npm run chaos:queue`.
 
 import { join } from 'node:path'
 import { type Cluster, type ClusterSpec, startCluster } from '@klamm/cluster'
@@ -10,7 +10,7 @@ export interface Scenario {
   readonly brokers: number
   readonly rounds: number
   readonly own: WorkerProgram
-  /** Workers on other clients. */
+  /** Worker programs that use client libraries other than Klamm's. */
   readonly others: readonly WorkerProgram[]
   log(line: string): void
 }

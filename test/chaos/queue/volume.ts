@@ -1,4 +1,5 @@
-// Many jobs: they pass one that is delayed, and free their disk space when they are finished.
+// High-volume scenarios: many jobs overtake one delayed job, and their disk space is freed once
+// they are finished.
 
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
@@ -59,7 +60,10 @@ export async function passing(scenario: Scenario): Promise<string> {
   return `${count} jobs passed one that is delayed for a week, in ${seconds} s`
 }
 
-/** The file of the newest segment, of 256 MiB, may keep its size (decisions 12 and 19). */
+/**
+ * The files may be larger than the space in use, because the newest segment file (256 MiB) need not
+ * shrink (decisions 12 and 19).
+ */
 const maxUsedMiB = 32
 const maxFilesMiB = maxUsedMiB + 288
 

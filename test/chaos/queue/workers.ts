@@ -36,14 +36,14 @@ export class Workers implements AsyncDisposable {
     })
   }
 
-  /** Ends the process with SIGKILL, and reads the rest of its output. */
+  /** Kills the process with SIGKILL, and reads the rest of its output. */
   async kill(worker: string): Promise<void> {
     const child = this.#running.get(worker)
     this.#running.delete(worker)
     if (child?.kill('SIGKILL')) await once(child, 'close')
   }
 
-  /** Polls until the condition holds. Rejects if a worker exits by itself. */
+  /** Polls until the condition holds. Rejects if a worker exits unexpectedly. */
   async until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
     await eventually(async () => {
       for (const [worker, { exitCode, signalCode }] of this.#running) {

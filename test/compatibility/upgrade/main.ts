@@ -29,7 +29,7 @@ import { rollBackAndUpgrade } from './rollback.ts'
 const cli = join(import.meta.dirname, '../../../packages/cli/src/main.ts')
 const topics = { topic: 'upgrade', transactional: 'transactions', copies: 'copies' }
 const partitionCount = 3
-/** Acknowledged records between two steps. */
+/** The number of records that must be acknowledged between two steps of the upgrade. */
 const recordsPerStep = 2_000
 
 const { from } = new Command('upgrade-test')

@@ -42,7 +42,7 @@ export async function rollBackAndUpgrade(directory: string, checkout: string): P
     await append(kafka, expected, 'kept', 1)
   }
   await restartAs(undefined, 'SIGTERM')
-  // A rebuild would have hidden a wrong replay of the earlier release's records.
+  // An index rebuild would hide an incorrect replay of the earlier release's records.
   const log = readFileSync(join(directory, 'broker-1.log'), 'utf8')
   assert.doesNotMatch(log, /rebuilding the batch index/)
 }

@@ -1,5 +1,5 @@
-// What a load asks of a client whose doings are recorded; an adapter for each says it in the words
-// of its client.
+// The interface through which a load uses a client whose operations are recorded. Each client
+// library has an adapter that implements it.
 
 import type { Failure } from '../outcome.ts'
 import type { Recorder } from '../recorder.ts'
@@ -13,15 +13,15 @@ export interface Place {
 export interface RecordedProducer {
   /**
    * Sends new records to one partition, with acks=all and idempotence. Resolves with the failure,
-   * if it did not succeed: then whoever is not an own client of Klamm must not be used any more.
+   * if any. After a failure, only Klamm's own producer may be used again.
    */
   send(partition: number, count: number): Promise<Failure | undefined>
   close(): Promise<void>
 }
 
-/** Reads from the beginning with its group, and commits what it was given. */
+/** A consumer group member that starts at the earliest offset and commits the records it reads. */
 export interface RecordedMember {
-  /** `hurry`: as a process that ends at once, as far as the client can do that. */
+  /** With `hurry`, closes abruptly like a crashing process, as far as the client allows that. */
   close(options: { readonly hurry: boolean }): Promise<void>
 }
 
@@ -33,5 +33,5 @@ export interface RecordedClient {
 
 export const sessionTimeoutMs = 10_000
 export const heartbeatIntervalMs = 1_000
-/** Between two batches of a member, so that it leaves time to others, in ms. */
+/** A member's pause between two batches, in ms, so that the other clients can run. */
 export const breakMs = 20

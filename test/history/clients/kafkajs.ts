@@ -1,4 +1,4 @@
-// KafkaJS, recorded.
+// The recording adapter for KafkaJS.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import kafkajs from 'kafkajs'
@@ -53,7 +53,7 @@ export const kafkaJs: RecordedClient = {
       sessionTimeout,
       heartbeatInterval,
       maxWaitTimeInMs: 500,
-      // Else one that was disconnected while it failed comes back for ever.
+      // Otherwise a consumer that is disconnected while it is failing keeps restarting forever.
       retry: { retries: 5, restartOnFailure: async () => !isClosed },
     })
     recordOwnership(consumer, process, topic)
@@ -77,7 +77,7 @@ export const kafkaJs: RecordedClient = {
       throw error
     }
     return {
-      // It has no way to go without a word.
+      // Ignores `hurry`, because KafkaJS cannot disconnect without leaving the group.
       async close() {
         isClosed = true
         await consumer.disconnect()
@@ -98,8 +98,8 @@ function open(bootstrapServers: Place['bootstrapServers'], process: RecordedProc
 }
 
 /**
- * A consumer that is stopped just when a broker has come or gone asks itself for batches for ever,
- * and lets nothing else in this process run. All that can be reached in that loop is the log.
+ * A KafkaJS consumer that is stopped just as a broker joins or leaves enters an endless fetch loop
+ * that blocks this process. The logger is the only hook in that loop, so throw from it.
  */
 function endEndlessLoop({ level, log }: kafkajs.LogEntry): void {
   if (level === logLevel.DEBUG && log.message === 'consumer not running, exiting') {
@@ -120,7 +120,10 @@ function readMessage(topic: string, partition: number, message: kafkajs.KafkaMes
   }
 }
 
-/** A consumer that stops lets commits succeed without a word to anybody, and without the event. */
+/**
+ * While a consumer is stopping, `commitOffsets` resolves without sending a request or emitting its
+ * event. The returned function throws in that case.
+ */
 function commitsOf(consumer: kafkajs.Consumer) {
   let count = 0
   consumer.on('consumer.commit_offsets', () => {
@@ -134,8 +137,8 @@ function commitsOf(consumer: kafkajs.Consumer) {
 }
 
 /**
- * It does not say of which generation an assignment is. The second heartbeat after it does: the
- * first one may have been under way before.
+ * KafkaJS does not report the generation of an assignment, so take it from the second heartbeat
+ * after the join. The first heartbeat may have been in flight before the join.
  */
 function recordOwnership(
   consumer: kafkajs.Consumer,

@@ -1,4 +1,5 @@
-// @klamm/client, recorded. Its members go back only when they are assigned a partition anew.
+// The recording adapter for @klamm/client. Its consumers rewind only when a partition is assigned
+// to them again.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Batch, type Consumer, Kafka } from '@klamm/client'

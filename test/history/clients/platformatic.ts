@@ -1,4 +1,4 @@
-// @platformatic/kafka, recorded.
+// The recording adapter for @platformatic/kafka.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Consumer, type MessagesStream, Producer } from '@platformatic/kafka'
@@ -15,7 +15,7 @@ import {
 /** The most messages between two commits; a member also commits when it has caught up. */
 const messagesPerCommit = 500
 
-/** By itself it asks for 50 MB at once: of small messages that is gigabytes of objects. */
+/** The client's default is 50 MB per fetch, which for small messages means gigabytes of objects. */
 const maxBytes = 1_000_000
 
 export const platformatic: RecordedClient = {
@@ -67,7 +67,7 @@ export const platformatic: RecordedClient = {
       process.assign(names, groupId, { isLoose: true, commitsAgain: true })
       if (generationId !== undefined) process.own(groupId, generationId, names)
     })
-    // Without anybody who hears of it, a rebalance that fails while it closes ends the program.
+    // Without an error listener, a rebalance that fails during close crashes the process.
     consumer.on('error', () => undefined)
     const stream = await openStream(consumer, topic)
     // A stream ends with an error when its group rebalances at the wrong moment.

@@ -23,7 +23,7 @@ test("the user's AWS variables are removed, and restored afterwards", async () =
   expect({ ...process.env }).toEqual(before)
 })
 
-test('a request to the stand-in fails the disposal', async () => {
+test('disposing of the guard throws if its stub server received a request', async () => {
   const aws = await guardAws()
   expect(aws.url).toMatch(/^http:\/\/127\.0\.0\.1:\d+$/)
   expect((await fetch(`${aws.url}/stray`)).status).toBe(403)

@@ -1,6 +1,7 @@
-// Keeps AWS's SDKs and tools on loopback. Without a region or credentials they query the instance
-// metadata address, and without an endpoint they call AWS. Every test that runs one uses this
-// environment, in which both lead to a local stand-in that must get no request.
+// Confines AWS's SDKs and tools to loopback. Without a region or credentials they query the
+// instance metadata address, and without an endpoint they call AWS. Every test that runs such a
+// tool uses this environment, which directs both kinds of request to a local stub server. The test
+// fails if that server receives any request.
 
 import { once } from 'node:events'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -11,13 +12,13 @@ import { join } from 'node:path'
 
 export const region = 'eu-central-1'
 
-/** Made up. In the keys file they belong to `User:admin`. */
+/** Fake credentials. The keys file maps them to `User:admin`. */
 export const credentials = {
   accessKeyId: 'KLAMMTESTADMIN',
   secretAccessKey: 'made-up/secret+of/admin',
 }
 
-/** Made up. In the keys file they belong to `User:guest`. */
+/** Fake credentials. The keys file maps them to `User:guest`. */
 export const guestCredentials = {
   accessKeyId: 'KLAMMTESTGUEST',
   secretAccessKey: 'made-up/secret+of/guest',
@@ -26,9 +27,9 @@ export const guestCredentials = {
 export interface AwsGuard extends AsyncDisposable {
   /** The whole environment for a child process. This process has it too, until disposal. */
   readonly env: Readonly<Record<string, string>>
-  /** The stand-in, which is the metadata endpoint and the default endpoint of every service. */
+  /** The stub server, which is the metadata endpoint and the default endpoint of every service. */
   readonly url: string
-  /** The requests that the stand-in got. Disposal throws unless there are none. */
+  /** The requests that the stub server received. Disposal throws if there are any. */
   readonly requests: readonly string[]
   /** A keys file with `credentials` and `guestCredentials`. */
   readonly keysFile: string
@@ -36,10 +37,16 @@ export interface AwsGuard extends AsyncDisposable {
   readonly directory: string
 }
 
-/** Such variables can name other credentials, regions, endpoints and proxies. */
+/**
+ * These variables are removed, because they can select other credentials, regions, endpoints and
+ * proxies.
+ */
 const replaced = /^(?:AWS_|AMAZON_|BOTO_|TF_|TOFU_)|^(?:https?|all|no)_proxy$/i
 
-/** Pass `region`, `credentials` and a loopback `endpoint` to each client as well. */
+/**
+ * Installs the guard. Callers must still pass `region`, `credentials` and a loopback `endpoint` to
+ * each client.
+ */
 export async function guardAws(): Promise<AwsGuard> {
   const directory = await mkdtemp(join(tmpdir(), 'klamm-aws-'))
   const [empty, keysFile] = [join(directory, 'empty'), join(directory, 'keys')]

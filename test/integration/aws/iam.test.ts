@@ -133,7 +133,7 @@ test.each([
   expect((await create()).err).toContain('needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY')
 })
 
-test('a missing keys file fails the start, and leaves the data directory unlocked', async () => {
+test('a missing keys file fails startup and leaves the data directory unlocked', async () => {
   const start = (keysFile: string) =>
     testCluster({
       zones: 1,

@@ -1,4 +1,5 @@
-// The verifier against AWS's own signer: it accepts what that signs, and nothing that was altered.
+// Tests the SigV4 verifier against AWS's own signer. It must accept every signed request, and
+// reject every request that was altered after signing.
 
 import { createHash, createHmac } from 'node:crypto'
 import { type SignedRequest, signConnect, verifyRequest } from '@klamm/cluster/iam'
@@ -55,7 +56,7 @@ async function signed(input: Input = {}): Promise<SignedRequest> {
   return { method: 'GET', target: `${path}?${pairs.join('&')}`, headers: result.headers, body }
 }
 
-test('any path, query, header and body that AWS signs is accepted, in both forms', async () => {
+test('accepts any request that AWS signs, with an Authorization header or a presigned URL', async () => {
   const text = fc.string({ unit: fc.constantFrom(..."aZ0 -_.~!*'()%+&=?/:é😀") })
   const segment = text.map(each => `x${encodeURIComponent(each)}`)
   const input = fc.record(
@@ -86,7 +87,7 @@ test.each<[string, (request: SignedRequest) => Partial<SignedRequest>]>([
   ['query', ({ target }) => ({ target: `${target}&currentVersion=2` })],
   ['host', ({ headers }) => ({ headers: { ...headers, host: '127.0.0.1:4567' } })],
   ['body', () => ({ body: Buffer.from('{}') })],
-])('a request with another %s is rejected', async (_what, altered) => {
+])('rejects a request whose %s was changed after signing', async (_what, altered) => {
   for (const request of [await signed(), await signed({ expiresIn: 900 })]) {
     const result = verifyRequest({ ...request, ...altered(request) }, options)
     expect(result).toMatchObject({ problem: 'invalid' })
@@ -115,7 +116,7 @@ test.each([
   [60, 59_000, 1_000],
   [60, 60_000, undefined],
   [86_400, 900_000, undefined],
-])('with X-Amz-Expires %s, after %d ms, %s ms are left', async (expiresIn, ageMs, validMs) => {
+])('X-Amz-Expires %s, age %d ms: valid for %s more ms', async (expiresIn, ageMs, validMs) => {
   const request = await signed(expiresIn === undefined ? {} : { expiresIn })
   const result = verifyRequest(request, { ...options, nowMs: nowMs + ageMs })
   expect(result).toMatchObject(validMs === undefined ? { problem: 'expired' } : { validMs })

@@ -1,5 +1,6 @@
-// Checks RAFT-1 to RAFT-16 from outside, after every event. It keeps its own books (`Ghost`, one
-// `Watch` per running node) and shares no decision with the code it judges.
+// Checks the invariants RAFT-1 to RAFT-16 from outside the nodes, after every event. The checker
+// tracks its own state (`Ghost`, and one `Watch` per running node) and shares no decision logic
+// with the code under test.
 
 import type { RaftConfig } from '../config.ts'
 import type { RaftCore } from '../core.ts'
@@ -30,32 +31,32 @@ export interface Observed {
   readonly machine: Machine
 }
 
-/** What was last seen of one incarnation of a node. */
+/** The last observed state of one incarnation of a node. */
 interface Watch {
   role: Role
   term: Term
   roleSinceMs: number
   commitIndex: LogIndex
   appliedIndex: LogIndex
-  /** Terms by index, as far as the log reaches. */
+  /** The term of each log entry, by index, up to the end of the log. */
   terms: Term[]
   lastIndex: LogIndex
   leaderContactMs: number
   leaderContactTerm: Term
-  /** Leader: when each follower was last heard in this term. */
+  /** On a leader: when the last message of this term arrived from each follower. */
   quorumContactMs: Map<VoterKey, number>
 }
 
 export class Checker {
   readonly ghost: Ghost
-  /** How often what may happen did happen. */
+  /** How often each kind of event occurred, so that tests can check their coverage. */
   readonly counts = { elections: 0, reads: 0, installs: 0, truncations: 0, configurations: 0 }
   readonly #config: RaftConfig
   readonly #disks: ReadonlyMap<VoterKey, SimDisk>
   readonly #watches = new Map<VoterKey, Watch>()
   readonly #diskTerms = new Map<VoterKey, Term>()
   readonly #reads = new Map<number, LogIndex>()
-  /** In force on the leader that committed last. */
+  /** The effective configuration of the leader that committed most recently. */
   #committedBy: Configuration
 
   constructor(config: RaftConfig, bootstrap: Configuration, disks: ReadonlyMap<VoterKey, SimDisk>) {
@@ -65,7 +66,7 @@ export class Checker {
     this.#disks = disks
   }
 
-  /** A node began to run on what its disk holds. */
+  /** Called when a node has started from the state on its disk. */
   started(host: Observed, nowMs: number): void {
     const core = coreOf(host.node)
     this.#watches.set(voterKey(host.id), {
@@ -82,12 +83,15 @@ export class Checker {
     })
   }
 
-  /** The driver has told the node of the end of its leader: it owes that one nothing any more. */
+  /**
+   * Called when the node learns that its leader has stopped leading. From then on, the node may
+   * grant votes even though it had recent contact with that leader.
+   */
   forgotLeader(id: VoterId): void {
     this.#watch(id).leaderContactTerm = -1
   }
 
-  /** A packet is about to be given to a node. Returns what to call afterwards. */
+  /** Called before a packet is delivered to a node. Returns a check to run after the delivery. */
   stepping(host: Observed, packet: Packet, nowMs: number): () => void {
     const core = coreOf(host.node)
     const watch = this.#watch(host.id)
@@ -98,7 +102,7 @@ export class Checker {
       role: core.role,
       commitIndex: core.log.commitIndex,
     }
-    // A leader that asks for a new term has stopped leading, and says so itself.
+    // A pre-vote request from the current leader shows that it has stepped down.
     const endsLeadership =
       message.kind === 'preVote' &&
       message.term === core.term &&
@@ -146,7 +150,7 @@ export class Checker {
     }
   }
 
-  /** RAFT-14: looked at after every tick of a leader. */
+  /** Checks RAFT-14 (check-quorum) after every tick of a leader. */
   ticked(host: Observed, nowMs: number): void {
     const core = coreOf(host.node)
     if (core.role !== 'leader') return
@@ -164,7 +168,7 @@ export class Checker {
     )
   }
 
-  /** After any input to a node. */
+  /** Called after every input to a node. */
   observe(host: Observed, nowMs: number): void {
     const core = coreOf(host.node)
     const watch = this.#watch(host.id)
@@ -205,7 +209,7 @@ export class Checker {
     watch.lastIndex = log.lastIndex
   }
 
-  /** RAFT-12a and b. */
+  /** Checks RAFT-12a and RAFT-12b when a leader appends a configuration entry. */
   #leaderChangesMembership(host: Observed, core: RaftCore, entry: Entry): void {
     this.counts.configurations += 1
     demand(
@@ -220,8 +224,8 @@ export class Checker {
   }
 
   /**
-   * RAFT-2 for the leader's own vote, RAFT-6: the newest committed entry is in the log of a new
-   * leader; by matching, so are all.
+   * Checks a new leader. RAFT-2: its vote for itself is durable. RAFT-6: its log contains the
+   * newest committed entry, and so, by the Log Matching property, all committed entries.
    */
   #elected(host: Observed, core: RaftCore, watch: Watch): void {
     this.counts.elections += 1
@@ -266,7 +270,8 @@ export class Checker {
   }
 
   /**
-   * RAFT-8: own term, and durable on a majority of the voters in force, whatever the node counted.
+   * RAFT-8: the newly committed entry is from the leader's own term and is durable on a majority of
+   * the effective voters. This inspects the disks rather than trusting the leader's count.
    */
   #commitRule(host: Observed, core: RaftCore, watch: Watch): void {
     const index = core.log.commitIndex
@@ -285,7 +290,10 @@ export class Checker {
     )
   }
 
-  /** How many voters' disks have the committed entry at `index`; a lost disk may have had it. */
+  /**
+   * The number of voters whose disk holds the committed entry at `index`. A lost or corrupt disk is
+   * counted too, because it may have held the entry.
+   */
   #holders(index: LogIndex): number {
     return this.#committedBy.voters.filter(voter => this.#holds(voter, index)).length
   }
@@ -298,8 +306,8 @@ export class Checker {
   }
 
   /**
-   * RAFT-12c: in force is the last configuration in the log, else that of the snapshot. A leader
-   * that is not in it leaves once it is committed.
+   * RAFT-12c: the effective configuration is the last one in the log, or the snapshot's if the log
+   * has none. A leader that is not in that configuration steps down once it is committed.
    */
   #observeMembership(host: Observed, core: RaftCore): void {
     if (core.role === 'unreadable') return
@@ -325,7 +333,7 @@ export class Checker {
     )
   }
 
-  /** The node handed out work; nothing of it was done yet. */
+  /** Called when the node has returned a `Ready`, before the driver has processed any of it. */
   took(host: Observed, ready: Ready): void {
     const core = coreOf(host.node)
     for (const packet of ready.send) this.#sent(host, packet)
@@ -382,7 +390,7 @@ export class Checker {
     }
   }
 
-  /** A write of the node reached its disk. */
+  /** Called when a write by the node has been flushed to its disk. */
   flushed(id: VoterId, disk: SimDisk): void {
     const key = voterKey(id)
     const { hardState, logStart, snapshot } = disk.state
@@ -397,7 +405,7 @@ export class Checker {
     this.checkDurable()
   }
 
-  /** RAFT-9, for the voters that the newest committed entry was counted on. */
+  /** Checks RAFT-9 against the voters of the configuration that committed the newest entry. */
   checkDurable(): void {
     const index = this.ghost.maxCommitted
     const holders = this.#holders(index)
@@ -425,7 +433,7 @@ export class Checker {
     this.ghost.applied(entry.index, machine.hash, describe(host))
   }
 
-  /** The state machine of the node became a snapshot. */
+  /** Called when the node's state machine has been restored from a snapshot. */
   restored(host: Observed): void {
     this.counts.installs += 1
     const { disk, machine } = host
@@ -441,7 +449,7 @@ export class Checker {
     this.#reads.set(requestId, this.ghost.maxCommitted)
   }
 
-  /** RAFT-11: everything committed anywhere before the read was asked for is in what it sees. */
+  /** RAFT-11: a read sees every entry that was committed on any node before it was requested. */
   readServed(host: Observed, requestId: number): void {
     this.counts.reads += 1
     const least = this.#reads.get(requestId) ?? Number.POSITIVE_INFINITY

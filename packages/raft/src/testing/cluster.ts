@@ -1,5 +1,5 @@
-// A cluster in virtual time: real nodes over simulated disks and a simulated network, with the
-// checker looking on after every event. Faults come from outside (`nemesis.ts`), load too.
+// A cluster in virtual time: real nodes on simulated disks and a simulated network. The checker
+// runs after every event. Faults (`nemesis.ts`) and load are injected from outside.
 
 import { Heap, type Random } from '@klamm/base'
 import { decodePacket, encodePacket } from '../codec.ts'
@@ -32,7 +32,7 @@ export interface Host {
   disk: SimDisk
   machine: Machine
   node: RaftNode | undefined
-  /** Counts restarts and replacements: events of earlier incarnations are void. */
+  /** Counts restarts and replacements: events of earlier incarnations are ignored. */
   incarnation: number
   isPaused: boolean
   /** Events that wait for the end of a pause. */
@@ -42,9 +42,9 @@ export interface Host {
   flushMsMax: number
 }
 
-/** What a driver may do wrong, for mutants. */
+/** Driver behaviour that a mutant can replace with a faulty version. */
 export interface DriverHabits {
-  /** What a restarted node is given. */
+  /** Returns the state that is passed to a restarted node. */
   load(disk: SimDisk, bootstrap: Configuration): PersistedState | { readonly unreadable: string }
 }
 
@@ -57,7 +57,7 @@ export interface ClusterOptions {
   readonly config: RaftConfig
   readonly hostCount: number
   readonly voterCount: number
-  /** Every packet goes through its bytes. */
+  /** If true, every packet is encoded to bytes and decoded again. */
   readonly usesCodec: boolean
   readonly faults: NetworkFaults
   readonly rules?: Partial<Rules>
@@ -75,7 +75,7 @@ export class Cluster {
   readonly config: RaftConfig
   readonly faults: NetworkFaults
   readonly bootstrap: Configuration
-  /** The last lines of what happened. */
+  /** The most recent lines of the event trace. */
   readonly trace: string[] = []
   readonly #disks = new Map<VoterKey, SimDisk>()
   readonly #events = new Heap<Event>()
@@ -159,7 +159,7 @@ export class Cluster {
     this.checker.flushed(host.id, host.disk)
   }
 
-  /** The disk is gone; the node comes back empty, as another replica. */
+  /** Simulates disk loss: the node restarts with an empty disk and a new replica identity. */
   replaceDisk(host: Host): void {
     if (host.node !== undefined) this.crash(host)
     this.#disks.delete(voterKey(host.id))
@@ -218,7 +218,7 @@ export class Cluster {
 
   // --- driving nodes --------------------------------------------------------------------------
 
-  /** Gives an input to a running node, then does all it asks for. */
+  /** Passes an input to a running node, then processes every `Ready` that it produces. */
   touch(host: Host, input: (node: RaftNode) => void): void {
     const { node } = host
     if (node === undefined) return
@@ -257,7 +257,7 @@ export class Cluster {
 
   #scheduleFlush(host: Host): void {
     const { incarnation } = host
-    // The disk works on while the process is paused; it hears of it later.
+    // The disk keeps flushing while the process is paused. The node is notified when it resumes.
     this.at(1 + this.#random.float() * host.flushMsMax, () => {
       if (host.incarnation !== incarnation) return
       const readyId = host.disk.flushNext()
@@ -288,7 +288,7 @@ export class Cluster {
     })
   }
 
-  /** Now, or when the pause of the process ends; never in another incarnation. */
+  /** Calls `run` now, or when the process resumes if it is paused, but never after a restart. */
   #whenRunning(host: Host, run: () => void): void {
     const { incarnation } = host
     if (!host.isPaused) run()
@@ -324,8 +324,8 @@ export class Cluster {
   }
 }
 
-/** Five times what the busiest of thousands of seeds needed. */
+/** Five times the highest event count seen in thousands of seeds. */
 const eventsMax = 60_000
 
-/** TRACE=1 keeps every packet and ready in the trace. */
+/** TRACE=1 records every packet and every `Ready` in the trace. */
 const tracing = process.env.TRACE !== undefined

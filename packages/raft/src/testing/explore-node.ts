@@ -1,6 +1,6 @@
-// Nodes as the exhaustive explorer sees them: a finite automaton that is discovered on the way. A
-// state of a node is known by its fingerprint; a transition is computed once, by replaying the
-// inputs that led to the state on a real node, and then remembered.
+// The exhaustive explorer's model of a node: a finite automaton that is built lazily. A node state
+// is identified by its fingerprint. Each transition is computed once, by replaying on a real node
+// the inputs that led to the state, and is then cached.
 
 import { seededRandom } from '@klamm/base'
 import { raftConfig } from '../config.ts'
@@ -23,7 +23,7 @@ export type Input =
   | { readonly kind: 'beat' }
   | { readonly kind: 'crash' }
 
-/** What the invariants are about, in a form that can be compared quickly. */
+/** The node state that the invariants refer to, in a form that can be compared quickly. */
 export interface NodeView {
   readonly role: Role
   readonly term: Term
@@ -38,7 +38,10 @@ export interface NodeView {
 export interface NodeState {
   readonly id: number
   readonly view: NodeView
-  /** From the last start on; a crash begins anew with what the disk holds. */
+  /**
+   * The previous state and the input that led here. Undefined right after a start or a crash, when
+   * the state follows from the disk alone.
+   */
   readonly origin: { readonly parent: NodeState; readonly input: Input } | undefined
   readonly transitions: Map<string, Transition>
 }
@@ -60,7 +63,7 @@ export class NodeAutomaton {
   readonly #rules: Rules
   readonly #writesAtOnce: boolean
   readonly #states = new Map<string, NodeState>()
-  /** The node that was last left in a state, to save its replay. */
+  /** A real node that is still in the given state, by state ID. Using it saves a replay. */
   readonly #live = new Map<number, Live>()
   readonly start: NodeState
 
@@ -79,7 +82,7 @@ export class NodeAutomaton {
     return this.#states.size
   }
 
-  /** The transition of `state` by `input`, which `key` names uniquely. */
+  /** Returns the transition from `state` on `input`. `key` uniquely identifies the input. */
   step(state: NodeState, key: string, input: Input): Transition {
     const known = state.transitions.get(key)
     if (known !== undefined) return known
@@ -127,8 +130,8 @@ export class NodeAutomaton {
         this.#persist(live)
         break
       case 'elect':
-        // As if the leader had asked for it: time plays no part here, so nobody is protected from
-        // a campaign by having heard a leader.
+        // Campaign as if the leader had requested a transfer. The explorer does not model time, so
+        // recent leader contact must not make a voter reject the request.
         if (core.role === 'candidate') becomeFollower(core, core.term, undefined)
         campaign(core, { transfer: true })
         break
@@ -188,7 +191,9 @@ export class NodeAutomaton {
   }
 }
 
-/** Everything that decides what the node will do, without times and without counting readies. */
+/**
+ * Serializes all state that determines the node's behaviour, except times and absolute `Ready` IDs.
+ */
 function fingerprint(live: Live): string {
   const core = coreOf(live.node)
   const { leadership } = core

@@ -1,6 +1,6 @@
-// Explores *every* run of a small cluster within given budgets, breadth first: all
-// orders of delivery, loss, repetition, slow disks and crashes. The nodes are the real
-// ones (`explore-node.ts`).
+// Explores *every* run of a small cluster within the given budgets, breadth first: all
+// interleavings of packet delivery, loss and duplication, slow disks and crashes. It uses the real
+// node implementation (`explore-node.ts`).
 
 import { assert } from '@klamm/base'
 import { describePacket } from '../describe.ts'
@@ -12,18 +12,18 @@ import { testVoter } from './ids.ts'
 import { demand } from './violation.ts'
 
 export interface Budgets {
-  /** Nobody campaigns beyond this term. */
+  /** No node campaigns beyond this term. */
   readonly terms: number
   readonly proposals: number
   readonly crashes: number
-  /** Heartbeat rounds: what makes a leader repeat what was lost. */
+  /** The number of heartbeat rounds. Heartbeats make a leader resend lost entries. */
   readonly beats: number
 }
 
 export interface ExploreOptions {
   readonly nodeCount: number
   readonly budgets: Budgets
-  /** Disks are instant; otherwise every flush is an event of its own. */
+  /** If true, writes are flushed immediately. Otherwise each flush is a separate event. */
   readonly writesAtOnce: boolean
   readonly statesMax: number
   readonly rules?: Partial<Rules>
@@ -34,32 +34,36 @@ export interface Exploration {
   readonly transitionCount: number
   /** Every reachable state was seen. */
   readonly isComplete: boolean
-  /** Inputs of the longest of the shortest runs that were seen. */
+  /** The search depth reached: the number of inputs on the shortest path to the farthest state. */
   readonly depth: number
   readonly leadersSeen: number
   readonly commitsSeen: number
 }
 
-/** What happened before: who led which term, who voted for whom, what was committed. */
+/** The history of a run: the leader of each term, and the committed entries. */
 interface Past {
   readonly id: number
-  /** Index: term. */
+  /** The leader of each term, indexed by term. */
   readonly leaders: readonly (number | undefined)[]
-  /** From index 1. */
+  /** The committed entries, starting at log index 1. */
   readonly committed: readonly Committed[]
 }
 
 interface Committed {
   readonly term: number
-  /** Of the leader that committed it; a late leader of a lower term need not have the entry. */
+  /**
+   * The term of the leader that committed the entry. A leader of a lower term that is elected later
+   * need not have the entry.
+   */
   readonly inTerm: number
 }
 
 interface World {
   readonly nodes: readonly NodeState[]
   /**
-   * Ids of the packets that were ever sent, ascending. Any of them may arrive, in any order, any
-   * number of times, or never: so none is ever taken out, and loss and repetition cost nothing.
+   * The IDs of all packets sent so far, ascending. Any of them may arrive in any order, any number
+   * of times, or never. Delivery therefore does not remove a packet, and modelling loss and
+   * duplication adds no states.
    */
   readonly packets: readonly number[]
   readonly past: Past
@@ -111,7 +115,8 @@ export class Explorer {
       next += 1
       depth = world.depth
       this.#expand(world)
-      // What was expanded is only needed for the way back, which its children keep.
+      // Drop expanded states from the queue. They are needed only to reconstruct a path, and their
+      // children still refer to them.
       if (next === 100_000) {
         this.#queue = this.#queue.slice(next)
         next = 0
@@ -132,7 +137,7 @@ export class Explorer {
     for (const [i, state] of world.nodes.entries()) {
       const { view } = state
       if (view.pendingWrites > 0) this.#input(world, i, 'persist', { kind: 'persist' }, left)
-      // All nodes are alike: the first to campaign is the first.
+      // The nodes are symmetric, so only the first node needs to be tried as the first candidate.
       const isFirst = world.depth > 0 || i === 0
       const isIdle = view.role === 'follower' || view.role === 'candidate'
       if (isFirst && isIdle && view.term < left.terms) {
@@ -145,8 +150,9 @@ export class Explorer {
       if (view.role === 'leader' && left.beats > 0) {
         this.#input(world, i, 'beat', { kind: 'beat' }, { ...left, beats: left.beats - 1 })
       }
-      // Whoever hears of a newer term gives way. All the refusals that may tell it are alike, so
-      // they are not carried as packets; the news may come at any time.
+      // A node that sees a newer term becomes a follower. All rejections that could carry that term
+      // have the same effect, so they are not modelled as packets. Instead, the node may learn the
+      // term at any time.
       for (const term of newerTerms(world, view.term)) {
         this.#input(world, i, `learn ${term}`, { kind: 'learn', term }, left)
       }
@@ -198,7 +204,7 @@ export class Explorer {
     for (const id of ids) {
       const { packet, target } = this.#packets[id]!
       const isAnswer = answers.has(packet.message.kind)
-      // The durable term never goes back, so an answer of an older term is dropped for ever.
+      // The durable term never decreases, so a response from an older term will always be ignored.
       const durableTerm = nodes[target]?.view.disk.hardState.term ?? 0
       if (isAnswer && packet.message.term < durableTerm && this.#dropsOutdated) ids.delete(id)
     }
@@ -219,7 +225,7 @@ export class Explorer {
     return id
   }
 
-  /** Checks what the step did against the past, and returns the new past. */
+  /** Checks the step against the history of the run, and returns the updated history. */
   #remember(past: Past, nodes: readonly NodeState[], index: number, before: NodeState): Past {
     const { view } = nodes[index]!
     let { committed, leaders } = past
@@ -270,7 +276,7 @@ export class Explorer {
   }
 }
 
-/** RAFT-5 between the changed log and the others. */
+/** Checks RAFT-5 (log matching) between the changed log and all other logs. */
 function checkMatching(nodes: readonly NodeState[], index: number): void {
   const { log } = nodes[index]!.view
   for (const [i, other] of nodes.entries()) {
@@ -302,7 +308,10 @@ function checkDurable(nodes: readonly NodeState[], committed: readonly Committed
   )
 }
 
-/** A refusal that only says that its receiver's term is over; see `learn`. */
+/**
+ * Whether the packet is a rejection that only signals that the receiver's term is stale. The
+ * `learn` input models these.
+ */
 function isRefusal({ from, message, to }: Packet, nodes: readonly NodeState[]): boolean {
   if (message.kind === 'voteResponse') return !message.granted
   if (message.kind !== 'appendRejected') return false

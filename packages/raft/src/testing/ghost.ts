@@ -1,5 +1,5 @@
-// What an all-knowing observer remembers of the whole cluster: every entry that ever stood in a
-// log, what is committed, who led and who got which vote. The nodes know nothing of it.
+// Ghost state: a global record of every entry that was ever in any log, the committed entries, the
+// leader of each term and every vote. The nodes have no access to it.
 
 import type { Configuration, Entry, LogIndex, Term, VoterId, VoterKey } from '../types.ts'
 import { voterKey } from '../types.ts'
@@ -19,11 +19,13 @@ export interface CommittedConfiguration {
 export class Ghost {
   readonly #entries = new Map<number, SeenEntry>()
   readonly #leaders = new Map<Term, VoterKey>()
-  /** Terms of the leader's log by index, growing while it leads. */
+  /** For each term, the entry terms of its leader's log by index. Grows as that leader appends. */
   readonly #leaderLogs = new Map<Term, Term[]>()
   readonly #votes = new Map<string, VoterKey>()
   readonly #committed: Term[] = [0]
-  /** The term of the leader that committed the entry; at least the entry's own. */
+  /**
+   * For each index, the term of the leader that committed the entry (at least the entry's term).
+   */
   readonly #committedIn: Term[] = [0]
   readonly #proposed: CommittedConfiguration[] = []
   readonly #appliedHashes = new Map<LogIndex, number>()
@@ -69,8 +71,9 @@ export class Ghost {
   }
 
   /**
-   * RAFT-5. An entry is known by (index, term); it must always have the same content and the same
-   * predecessor, so by induction equal (index, term) means equal logs up to there.
+   * RAFT-5. An entry is identified by (index, term) and must always have the same content and the
+   * same predecessor. By induction, two logs with the same (index, term) are equal up to that
+   * index.
    */
   sawEntry(entry: Entry, prevTerm: Term, where: string): void {
     const key = entry.index * 2 ** 24 + entry.term
@@ -88,7 +91,7 @@ export class Ghost {
     )
   }
 
-  /** RAFT-1. */
+  /** Checks RAFT-1: at most one leader per term. */
   elected(id: VoterId, term: Term, terms: readonly Term[]): void {
     const key = voterKey(id)
     const other = this.#leaders.get(term)
@@ -106,12 +109,12 @@ export class Ghost {
     if (terms !== undefined) terms[index] = entryTerm
   }
 
-  /** The term of the entry at `index` in the log of the leader of `term`, as far as known. */
+  /** The term of the entry at `index` in the log of the leader of `term`, if known. */
   leaderTermAt(term: Term, index: LogIndex): Term | undefined {
     return this.#leaderLogs.get(term)?.[index]
   }
 
-  /** RAFT-2. */
+  /** Checks RAFT-2: a voter votes for at most one candidate per term. */
   voted(voter: VoterId, term: Term, candidate: VoterId): void {
     const key = `${voterKey(voter)}/${term}`
     const before = this.#votes.get(key)
@@ -124,7 +127,10 @@ export class Ghost {
     this.#votes.set(key, now)
   }
 
-  /** RAFT-7: the next entry is committed, or was and is the same. True when it is new. */
+  /**
+   * RAFT-7: a committed entry must either be the next one in order or match the entry already
+   * committed at its index. Returns true if the entry is newly committed.
+   */
   committed(entry: Entry, inTerm: Term, where: string): boolean {
     const { index, term } = entry
     const known = this.#committed[index]
@@ -147,7 +153,7 @@ export class Ghost {
     return true
   }
 
-  /** RAFT-7: the state after `index` is the same everywhere. */
+  /** RAFT-7: the state after applying `index` is the same on every node. */
   applied(index: LogIndex, hash: number, where: string): void {
     const known = this.#appliedHashes.get(index)
     demand(
@@ -163,8 +169,8 @@ export class Ghost {
   }
 
   /**
-   * RAFT-12d: neighbours differ by one voter, hence their majorities intersect. The first entry of
-   * all repeats the bootstrap.
+   * RAFT-12d: consecutive configurations differ by one voter, so their majorities intersect. The
+   * exception is the entry at index 1, which repeats the bootstrap configuration.
    */
   #configurationCommitted(configuration: Configuration, index: LogIndex): void {
     const before = new Set(this.configuration.voters.map(voterKey))

@@ -1,4 +1,4 @@
-// Identities for tests: node 1 with its first directory, its second, …
+// Voter identities for tests, built from a node ID and the generation of its data directory.
 
 import { uuidFromBytes } from '@klamm/base'
 import type { VoterId } from '../types.ts'

@@ -1,5 +1,5 @@
-// The state machine of the tests: a hash over everything applied, so equal states have equal
-// histories. Its snapshot is the hash with padding, to travel in several pieces.
+// The state machine used in tests: a hash of all applied entries, so equal states imply equal
+// histories. Its snapshot is the hash plus padding, so that it is sent in several chunks.
 
 import { assert } from '@klamm/base'
 import type { Entry, LogIndex, Snapshot } from '../types.ts'
@@ -27,14 +27,14 @@ export class Machine {
   }
 }
 
-/** The hash inside a snapshot of `Machine`; the empty snapshot is the beginning. */
+/** The hash inside a snapshot of `Machine`; an empty snapshot stands for the initial state. */
 export function snapshotHash(snapshot: Snapshot): number {
   const { data } = snapshot
   if (data.length < 4) return new Machine().hash
   return new DataView(data.buffer, data.byteOffset, data.byteLength).getUint32(0)
 }
 
-/** Term and content of an entry in 32 bits. */
+/** A 32-bit hash of an entry's term and content. */
 export function entryHash(entry: Entry): number {
   let hash = mix(entry.term, entry.kind.length)
   if (entry.kind === 'normal') for (const byte of entry.data) hash = mix(hash, byte)

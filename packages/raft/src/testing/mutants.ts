@@ -1,6 +1,6 @@
-// Known ways to get Raft wrong, most of them bugs of other systems. Each replaces one rule of the
-// real code (or one habit of its driver) and must be noticed by the checker. The bank of known bugs
-// (`npm run sim:bugs`) lists them under the same names.
+// Known ways to get Raft wrong, most of them bugs found in other systems. Each mutant replaces one
+// rule of the real code (or one behaviour of its driver) and must be detected by the checker. The
+// list of known bugs (`npm run sim:bugs`) uses the same names.
 
 import { InvariantError } from '@klamm/base'
 import type { Rules } from '../rules.ts'
@@ -11,7 +11,7 @@ import { simulate } from './simulate.ts'
 import { Violation } from './violation.ts'
 
 export interface Mutant {
-  /** What goes wrong, and where it did. */
+  /** Describes the bug, and names the systems that had it. */
   readonly about: string
   readonly rules?: Partial<Rules>
   readonly habits?: DriverHabits
@@ -160,7 +160,7 @@ export const mutants = {
   },
 } as const satisfies Record<string, Mutant>
 
-/** What one seed finds out about a node that errs so. */
+/** Simulates one seed with the mutant. Returns the invariant violation, if there was one. */
 export function failureOf(mutant: Mutant, seed: number): Error | undefined {
   const { about: _about, fromSeed: _fromSeed, ...changes } = mutant
   try {

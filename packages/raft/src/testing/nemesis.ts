@@ -1,5 +1,5 @@
-// Load and faults of one seed. Every seed disables some kinds of fault entirely and exaggerates
-// others (swarm testing), so that rare combinations become frequent in some seed.
+// Generates the load and the faults for one seed. Every seed disables some kinds of fault entirely
+// and exaggerates others (swarm testing), so that rare combinations become frequent in some seed.
 
 import type { Random } from '@klamm/base'
 import type { RaftNode } from '../raft-node.ts'
@@ -7,7 +7,7 @@ import { coreOf } from '../raft-node.ts'
 import { type Configuration, sameVoter, type VoterId } from '../types.ts'
 import type { Cluster, Host } from './cluster.ts'
 
-/** How often per simulated second each kind happens; 0 for never. */
+/** The rate of each kind of event, per simulated second. 0 disables it. */
 export interface Swarm {
   readonly proposals: number
   readonly reads: number
@@ -72,13 +72,14 @@ export class Nemesis {
     this.#repeat(rates.forgottenLeaders, () => this.#forgetLeader())
   }
 
-  /** No more load, no more faults. */
+  /** Stops generating load and faults. */
   stop(): void {
     this.#isOver = true
   }
 
   /**
-   * Everything is repaired: the network is calm, every process runs, damaged disks are replaced.
+   * Heals all faults: makes the network reliable, replaces corrupt disks, and resumes or restarts
+   * every process.
    */
   heal(): void {
     const cluster = this.#cluster
@@ -157,7 +158,7 @@ export class Nemesis {
     if (!host.isPaused) this.#cluster.touch(host, node => node.campaign())
   }
 
-  /** Drivers take a living leader for dead, and one of them acts on it. */
+  /** Some drivers wrongly report the leader as down, and one node may then start an election. */
   #forgetLeader(): void {
     const eager = this.#random.pick(this.#cluster.hosts)
     for (const host of this.#cluster.hosts) {
@@ -171,7 +172,7 @@ export class Nemesis {
     }
   }
 
-  /** Everybody who believes to lead, the stale ones too. */
+  /** Runs `action` on every unpaused node in the leader role, including stale leaders. */
   #onLeaders(action: (node: RaftNode) => void): void {
     for (const host of this.#cluster.hosts) {
       const isLeader = host.node !== undefined && coreOf(host.node).role === 'leader'
@@ -202,7 +203,7 @@ export class Nemesis {
     this.#joinLater()
   }
 
-  /** The leader goes on with a minority: the way to logs that differ and to stale reads. */
+  /** Partitions the leader into a minority, which provokes divergent logs and stale reads. */
   #cutLeader(): void {
     const { faults, hosts } = this.#cluster
     const leader = hosts.find(
@@ -244,8 +245,8 @@ export class Nemesis {
   }
 
   /**
-   * One disk at a time, and only while every configuration that anybody may act on has its disks:
-   * losing more than consensus tolerates proves nothing.
+   * Loses or corrupts one disk, but only if every configuration that a node may act on still has
+   * all of its disks. Losing more disks than consensus tolerates would prove nothing.
    */
   #loseDisk(): void {
     const cluster = this.#cluster
@@ -266,7 +267,10 @@ export class Nemesis {
     } else this.#replace(host)
   }
 
-  /** What the host may act on, now or after a restart; none if it never heard of any. */
+  /**
+   * The configurations that the host may act on, now or after a restart. Empty if it has never
+   * received one.
+   */
   #configurations(host: Host): Configuration[] {
     const { entries, snapshot } = host.disk.state
     const configurations = [snapshot.configuration]

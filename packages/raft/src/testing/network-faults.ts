@@ -1,4 +1,4 @@
-// What the network does to packets: delay, loss, repetition, and links that are cut.
+// Network faults: packet delay, loss and duplication, and disconnected links.
 
 import type { Random } from '@klamm/base'
 import type { Packet } from '../message.ts'
@@ -28,12 +28,12 @@ export class NetworkFaults {
     this.#settings = settings
   }
 
-  /** When copies of the packet arrive, in ms from now. */
+  /** The delay of each copy of the packet, in ms. Empty if the packet is lost. */
   delays(_packet: Packet, random: Random): number[] {
     const { lateMsMax, lossChance, repeatChance } = this.#settings
     if (random.chance(lossChance)) return []
     const delays = [this.#delay(random)]
-    // What comes twice comes late: nothing else tests that old packets are known as old.
+    // Duplicates arrive late, because nothing else tests that nodes recognize stale packets.
     while (random.chance(repeatChance)) delays.push(random.float() * lateMsMax)
     return delays
   }
@@ -47,7 +47,7 @@ export class NetworkFaults {
     return this.#cut.has(link(packet.from.nodeId, packet.to.nodeId))
   }
 
-  /** One direction only. */
+  /** Disconnects the link in one direction only. */
   cut(from: number, to: number): void {
     this.#cut.add(link(from, to))
   }

@@ -1,4 +1,4 @@
-// Packets of every kind with random content: for the codec, and to see that no
+// Generates packets of every kind with random content, to test the codec and to check that no
 // packet can break a node.
 
 import type { Random } from '@klamm/base'
@@ -73,7 +73,7 @@ const kinds = [
   'observeResponse',
 ] as const satisfies readonly Message['kind'][]
 
-/** Mostly in order, as a node would send them; sometimes not. */
+/** The entries are usually in order, as a node would send them, but sometimes not. */
 function randomEntries(random: Random, prevIndex: number): Entry[] {
   const entries: Entry[] = []
   let term = random.below(4)

@@ -1,5 +1,5 @@
-// The stage of a raft script: a few nodes, their disks, the packets between them, and the time.
-// Every input to a node is followed by all it wants done; what it did is the output of the command.
+// The environment of a Raft script: a few nodes, their disks, the packets in flight and the clock.
+// After each input, the node's `Ready`s are processed and printed as the output of the command.
 
 import { seededRandom } from '@klamm/base'
 import { ScriptError } from '@klamm/base/testing'
@@ -22,7 +22,7 @@ export interface ScriptNode {
   node: RaftNode | undefined
 }
 
-/** Which packets a command is about; what is left out matches all. */
+/** Selects the packets that a command applies to. An omitted field matches every packet. */
 export interface PacketFilter {
   readonly from?: number
   readonly to?: number
@@ -31,9 +31,9 @@ export interface PacketFilter {
 
 export class ScriptEnv {
   nowMs = 0
-  /** On their way, oldest first. */
+  /** The packets in flight, oldest first. */
   packets: Packet[] = []
-  /** Taken out of the way by `delay`, to arrive by `deliver-late`. */
+  /** The packets that `delay` holds back until `deliver-late`. */
   late: Packet[] = []
   readonly #nodes = new Map<number, ScriptNode>()
   readonly #cut = new Set<string>()
@@ -61,7 +61,8 @@ export class ScriptEnv {
   }
 
   /**
-   * A node with a fresh directory; `voters` is what its bootstrap says, none for one that joins.
+   * Adds a node with a fresh directory. `voters` is its bootstrap configuration, which is empty for
+   * a node that joins an existing cluster.
    */
   add(nodeId: number, generation: number, voters: readonly VoterId[]): ScriptNode {
     const id = testVoter(nodeId, generation)
@@ -89,7 +90,7 @@ export class ScriptEnv {
 
   // --- inputs ---------------------------------------------------------------------------------
 
-  /** Gives an input to a node and does all that it wants done. */
+  /** Passes an input to a node, then processes every `Ready` that it produces. */
   touch<T>(nodeId: number, input: (node: RaftNode) => T): T {
     const result = input(this.running(nodeId))
     this.drain(this.at(nodeId))
@@ -128,7 +129,7 @@ export class ScriptEnv {
 
   // --- network --------------------------------------------------------------------------------
 
-  /** Takes the packets that match out of the way, at most `count`. */
+  /** Removes and returns up to `count` in-flight packets that match the filter. */
   take(filter: PacketFilter, count = Number.POSITIVE_INFINITY): Packet[] {
     const taken: Packet[] = []
     this.packets = this.packets.filter(packet => {
@@ -147,7 +148,7 @@ export class ScriptEnv {
     this.drain(target)
   }
 
-  /** Delivers what is on its way, and what comes of it, until nothing is. */
+  /** Delivers packets between the given nodes, including the responses, until none is left. */
   stabilize(among: readonly number[]): void {
     for (let i = 0; i < stepsMax; i++) {
       const next = this.packets.findIndex(
@@ -177,7 +178,7 @@ export class ScriptEnv {
     this.#output.push(line)
   }
 
-  /** Forgets what was said: the step is not what the story is about. */
+  /** Discards the output so far, for steps that are not the point of the scenario. */
   silence(): void {
     this.#output = []
   }
@@ -190,7 +191,10 @@ export class ScriptEnv {
     }
   }
 
-  /** What was said since the last call, with short names: `2` for node 2, `2.1` in directory 1. */
+  /**
+   * Returns and clears the output. Voter IDs are shortened: `2` is node 2, and `2.1` is node 2 with
+   * directory generation 1.
+   */
   takeOutput(): string {
     let text = this.#output.join('\n')
     this.#output = []

@@ -1,5 +1,5 @@
-// A disk that takes its time: writes wait in a queue until they are flushed, a crash keeps the
-// flushed ones and a random prefix of the others.
+// A simulated disk with asynchronous writes, which are queued until they are flushed. A crash
+// preserves the flushed writes and a random prefix of the others.
 
 import { assert, type Random } from '@klamm/base'
 import type { Write } from '../ready.ts'
@@ -9,14 +9,14 @@ import type { PersistedState, Term } from '../types.ts'
 export class SimDisk {
   #state: PersistedState
   #queue: { readonly readyId: number; readonly write: Write }[] = []
-  /** The bytes are damaged: nothing of the state can be trusted. */
+  /** The disk is corrupt, so none of its state can be trusted. */
   isDamaged = false
 
   constructor(state: PersistedState) {
     this.#state = state
   }
 
-  /** What a power cut now would leave, at least. */
+  /** The flushed state, which is guaranteed to survive a power failure. */
   get state(): PersistedState {
     return this.#state
   }
@@ -29,7 +29,7 @@ export class SimDisk {
     this.#queue.push({ readyId, write })
   }
 
-  /** Flushes the oldest write; returns the ready it belongs to. */
+  /** Flushes the oldest write and returns the ID of its `Ready`. */
   flushNext(): number {
     const next = this.#queue.shift()
     assert(next !== undefined, 'there is a write to flush')
@@ -47,7 +47,7 @@ export class SimDisk {
     return this.#state.logStart.index + this.#state.entries.length
   }
 
-  /** Undefined where the log does not reach. */
+  /** Returns undefined if `index` is outside the log. */
   termAt(index: number): Term | undefined {
     const { entries, logStart } = this.#state
     if (index === logStart.index) return logStart.term

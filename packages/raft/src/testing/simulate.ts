@@ -1,5 +1,5 @@
-// One seed: a cluster under load and faults, then healed. Safety is checked all the time, progress
-// after the healing.
+// Simulates one seed: a cluster runs under load and faults, then the faults are healed. Safety is
+// checked throughout, and liveness after the healing.
 
 import { InvariantError, seededRandom } from '@klamm/base'
 import { raftConfig } from '../config.ts'
@@ -16,7 +16,7 @@ export interface SimulationOptions {
   readonly seed: number
   readonly rules?: Partial<Rules>
   readonly habits?: DriverHabits
-  /** Simulated time with faults. */
+  /** How long faults are injected, in simulated time. */
   readonly faultMs?: number
 }
 
@@ -26,7 +26,10 @@ export interface SimulationResult {
   readonly counts: Checker['counts']
 }
 
-/** Throws a `Violation` or an `InvariantError` whose message ends with the trace. */
+/**
+ * Throws a `Violation` or an `InvariantError` whose message starts with the seed and the simulated
+ * time. With TRACE=1, it first prints the end of the trace.
+ */
 export function simulate(options: SimulationOptions): SimulationResult {
   const random = seededRandom(`raft ${options.seed}`)
   const cluster = newCluster(options)
@@ -57,7 +60,8 @@ function newCluster(options: SimulationOptions): Cluster {
     config: raftConfig({
       electionTimeoutMs: 200,
       heartbeatMs: 60,
-      // Safety must not depend on it: some clusters have leaders that hold on for long.
+      // Safety must not depend on check-quorum, so in some clusters an isolated leader takes a long
+      // time to step down.
       checkQuorumMs: random.pick([300, 300, 2000]),
       transferTimeoutMs: 200,
       observerTimeoutMs: 1000,
@@ -80,12 +84,15 @@ function newCluster(options: SimulationOptions): Cluster {
   })
 }
 
-/** LIV-R1 to R3: one leader that everybody follows, new proposals reach everybody. */
+/**
+ * Checks LIV-R1 to LIV-R3: all nodes follow one leader, apply a new proposal and agree on the
+ * configuration.
+ */
 function converge(cluster: Cluster): void {
   const { electionTimeoutMs } = cluster.config
   const statuses = () => cluster.hosts.map(host => host.node!.status())
   const show = () => `\n${statuses().map(describeStatus).join('\n')}`
-  // Election time-outs are between one and two of these.
+  // Wait for five election timeouts, each of which is at most twice `electionTimeoutMs`.
   cluster.runUntil(cluster.nowMs + 5 * 2 * electionTimeoutMs)
   const leaders = cluster.hosts.filter(host => host.node?.status().role === 'leader')
   demand(leaders.length === 1, 'LIV-R1 one leader', () => `there are ${leaders.length}${show()}`)

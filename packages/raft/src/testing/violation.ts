@@ -1,4 +1,4 @@
-// A broken invariant of Raft, found from outside by a checker.
+// The error for a violated Raft invariant that an external checker has detected.
 
 export type Invariant =
   | 'RAFT-1 election safety'

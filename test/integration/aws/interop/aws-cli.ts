@@ -17,7 +17,7 @@ import {
 /** Runs a command, whose arguments have no spaces, and resolves with the output as text. */
 type Aws = (command: string) => Promise<string>
 
-/** A string tells what is missing. */
+/** Resolves with the scenario, or with a message that names a missing prerequisite. */
 export async function awsCli(program: string): Promise<Scenario | string> {
   if (!isInstalled(program)) return `${program} is not installed`
   return async context => {
@@ -39,7 +39,7 @@ export async function awsCli(program: string): Promise<Scenario | string> {
     log('created a cluster and produced to it')
     await update(context, aws, arn)
     await checkUpdated(iamClient(context, brokers))
-    // One page per operation.
+    // A page size of 1 exercises pagination: each operation is on its own page.
     const types = '--page-size 1 --query ClusterOperationInfoList[].OperationType'
     const operations = await aws(`kafka list-cluster-operations --cluster-arn ${arn} ${types}`)
     assert.equal(operations.split('\n').length, 4)

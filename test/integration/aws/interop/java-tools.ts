@@ -1,4 +1,4 @@
-// Kafka's command-line tools with AWS's Java library, in both IAM mechanisms.
+// Kafka's command-line tools with AWS's Java library, using both IAM mechanisms.
 
 import assert from 'node:assert/strict'
 import { existsSync, renameSync, writeFileSync } from 'node:fs'
@@ -22,7 +22,10 @@ const mechanisms = {
   ],
 }
 
-/** Downloads the jars into `libs` if it does not exist. A string tells what is missing. */
+/**
+ * Downloads the jars into `libs` if it does not exist. Resolves with the scenario, or with a
+ * message that names a missing prerequisite.
+ */
 export async function javaTools(libs: string): Promise<Scenario | string> {
   if (!isInstalled('java')) return 'java is not installed'
   if (!existsSync(libs)) {

@@ -45,7 +45,7 @@ const prepare = {
   opentofu: () => openTofu(options.opentofu),
 }
 
-// Downloads come first, because the guard cuts off the network.
+// Downloads come first, because the guard blocks network access.
 const scenarios = new Map<string, Scenario>()
 const missing: string[] = []
 for (const name of options.tool) {
@@ -71,7 +71,7 @@ for (const line of missing) console.error(line)
 if (hasFailed || interrupted.signal.aborted) process.exitCode = 1
 else if (missing.length > 0) process.exitCode = 2
 
-/** With a guard and a server of its own. */
+/** Runs the scenario with its own guard and its own `klamm msk serve` process. */
 async function runAlone(scenario: Scenario, log: (line: string) => void): Promise<void> {
   await using aws = await guardAws()
   const server = spawnServer(aws)
@@ -90,7 +90,8 @@ function spawnServer({ directory, keysFile, env }: AwsGuard): ChildProcess {
   const ports = ['--port', '0', '--broker-port', options.brokerPort]
   const files = ['--home', join(directory, 'msk'), '--keys', keysFile]
   const args = [klammMain, 'msk', 'serve', ...ports, ...files]
-  // In a process group of its own, so that Ctrl-C reaches it once and it can stop its brokers.
+  // Use a separate process group, so that on Ctrl-C the server receives only one signal and can
+  // stop its brokers.
   return spawn(process.execPath, args, {
     env,
     stdio: ['ignore', 'pipe', 'inherit'],

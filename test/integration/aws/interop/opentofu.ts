@@ -17,7 +17,10 @@ import {
 
 const packages = ['opentofu', 'terraform-provider-aws']
 
-/** Creates the conda environment `prefix` if it does not exist. A string tells what is missing. */
+/**
+ * Creates the conda environment `prefix` if it does not exist. Resolves with the scenario, or with
+ * a message that names a missing prerequisite.
+ */
 export async function openTofu(prefix: string): Promise<Scenario | string> {
   if (!existsSync(prefix)) {
     if (!isInstalled('micromamba'))
@@ -41,7 +44,7 @@ async function scenario(context: Context, program: string, mirror: string): Prom
   const tofu = (command: string) => runTool(context, [program, ...command.split(' ')], { env })
   const apply = async (variables: string): Promise<void> => {
     const output = await tofu(`apply -no-color -auto-approve${variables}`)
-    // With this flag, a plan that has changes exits with 2.
+    // With -detailed-exitcode, a plan that has changes exits with 2.
     await tofu(`plan -no-color -detailed-exitcode${variables}`)
     log(`${/Apply complete.*/.exec(output)?.[0]} The next plan is empty.`)
   }

@@ -1,4 +1,4 @@
-// What the scenarios of `npm run interop:aws` share: running a tool, and checking its effect.
+// Helpers shared by the scenarios of `npm run interop:aws`: running a tool and checking its effect.
 
 import assert from 'node:assert/strict'
 import { execFile, spawnSync } from 'node:child_process'
@@ -15,7 +15,7 @@ export interface Context {
   readonly aws: AwsGuard
   readonly endpoint: string
   readonly caFile: string
-  /** For waiting, which would start a tool many times. */
+  /** An SDK client for polling, which avoids starting the tool under test many times. */
   readonly msk: Msk
   readonly signal: AbortSignal
   log(line: string): void
@@ -24,7 +24,7 @@ export interface Context {
 /** Rejects if the tool fails. */
 export type Scenario = (context: Context) => Promise<void>
 
-/** Ends a tool or a wait that hangs. */
+/** The timeout for running a tool or for waiting on the cluster. */
 const limitMs = 900_000
 
 /** Looks for the program without running it. */

@@ -1,5 +1,5 @@
-// `add-nodes voters=(1,2,3)`: a new cluster. `add-nodes ids=(4)`: nodes that join it as observers;
-// `generation=1` for a node that comes back with a fresh directory.
+// `add-nodes voters=(1,2,3)` creates a new cluster. `add-nodes ids=(4)` adds nodes that join it as
+// observers. Add `generation=1` for a node that comes back with a fresh directory.
 
 import type { VoterId } from '../../types.ts'
 import { testVoter } from '../ids.ts'

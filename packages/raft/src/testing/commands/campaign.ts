@@ -1,4 +1,4 @@
-// `campaign id=1`: asks for votes now.
+// `campaign id=1`: node 1 starts an election now.
 
 import type { Command } from './command.ts'
 

@@ -1,4 +1,4 @@
-// What a command of a raft script is: a function of the stage and the arguments.
+// The type of a Raft script command: a function of the script environment and the arguments.
 
 import type { ScriptCommand } from '@klamm/base/testing'
 import { describeRefusal } from '../../describe.ts'
@@ -7,7 +7,7 @@ import type { PacketFilter, ScriptEnv } from '../script-env.ts'
 
 export type Command = (env: ScriptEnv, command: ScriptCommand) => void
 
-/** `from=`, `to=` and `kind=`, each of which may be left out. */
+/** Builds a filter from the optional arguments `from=`, `to=` and `kind=`. */
 export function packetFilter(command: ScriptCommand): PacketFilter {
   return {
     ...(command.has('from') ? { from: command.number('from') } : {}),
@@ -16,7 +16,7 @@ export function packetFilter(command: ScriptCommand): PacketFilter {
   }
 }
 
-/** Says why a node refused what it was asked. */
+/** If the node rejected a request, prints the reason. */
 export function sayRefusal(env: ScriptEnv, result: { ok: true } | Refused<string>): void {
   if (!result.ok) env.say(describeRefusal(result))
 }

@@ -1,4 +1,4 @@
-// `compact id=1`: a snapshot of what is applied replaces the log before it.
+// `compact id=1`: takes a snapshot of the applied state and discards the log entries it covers.
 
 import type { Command } from './command.ts'
 

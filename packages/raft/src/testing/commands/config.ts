@@ -1,5 +1,5 @@
-// `config id=1 add=4` or `config id=1 remove=3`: one voter more or less; `generation=1` for another
-// directory than the first.
+// `config id=1 add=4` or `config id=1 remove=3`: adds or removes one voter. `generation=1` selects
+// the voter's second directory ID instead of its first.
 
 import { testVoter } from '../ids.ts'
 import type { Command } from './command.ts'

@@ -1,5 +1,5 @@
-// `crash id=1`: the process ends, writes that are not flushed are lost. `restart id=1` brings it
-// back; `unreadable` as if its state could not be read.
+// `crash id=1`: the process crashes and loses its unflushed writes. `restart id=1` restarts it.
+// With `unreadable`, it restarts as if its persisted state could not be read.
 
 import { seededRandom } from '@klamm/base'
 import { SimDisk } from '../sim-disk.ts'

@@ -1,5 +1,5 @@
-// `delay to=2`: what matches is on a slow way and arrives by `deliver-late`. `copy` leaves the
-// original in place.
+// `delay to=2`: holds back the matching packets until `deliver-late`. With `copy`, duplicates are
+// held back and the originals stay in flight.
 
 import { describePacket } from '../../describe.ts'
 import { type Command, packetFilter } from './command.ts'
@@ -13,7 +13,7 @@ export const delay: Command = (env, command) => {
   for (const packet of packets) env.say(`later ${describePacket(packet)}`)
 }
 
-/** `deliver-late`: what was delayed arrives now, in its order. */
+/** `deliver-late`: delivers the delayed packets now, in order. */
 export const deliverLate: Command = env => {
   const packets = env.late
   env.late = []

@@ -1,5 +1,5 @@
-// `deliver to=2 kind=append`: delivers what matches (from=, to=, kind=, count=), without what
-// follows.
+// `deliver to=2 kind=append`: delivers the matching packets (from=, to=, kind=, count=), but not
+// the packets that are sent in response.
 
 import { type Command, packetFilter } from './command.ts'
 

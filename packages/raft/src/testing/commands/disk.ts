@@ -1,5 +1,5 @@
-// `slow-disk id=1`: writes wait until `flush id=1 count=1` (all of them without a count).
-// `fast-disk id=1` ends it.
+// `slow-disk id=1`: writes stay pending until `flush id=1 count=1`, which flushes all of them if
+// `count` is omitted. `fast-disk id=1` returns to flushing immediately.
 
 import type { Command } from './command.ts'
 

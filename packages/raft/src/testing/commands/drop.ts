@@ -1,4 +1,5 @@
-// `drop to=3`: the network loses what matches (from=, to=, kind=); without arguments everything.
+// `drop to=3`: drops the matching packets (from=, to=, kind=), or all packets if no filter is
+// given.
 
 import { type Command, packetFilter } from './command.ts'
 

@@ -1,5 +1,6 @@
-// `elect id=1`: lets an election timeout pass and the node campaign until it leads; `nodes=(1,2)`
-// are those it can reach. Only what elections need is delivered, what follows stays on its way.
+// `elect id=1`: lets an election timeout pass, then has the node campaign until it is the leader.
+// `nodes=(1,2)` lists the nodes that it can reach. Only vote and pre-vote packets are delivered;
+// all other packets stay in flight.
 
 import type { Command } from './command.ts'
 
@@ -9,7 +10,8 @@ export const elect: Command = (env, command) => {
     'nodes',
     env.nodes.map(({ id }) => id.nodeId),
   )
-  // Nobody remembers a leader, but no timer goes off either: nodes look at the clock when told to.
+  // Advance the clock so that no node has recent leader contact. No timer fires, because the nodes
+  // are not ticked.
   env.nowMs += 1000
   for (let attempt = 0; attempt < 3; attempt++) {
     env.touch(nodeId, node => node.campaign())

@@ -1,4 +1,4 @@
-// `forget-leader id=1 leader=2`: the driver of node 1 has seen the end of node 2.
+// `forget-leader id=1 leader=2`: the driver of node 1 reports that its leader, node 2, is down.
 
 import type { Command } from './command.ts'
 

@@ -1,4 +1,4 @@
-// `isolate id=1`: nothing reaches it or leaves it. `join`: everything is connected again.
+// `isolate id=1`: partitions node 1 from all other nodes. `join`: reconnects all nodes.
 
 import type { Command } from './command.ts'
 

@@ -1,4 +1,4 @@
-// `propose id=1 data=x`: one entry with this text.
+// `propose id=1 data=x`: proposes one entry that contains the given text.
 
 import type { Command } from './command.ts'
 import { sayRefusal } from './command.ts'

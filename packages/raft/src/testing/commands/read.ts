@@ -1,4 +1,4 @@
-// `read id=1 request=7`: asks for a linearizable read.
+// `read id=1 request=7`: requests a linearizable read.
 
 import type { Command } from './command.ts'
 import { sayRefusal } from './command.ts'

@@ -1,5 +1,5 @@
-// `stabilize`: delivers everything until all is quiet. `stabilize nodes=(1,2)`: only among these;
-// the rest stays on its way.
+// `stabilize`: delivers packets until none is in flight. `stabilize nodes=(1,2)` delivers only the
+// packets between these nodes; the others stay in flight.
 
 import type { Command } from './command.ts'
 

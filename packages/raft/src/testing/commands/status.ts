@@ -1,4 +1,5 @@
-// `status`: all nodes; `status id=1`: one; `log id=1`: the entries it keeps.
+// `status` prints the status of all running nodes, `status id=1` that of one node. `log id=1`
+// prints the entries in the node's log.
 
 import { describeEntry, describeStatus } from '../../describe.ts'
 import type { Command } from './command.ts'

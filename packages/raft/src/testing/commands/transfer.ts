@@ -1,4 +1,5 @@
-// `transfer id=1 to=2`: hands leadership over; without `to` to the most up to date voter.
+// `transfer id=1 to=2`: transfers leadership. If `to` is omitted, the target is the most up-to-date
+// voter.
 
 import { testVoter } from '../ids.ts'
 import type { Command } from './command.ts'
