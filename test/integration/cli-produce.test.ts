@@ -85,7 +85,7 @@ test.each(
     ['compressed', noise(2_000), limit(1_000), ['-z', 'gzip']],
   ].map(([name, line, config, flags]) => ({ name, line, config, flags }) as LargeLine),
 )(
-  'nothing is stored from a line on that is too large: $name',
+  'stores neither an oversized line nor any later line: $name',
   async ({ name: topic, line, config, flags }) => {
     await create(topic, ...config)
     const { code, err } = await produce(
@@ -116,7 +116,7 @@ test('a large line is stored when the topic allows it, or when it fits after com
   expect((await produce(input, 'small', '-z', 'zstd')).err).toBe('stored 3 records in small\n')
 })
 
-test('with --acks 0 every line is stored before the command ends', async () => {
+test('with --acks 0 every line is stored before the command exits', async () => {
   await create('unacknowledged', ...limit(1_000))
   const input = 'a line\n'.repeat(1_000)
   expect((await produce(input, 'unacknowledged', '--acks', '0')).code).toBe(0)
@@ -131,7 +131,7 @@ test('the first line is sent alone, so its rejection leaves the topic empty', as
   expect(await stored('compacted')).toBe('')
 })
 
-test('after a rejection midway the reported count is what the topic holds', async () => {
+test('after a rejection midway, the reported count equals the number of stored records', async () => {
   await create('midway', '-p', '3', '-c', 'cleanup.policy=compact')
   const keyed = Array.from({ length: 200 }, (_, i) => `${i}:v\n`).join('')
   const flags = ['-K', ':', '--property', 'ignore.error=true']
@@ -141,14 +141,14 @@ test('after a rejection midway the reported count is what the topic holds', asyn
   expect(err).toContain(`stopped at line 201: ${count} records were stored`)
 })
 
-test('a CR alone stays in the record, with a notice', async () => {
+test('keeps a lone carriage return in the record and prints a notice', async () => {
   await create('cr')
   expect((await produce('a\rb\r', 'cr')).err).toMatch(
     /^line 1 contains a carriage return.*\nstored 1 record/,
   )
 })
 
-test('a user who may not read the size limit still stops at a line over it', async () => {
+test('stops at an oversized line even if the user may not describe the topic config', async () => {
   await create('opaque', ...limit(1_000))
   await using admin = cluster.client().admin()
   const rule = { resourceType: 'topic', resourceName: 'opaque', principal: 'User:*' } as const
@@ -162,7 +162,7 @@ test('a user who may not read the size limit still stops at a line over it', asy
   expect(await stored('opaque')).toBe('1\n2\n')
 })
 
-test('creating a topic and reading from a terminal each get a notice', async () => {
+test('prints a notice when it creates a topic and when it reads from a terminal', async () => {
   await create('orders')
   const terminal = Object.assign(Readable.from([Buffer.from('a\n')]), { isTTY: true })
   expect((await produce(terminal, 'ordres')).err.split('\n')).toEqual([

@@ -34,7 +34,7 @@ async function payloads(name: string): Promise<string[]> {
   return (await json('queue', 'peek', name)).map(({ data }: { data: string }) => data)
 }
 
-test('jobs are added, counted, shown and cancelled, and the settings stay', async () => {
+test('adds, counts, shows and cancels jobs without changing the queue settings', async () => {
   const backoff = { type: 'fixed', delay: 500 } as const
   await using queue = await cluster.client().queue('mail', { attempts: 7, backoff })
   const large = '{"id":12345678901234567890}'
@@ -76,7 +76,7 @@ test.each([
   expect([code, err]).toEqual([2, expect.stringContaining(message)])
 })
 
-test('standard input is one job per line, up to the first line that fails', async () => {
+test('adds one job per line of standard input, and stops at the first line that fails', async () => {
   const added = await addLines('\ufeff{"a":1}\r\n\r\n  \n"ü"', 'lines', '--create')
   expect(added).toMatchObject({ code: 0, err: 'added 2 jobs to lines\n' })
   const stopped = await addLines('3\n{\n4\n', 'lines')
@@ -107,7 +107,8 @@ test('dead letters are shown without control characters, and redriven', async ()
   await worker.close()
   for (const format of ['table', 'json']) {
     const { out } = await klamm('queue', 'peek', 'risky', '-s', 'dead', '--format', format)
-    // The id, name and payload of the first job, and the errors of both.
+    // The escape sequence occurs in the id, name and payload of the first job, and in the errors of
+    // both jobs.
     expect(out.match(/\\u001b\[2J\\u009b/g)).toHaveLength(5)
     expect(out).not.toContain('\u001b[2J')
   }

@@ -1,5 +1,5 @@
-// The klamm command against a cluster, as scripts use it: results on standard output, the rest on
-// standard error, and how it ends.
+// Runs the klamm command against a cluster as a script would, and checks results on standard
+// output, other messages on standard error, and the exit code.
 
 import { spawn } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -18,7 +18,8 @@ const dataDirectory = mkdtempSync(join(tmpdir(), 'klamm-cli-'))
 let cluster: Cluster
 
 beforeAll(async () => {
-  // On disk: the health test needs a finite amount of free space.
+  // The cluster stores its data on disk, because the health test needs a finite amount of free
+  // space.
   cluster = await testCluster({ dataDirectory, durability: 'os' })
   await using producer = cluster.client().producer()
   await klamm('topic', 'create', 'letters', '-p', '2', '-c', 'retention.ms=100000')
@@ -41,7 +42,7 @@ async function json(...args: string[]) {
   return JSON.parse(out)
 }
 
-test('topics are listed, described, changed, given partitions and deleted', async () => {
+test('lists, describes, alters and deletes topics, and adds partitions', async () => {
   await klamm('topic', 'create', 'passing', '-p', '1')
   expect(await json('topic', 'ls')).toMatchObject([{ topic: 'letters' }, { topic: 'passing' }])
   const partitions = await json('topic', 'describe', 'letters')
@@ -80,7 +81,7 @@ test('consume reads to the end; groups commit, report lag, seek and are deleted'
   expect((await klamm('group', 'describe', 'readers')).code).toBe(3)
 })
 
-test('the oldest records of a topic are deleted, by time or all', async () => {
+test('deletes the records of a topic before a given time, or all of them', async () => {
   await klamm('topic', 'create', 'diary')
   await using producer = cluster.client().producer()
   const timestamps = [Date.now() - 3_600_000, Date.now()]
@@ -138,7 +139,8 @@ test('quotas are listed, set and deleted', async () => {
 })
 
 test('cluster commands report state, and the exit code of cluster health reflects it', async () => {
-  // The default health page may belong to any other program on this machine.
+  // Mock fetch(), because another program on this machine may be listening on the default health
+  // port.
   using healthPage = vi.spyOn(globalThis, 'fetch').mockRejectedValue(new Error('no health page'))
   const { clusterId, brokers } = await json('cluster', 'info')
   expect({ clusterId, brokers }).toEqual({ clusterId: cluster.clusterId, brokers: [1, 2, 3] })

@@ -1,4 +1,5 @@
-// A producer with acks 0 gets no responses, so it must not outrun or cut off its own connection.
+// A producer with acks 0 gets no responses, so it must not send faster than its connection can
+// write, or close the connection while data is still unsent.
 
 import { Kafka } from '@klamm/client'
 import { startCluster } from '@klamm/cluster'

@@ -20,7 +20,7 @@ afterAll(async () => {
   await cluster.close()
 })
 
-/** Appends a record of each time to partition 0. */
+/** Appends one record per timestamp to partition 0. */
 async function append(topic: string, timestamps: readonly number[]): Promise<void> {
   await using producer = kafka.producer()
   for (const timestamp of timestamps) {
@@ -28,7 +28,7 @@ async function append(topic: string, timestamps: readonly number[]): Promise<voi
   }
 }
 
-test('a topic is created, described, given partitions, listed and deleted', async () => {
+test('creates, describes, lists and deletes a topic, and adds partitions to it', async () => {
   const [created] = await admin.createTopics({
     topics: [{ topic: 'life', numPartitions: 3, configs: { 'retention.ms': 60_000 } }],
   })
@@ -49,7 +49,7 @@ test('a topic is created, described, given partitions, listed and deleted', asyn
   expect(await admin.listTopics()).not.toContain('life')
 })
 
-test('what fails among many is told one by one, and the others succeed', async () => {
+test('createTopics() reports an error per invalid topic and creates the valid ones', async () => {
   const topics = [
     { topic: 'good', numPartitions: 1 },
     { topic: 'bad name!', numPartitions: 1 },
@@ -81,7 +81,7 @@ test('validateOnly changes nothing', async () => {
   })
 })
 
-test('all topics come page by page', async () => {
+test('topics() iterates over all topics, page by page', async () => {
   const topics = [1, 2, 3].map(i => ({ topic: `paged-${i}`, numPartitions: 4 }))
   await admin.createTopics({ topics })
   const seen: [string, number][] = []
@@ -95,7 +95,7 @@ test('all topics come page by page', async () => {
   ])
 })
 
-test('configs are described with their sources, set, added to and taken away', async () => {
+test('describes configs with their sources, sets them and resets them to the default', async () => {
   await admin.createTopics({ topics: [{ topic: 'configured' }] })
   const resource = { type: 'topic', name: 'configured' } as const
   const retention = async () => {
@@ -112,13 +112,13 @@ test('configs are described with their sources, set, added to and taken away', a
   await expect(change('never')).rejects.toMatchObject({ code: 'INVALID_CONFIG' })
 })
 
-test('each broker tells its own configs', async () => {
+test('each broker returns its own configs', async () => {
   const resources = [1, 2, 3].map(id => ({ type: 'broker', name: `${id}` }) as const)
   const found = await admin.describeConfigs({ resources })
   expect(found.map(({ configs }) => configs.get('broker.id')?.value)).toEqual(['1', '2', '3'])
 })
 
-test('offsets of a topic are found by place and by time', async () => {
+test('looks up the earliest and latest offsets of a topic, and offsets by timestamp', async () => {
   await admin.createTopics({ topics: [{ topic: 'timed', numPartitions: 2 }] })
   await append('timed', [1_000, 2_000, 3_000])
   expect(await admin.fetchTopicOffsets('timed')).toEqual([
@@ -191,7 +191,7 @@ test('groups are listed, described and deleted', async () => {
   ])
 })
 
-test('the cluster is described, all its brokers with their zones', async () => {
+test('describes the cluster, including every broker and its zone', async () => {
   const described = await admin.describeCluster()
   expect(described.clusterId).toBe(cluster.clusterId)
   expect(described.brokers.map(({ brokerId, rack }) => [brokerId, rack])).toEqual([
@@ -202,7 +202,7 @@ test('the cluster is described, all its brokers with their zones', async () => {
   expect([1, 2, 3]).toContain(described.controllerId)
 })
 
-test('an admin client goes on when a broker is lost', async () => {
+test('an admin client keeps working when a broker goes down', async () => {
   await cluster.kill(3)
   const topics = [{ topic: 'survivor', numPartitions: 1, replicationFactor: 2 }]
   await admin.createTopics({ topics })

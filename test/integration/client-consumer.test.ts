@@ -1,5 +1,5 @@
-// The client's consumer against real brokers: members come, leave and die, brokers die and come
-// back. Everything is seen, in order.
+// Tests the client's consumer against real brokers while members join, leave and crash, and brokers
+// crash and restart. Every record must be consumed, in order.
 
 import { type Consumer, Kafka, type Message, string } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
@@ -25,7 +25,10 @@ async function newTopic(topic: string, numPartitions: number): Promise<string> {
   return topic
 }
 
-/** Numbered records, spread over the partitions by key; each partition's numbers ascend. */
+/**
+ * Produces numbered records, spread over the partitions by key. The numbers ascend within each
+ * partition.
+ */
 async function produce(topic: string, from: number, count: number): Promise<void> {
   await using producer = kafka.producer()
   const messages = Array.from({ length: count }, (_, i) => {
@@ -36,7 +39,10 @@ async function produce(topic: string, from: number, count: number): Promise<void
 
 type TextConsumer = Consumer<string, string>
 
-/** What the members of a group have seen: by value, how often; by partition, in which order. */
+/**
+ * Tracks how often the members of a group consumed each value, and whether each member consumed
+ * each partition in order.
+ */
 class Seen {
   readonly counts = new Map<string, number>()
   readonly #lastOffsets = new Map<string, number>()
@@ -50,7 +56,9 @@ class Seen {
     this.#lastOffsets.set(key, offset)
   }
 
-  /** A member that joins again may begin before where it was. */
+  /**
+   * Clears a member's last offsets, because after a rebalance it may resume at an earlier offset.
+   */
   forget(member: string): void {
     for (const key of this.#lastOffsets.keys()) {
       if (key.startsWith(`${member} `)) this.#lastOffsets.delete(key)
@@ -82,7 +90,10 @@ function member(topic: string, groupId: string, name: string, seen: Seen, more =
   return consumer
 }
 
-/** The partitions of all members, once each is owned by one. */
+/**
+ * Waits until every partition has exactly one owner, and returns the number of partitions per
+ * member.
+ */
 async function settled(members: readonly TextConsumer[], partitions: number): Promise<number[]> {
   return eventually(async () => {
     if (members.some(each => each.health().state !== 'running')) return undefined
@@ -94,7 +105,7 @@ async function settled(members: readonly TextConsumer[], partitions: number): Pr
 }
 
 test.each([['cooperative-sticky'], ['range']] as const)(
-  '%s: members join and leave, and every record is seen in order',
+  '%s: members join and leave, and every record is consumed in order',
   async assignor => {
     const topic = await newTopic(`churn-${assignor}`, 6)
     const groupId = `churn-${assignor}`
@@ -113,12 +124,13 @@ test.each([['cooperative-sticky'], ['range']] as const)(
     await produce(topic, 600, 300)
     await seen.all(900)
     expect(seen.disorder).toBeUndefined()
-    // Nothing was seen twice: whoever gave up a partition committed what it had done.
+    // No record was consumed twice, because each member committed its offsets before its partitions
+    // were revoked.
     expect([...seen.counts.values()].filter(count => count > 1)).toEqual([])
   },
 )
 
-test('a member that dies is replaced within its session, a broker that dies costs nothing', async () => {
+test('reassigns the partitions of a crashed member, and loses no record in a broker crash', async () => {
   const topic = await newTopic('deaths', 4)
   const seen = new Seen()
   await produce(topic, 0, 100)

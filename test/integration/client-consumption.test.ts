@@ -1,5 +1,5 @@
-// What a program does with messages once the client's consumer has them: by batch, several
-// partitions at once, and with records that cannot be read.
+// Tests how an application processes messages with the client's consumer: in batches, from several
+// partitions concurrently, and when records cannot be deserialized.
 
 import { json, KafkaError, string } from '@klamm/client'
 import { type Cluster, startCluster } from '@klamm/cluster'
@@ -36,7 +36,7 @@ async function committed(groupId: string, topic: string): Promise<number | undef
   return found[0]?.partitions[0]?.offset
 }
 
-test('a batch whose handler throws is handed out again from what it had resolved', async () => {
+test('redelivers the records after the last resolved offset when eachBatch throws', async () => {
   const topic = await newTopic('batches')
   await produce(topic, ['0', '1', '2', '3'])
   await using consumer = cluster
@@ -62,7 +62,7 @@ test('a batch whose handler throws is handed out again from what it had resolved
   expect(await committed(topic, topic)).toBe(4)
 })
 
-test('batches can be iterated; the one in hand when the loop is left is not done', async () => {
+test('iterates over batches, and does not commit the current batch when the loop breaks', async () => {
   const topic = await newTopic('iterated-batches')
   await produce(topic, ['0', '1'])
   await produce(topic, ['2'])
@@ -82,7 +82,7 @@ test('batches can be iterated; the one in hand when the loop is left is not done
   }
 })
 
-test('partitions are worked on at once up to the concurrency, each in order', async () => {
+test('processes partitions concurrently up to the concurrency limit, each in order', async () => {
   const topic = await newTopic('at-once', 6)
   const values = Array.from({ length: 20 }, (_, i) => `${i}`)
   for (let partition = 0; partition < 6; partition++) await produce(topic, values, partition)
@@ -107,7 +107,7 @@ test('partitions are worked on at once up to the concurrency, each in order', as
   expect(mostAtWork).toBe(3)
 })
 
-test('what cannot be read goes to the dead letters, as it was and with where it was', async () => {
+test('sends an unreadable record to the dead-letter topic unchanged, with origin headers', async () => {
   const topic = await newTopic('letters')
   const deadLetterTopic = await newTopic('dead-letters')
   await produce(topic, ['{"n":1}', '{', '{"n":2}'])
@@ -139,7 +139,7 @@ test('what cannot be read goes to the dead letters, as it was and with where it 
   }
 })
 
-test('by default a record that cannot be read ends the run; what came before is committed', async () => {
+test('by default run() fails on an unreadable record, and earlier records are committed', async () => {
   const topic = await newTopic('unreadable')
   await produce(topic, ['1', '{', '2'])
   const options = { groupId: topic, topics: [topic], fromBeginning: true, value: json<number>() }

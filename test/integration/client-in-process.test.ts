@@ -1,4 +1,5 @@
-// Clients in the process of their cluster: without sockets, inline and through worker threads.
+// Tests clients that run in the same process as their cluster and connect without sockets, to
+// inline brokers and to brokers in worker threads.
 
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { DescribeCluster } from '@klamm/protocol'
@@ -7,7 +8,7 @@ import { expect, test } from 'vitest'
 import { eventually } from './eventually.ts'
 import { startInMode, testConfig } from './test-cluster.ts'
 
-/** How many sockets are opened to others until it is disposed of. */
+/** Counts the outgoing sockets that this process opens, until the result is disposed. */
 function countSockets(): Disposable & { readonly count: number } {
   let count = 0
   const onSocket = (): void => {
@@ -68,7 +69,7 @@ test.each(['inline', 'worker'] as const)(
     await admin.createTopics({ topics: [{ topic: 't', numPartitions: 2 }], waitForLeaders: true })
     const producer = kafka.producer()
     await producer.connect()
-    // More than a stream takes at once.
+    // The value is larger than a stream accepts in one write without backpressure.
     const value = Buffer.alloc(900_000, 'x')
     for (const partition of [0, 1, 0, 1]) {
       await producer.send({ topic: 't', messages: [{ value, partition }] })
@@ -87,7 +88,8 @@ test.each(['inline', 'worker'] as const)(
     expect(sizes).toEqual(Array(4).fill(value.length))
     const [committed] = await admin.fetchOffsets({ groupId: 'g', topics: ['t'] })
     expect(committed?.partitions.map(({ offset }) => offset)).toEqual(['2', '2'])
-    // Its connection ends like any other when the broker does, and it finds the next one.
+    // When the broker is killed, the in-process connection closes as a socket would, and the
+    // producer connects to another broker.
     await cluster.kill(1)
     await producer.send({ topic: 't', messages: [{ value: 'after', partition: 0 }] })
     await producer.disconnect()

@@ -1,5 +1,5 @@
-// The client's producer against real brokers: what it sends is there once, in order and readable by
-// another client, also while brokers die and come back.
+// Tests the client's producer against real brokers. Each record must be stored exactly once, in
+// order, and be readable by another client, even while brokers crash and restart.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -29,7 +29,10 @@ async function newTopic(cluster: Cluster, topic: string, partitions: number): Pr
   return topic
 }
 
-/** So many records of a topic, as another client reads them, by partition and offset. */
+/**
+ * Reads `count` records of a topic with a third-party client, and sorts them by partition and
+ * offset.
+ */
 async function readAll(cluster: Cluster, topic: string, count: number): Promise<StoredRecord[]> {
   const consumer = new Consumer({ ...base(cluster), groupId: `read-${topic}` })
   const stream = await consumer.consume({
@@ -59,7 +62,7 @@ afterAll(async () => {
   await cluster?.close()
 })
 
-test('a client in the process of the cluster needs no sockets', async () => {
+test('a client in the same process as the cluster needs no sockets', async () => {
   const topic = await newTopic(cluster, 'within', 1)
   await using producer = cluster.client().producer()
   const [result] = await producer.send({ topic, messages: [{ value: '0' }] })
@@ -67,7 +70,7 @@ test('a client in the process of the cluster needs no sockets', async () => {
   expect(await readAll(cluster, topic, 1)).toMatchObject([{ value: '0' }])
 })
 
-test('acks 0, acks 1 and all reach the log in the order of the calls', async () => {
+test('records sent with acks 0, 1 and all are appended in the order of the send() calls', async () => {
   const topic = await newTopic(cluster, 'acks', 1)
   const kafka = new Kafka({ brokers: cluster.bootstrapServers })
   await using producer = kafka.producer()
@@ -97,7 +100,7 @@ test('the first send creates the topic; an invalid name or an oversized record i
   expect(after).toMatchObject({ topic: 'made-by-send' })
 })
 
-test('while brokers are killed and come back, each record is stored once and in order', async () => {
+test('stores each record once and in order while brokers are killed and restarted', async () => {
   const dataDirectory = mkdtempSync(join(tmpdir(), 'klamm-producer-'))
   const brokers = await testCluster({ dataDirectory, mode: 'worker' })
   try {

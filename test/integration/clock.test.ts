@@ -1,4 +1,4 @@
-// Time that passes at once for the brokers, and what their unmodified clients make of it.
+// Tests how unmodified clients react when `cluster.clock` advances the brokers' time instantly.
 
 import { string } from '@klamm/client'
 import { Kafka, logLevel } from 'kafkajs'
@@ -6,7 +6,7 @@ import { expect, test } from 'vitest'
 import { eventually } from './eventually.ts'
 import { testCluster } from './test-cluster.ts'
 
-test('a member of KafkaJS whose session ends in an instant joins again and goes on', async () => {
+test('a KafkaJS consumer rejoins and resumes after a clock advance expires its session', async () => {
   await using cluster = await testCluster({ mode: 'inline' })
   await using admin = cluster.client().admin()
   await using producer = cluster.client().producer({ value: string() })
@@ -28,7 +28,7 @@ test('a member of KafkaJS whose session ends in an instant joins again and goes 
     })
     await eventually(async () => seen.length === 1 || undefined, 'the first message')
     const isGone = async () => {
-      // A heartbeat that comes in the middle of it keeps the session for another time.
+      // A heartbeat that arrives during the advance renews the session, so this may need a retry.
       await cluster.clock.advance('46s')
       const [group] = await admin.describeGroups(['g'])
       return group?.members.length === 0 || undefined
@@ -42,7 +42,7 @@ test('a member of KafkaJS whose session ends in an instant joins again and goes 
   }
 })
 
-test('records grow old in an instant', async () => {
+test('advancing the clock past retention.ms deletes old records', async () => {
   await using cluster = await testCluster({ mode: 'inline' })
   const kafka = cluster.client()
   await using admin = kafka.admin()
@@ -57,7 +57,7 @@ test('records grow old in an instant', async () => {
   await eventually(async () => (await beginning()) === 1 || undefined, 'the record is gone')
 })
 
-test('brokers elsewhere cannot be moved in time', async () => {
+test('cluster.clock throws when the brokers run in worker threads', async () => {
   await using cluster = await testCluster({ mode: 'worker' })
   expect(() => cluster.clock).toThrow('set mode to inline')
 })

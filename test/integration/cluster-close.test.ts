@@ -1,5 +1,5 @@
-// Closing a cluster closes the clients that it handed out, and a handler can close its own consumer
-// or its cluster.
+// Closing a cluster closes the clients that it created, and a handler can close its own consumer or
+// its cluster.
 
 import { execFile } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -15,7 +15,7 @@ const config = { 'group.initial.rebalance.delay.ms': 0, 'offsets.topic.num.parti
 const closed = expect.objectContaining({ code: 'ERR_CLOSED' })
 const member = { groupId: 'g', topics: ['t'], fromBeginning: true }
 
-/** One broker whose topic `t` has the records a and b. */
+/** Starts a one-broker cluster whose topic `t` contains the records a and b. */
 async function started(spec: ClusterSpec = {}): Promise<Cluster> {
   const cluster = await startCluster({ mode: 'inline', zones: 1, config, ...spec })
   onTestFinished(() => cluster.close())
@@ -54,7 +54,7 @@ function kafkaJsOn(cluster: Cluster): KafkaJs {
   })
 }
 
-test.each(['inline', 'worker', 'process'])('a program with open clients exits: %s', async mode => {
+test.each(['inline', 'worker', 'process'])('a program with open clients exits after cluster.close(): %s', async mode => {
   const program = `
     import { Kafka } from '@klamm/client/kafkajs'
     import { startCluster } from '@klamm/cluster'
@@ -78,7 +78,7 @@ test.each(['inline', 'worker', 'process'])('a program with open clients exits: %
   expect(stdout).toBe('[null,{"done":true}]\n')
 })
 
-test('handlers finish, consumers commit and leave, and then producers flush', async () => {
+test('on close, handlers finish, consumers commit and leave, and then producers flush', async () => {
   const spec = await stored()
   const cluster = await started(spec)
   const kafka = cluster.client()
@@ -121,7 +121,7 @@ test.each(['running', 'dead'])('stuck clients are closed when brokers are %s', a
     kafka.admin().listGroups(),
   ])
   void producer.close({ timeoutMs: 3_600_000 })
-  // Without a broker there is nothing to wait for.
+  // If no broker is running, close() must return without waiting for the timeout.
   await cluster.close({ timeoutMs: state === 'dead' ? 3_600_000 : 100 })
   await running
   expect(await calls).toEqual(Array(2).fill({ status: 'rejected', reason: closed }))
@@ -156,7 +156,7 @@ test('a broker that is starting while the cluster closes is stopped too', async 
 test.each([
   ['eachMessage', 'disconnect', 1],
   ['eachBatch', 'stop', 2],
-] as const)('KafkaJS entry: %s can await %s', async (handler, method, committed) => {
+] as const)('KafkaJS entry point: %s can await %s', async (handler, method, committed) => {
   const cluster = await started()
   const consumer = kafkaJsOn(cluster).consumer({ groupId: 'g' })
   let stops = 0
@@ -169,7 +169,7 @@ test.each([
   expect([await stateOf(cluster), stops]).toEqual([{ committed, members: 0, end: 2 }, 1])
 })
 
-test('KafkaJS entry: a disconnect that a handler does not await waits for that handler', async () => {
+test('KafkaJS entry point: an unawaited disconnect() waits for the calling handler', async () => {
   const cluster = await started()
   const consumer = kafkaJsOn(cluster).consumer({ groupId: 'g' })
   await consumer.subscribe({ topics: ['t'], fromBeginning: true })
@@ -184,7 +184,7 @@ test('KafkaJS entry: a disconnect that a handler does not await waits for that h
   expect(await stateOf(cluster)).toEqual({ committed: 1, members: 0, end: 2 })
 })
 
-test('KafkaJS entry: a handler can restart its consumer, and close the cluster', async () => {
+test('KafkaJS entry point: a handler can restart its consumer, and close the cluster', async () => {
   const cluster = await started()
   const kafka = kafkaJsOn(cluster)
   const producer = kafka.producer()

@@ -1,5 +1,5 @@
-// What users see of compaction and retention: the last value of each key, at the offset it always
-// had; deleted keys are gone; and groups go on where they were.
+// Tests compaction and retention as clients see them: the last value of each key keeps its original
+// offset, deleted keys are removed, and groups keep their committed offsets.
 
 import type { Cluster } from '@klamm/cluster'
 import { type Admin, CompressionTypes, Kafka, logLevel } from 'kafkajs'
@@ -20,7 +20,7 @@ beforeAll(async () => {
   })
   admin = kafka.admin()
   await admin.connect()
-  // While the brokers run, since all of these may change at any time.
+  // These configs are all dynamic, so they can be set while the brokers are running.
   await using own = cluster.client().admin()
   const configs = {
     'log.cleaner.backoff.ms': '100',
@@ -39,7 +39,7 @@ afterAll(async () => {
 interface Read {
   readonly offset: number
   readonly key: string
-  /** Null: the key was deleted. */
+  /** Null for a tombstone. */
   readonly value: string | null
 }
 
@@ -49,7 +49,7 @@ async function makeTopic(topic: string, configs: Readonly<Record<string, string>
   await admin.createTopics({ waitForLeaders: true, topics })
 }
 
-/** Each in a batch of its own, as old as it says. */
+/** Sends each record in its own batch, with a timestamp `ageMs` in the past. */
 async function send(
   topic: string,
   records: readonly (readonly [key: string, value: string | null, ageMs?: number])[],
@@ -63,7 +63,7 @@ async function send(
   await producer.disconnect()
 }
 
-/** Everything from offset 0 on, as our client reads it. */
+/** Reads the whole topic with the Klamm client. */
 async function readAll(topic: string): Promise<Read[]> {
   const bounds = await admin.fetchTopicOffsets(topic)
   const last = new Map(bounds.map(({ partition, high }) => [partition, Number(high) - 1]))
@@ -74,7 +74,7 @@ async function readAll(topic: string): Promise<Read[]> {
   })
   const read: Read[] = []
   let left = [...last.values()].filter(offset => offset >= 0).length
-  // The last record of a partition is always there.
+  // Compaction never removes the last record of a partition, so the loop terminates.
   for await (const { partition, offset, key, value } of consumer.messages()) {
     read.push({ offset, key: `${key}`, value: value === null ? null : `${value}` })
     if (offset === last.get(partition)) left -= 1
@@ -83,7 +83,7 @@ async function readAll(topic: string): Promise<Read[]> {
   return read
 }
 
-/** The same as KafkaJS reads it. */
+/** Reads the topic up to `lastOffset` with KafkaJS. */
 async function readByKafkaJs(topic: string, lastOffset: number): Promise<Read[]> {
   const consumer = kafka.consumer({ groupId: `reads-${topic}`, maxWaitTimeInMs: 200 })
   await consumer.connect()
@@ -105,7 +105,7 @@ test('the last value of every key stays at its offset, and deleted keys are remo
   await makeTopic('profiles', { 'cleanup.policy': 'compact', 'delete.retention.ms': '1' })
   const versions = Array.from({ length: 30 }, (_, i) => [`user ${i % 3}`, `version ${i}`] as const)
   await send('profiles', [...versions, ['user 1', null], ['last', 'again']])
-  // The deletion itself is deleted when the log is compacted another time.
+  // The tombstone itself is removed only by a later compaction pass.
   await eventually(async () => {
     await send('profiles', [['last', 'again']])
     const read = await readAll('profiles')
@@ -115,7 +115,7 @@ test('the last value of every key stays at its offset, and deleted keys are remo
   const expected = [
     { offset: 27, key: 'user 0', value: 'version 27' },
     { offset: 29, key: 'user 2', value: 'version 29' },
-    // What is newest stays as it is, and does not count yet.
+    // The newest record is not compacted yet, so it does not replace the previous one either.
     { offset: end - 2, key: 'last', value: 'again' },
     { offset: end - 1, key: 'last', value: 'again' },
   ]
@@ -126,7 +126,7 @@ test('the last value of every key stays at its offset, and deleted keys are remo
   expect(await readByKafkaJs('profiles', end - 1)).toEqual(expected)
 })
 
-test('with compact,delete an old record is removed although it is the last of its key', async () => {
+test('with compact,delete an expired record is removed even if it is the latest for its key', async () => {
   const hourMs = 3_600_000
   const configs = { 'cleanup.policy': 'compact,delete', 'retention.ms': `${2 * hourMs}` }
   await makeTopic('sessions', configs)

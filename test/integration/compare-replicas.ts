@@ -1,4 +1,4 @@
-// Opens the logs of brokers that have stopped and compares the copies of every partition.
+// Opens the logs of stopped brokers and compares the replicas of every partition.
 
 import { join } from 'node:path'
 import { assert } from '@klamm/base'
@@ -9,8 +9,8 @@ import { readRecords, type StoredRecord, splitBatches } from '@klamm/protocol'
 type Store = Awaited<ReturnType<typeof openSegmentStore>>
 
 /**
- * Throws when two copies differ where both have something: below the shorter end. Those of topics
- * that are compacted may, as long as they have the same last record of each key.
+ * Throws if two replicas differ before the end of the shorter log. Replicas of compacted topics may
+ * differ, as long as they have the same last record for each key.
  */
 export async function compareReplicas(
   dataDirectory: string,
@@ -34,7 +34,7 @@ export async function compareReplicas(
     stack.defer(() => store.close())
     stores.set(brokerId, store)
   }
-  // One partition at a time: all of them may be more than fits into memory.
+  // Compare one partition at a time, because all of them together may not fit in memory.
   for (const id of new Set([...stores.values()].flatMap(store => store.logIds()))) {
     const holders = [...stores].filter(([, store]) => store.logIds().includes(id))
     const copies = new Map(holders.map(([brokerId, store]) => [brokerId, bytesOf(store, id)]))
@@ -63,8 +63,8 @@ function compareCopies(id: string, copies: ReadonlyMap<number, Uint8Array>): voi
 }
 
 /**
- * Each broker compacts by itself: what one has and another one lacks has been replaced there by a
- * later record of its key.
+ * Each broker compacts independently. If a replica lacks a record that another replica has, it must
+ * have a later record with the same key.
  */
 function compareCompacted(id: string, copies: ReadonlyMap<number, Uint8Array>): void {
   const logs = [...copies].map(([brokerId, bytes]) => ({ brokerId, ...keyedRecords(bytes) }))

@@ -1,5 +1,5 @@
-// KIP-848 groups with other clients as members: sharing partitions, coordinator fail-over, and live
-// migration from and to a classic group.
+// Tests KIP-848 groups with third-party clients as members: partition assignment, coordinator
+// failover, and live migration from and to a classic group.
 
 import type { Cluster } from '@klamm/cluster'
 import { Consumer } from '@platformatic/kafka'
@@ -23,7 +23,7 @@ beforeAll(async () => {
 afterAll(() => cluster.close())
 
 interface Member {
-  /** The values that it has consumed. */
+  /** The values that this member has consumed. */
   readonly values: string[]
   owned(): readonly number[]
   leave(): Promise<void>
@@ -99,7 +99,7 @@ async function expectShared(name: string, type: string, round: number, members: 
   }
 }
 
-test('members share a consumer group through a change of coordinator', async () => {
+test('members keep splitting the partitions evenly after the coordinator moves', async () => {
   await createTopic('shared')
   const first = await joinPlatformatic('shared')
   const second = await joinPlatformatic('shared')
@@ -110,7 +110,7 @@ test('members share a consumer group through a change of coordinator', async () 
   await expectShared('shared', 'consumer', 3, [second])
 })
 
-test('a KafkaJS member keeps consuming while its group migrates there and back', async () => {
+test('a KafkaJS member keeps consuming while its group migrates to KIP-848 and back', async () => {
   await createTopic('migrating')
   const classic = await joinKafkaJs('migrating')
   await expectShared('migrating', 'classic', 1, [classic])

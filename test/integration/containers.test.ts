@@ -1,5 +1,6 @@
-// Processes in different PID and network namespaces, as in containers that share a volume, open one
-// directory. Where this user may not create namespaces, the processes are ordinary ones.
+// Tests directory locking between processes in different PID and network namespaces, as in
+// containers that share a volume. If the user may not create namespaces, the tests run ordinary
+// processes instead.
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -14,7 +15,7 @@ const hasNamespaces = spawnSync('unshare', [...unshare, 'true']).status === 0
 const source = (path: string): string =>
   JSON.stringify(import.meta.resolve(`../../packages/${path}`))
 
-/** Each way to take a directory, as an expression. */
+/** For each kind of process, the source code of an expression that locks the directory. */
 const openers = {
   broker: `new (await import(${source('broker/src/storage/engine/data-directory.ts')})).DataDirectory(directory, 'os')`,
   cluster: `await (await import(${source('base/src/node/process-lock.ts')})).lockDirectory(directory)`,
@@ -33,7 +34,10 @@ afterEach(async () => {
   rmSync(directory, { recursive: true })
 })
 
-/** Resolves with `held`, or the error. The process runs until it is killed. */
+/**
+ * Opens the directory in a new process, and resolves with `held` or the error text. The process
+ * runs until it is killed.
+ */
 async function open(as: keyof typeof openers): Promise<string> {
   const program = `
     const directory = ${JSON.stringify(directory)}
@@ -52,7 +56,7 @@ async function open(as: keyof typeof openers): Promise<string> {
 async function killAll(): Promise<void> {
   for (const child of children.splice(0)) {
     child.kill('SIGKILL')
-    // The pipes close when the process inside the namespaces is gone too.
+    // The pipes close only after the process inside the namespaces has exited too.
     await once(child, 'close')
   }
 }
@@ -70,7 +74,7 @@ test.each([
   ['broker', 'broker', `is open in ${holder}$`],
   ['broker', 'reader', `is open in ${holder}: stop the broker first$`],
   ['cluster', 'cluster', 'another process uses'],
-] as const)('a %s keeps a %s out until it is killed', async (first, second, message) => {
+] as const)('a %s holds the directory lock against a %s until the holder is killed', async (first, second, message) => {
   expect(await open(first)).toBe('held')
   const before = snapshot()
   expect(await open(second)).toMatch(new RegExp(`^inUse .*${message}`))
@@ -79,23 +83,23 @@ test.each([
   expect(await open(second)).toBe('held')
 })
 
-test('readers share a directory, and keep a broker out', async () => {
+test('readers share a directory, and prevent a broker from opening it', async () => {
   await open('broker')
   await killAll()
   expect(await Promise.all([open('reader'), open('reader')])).toEqual(['held', 'held'])
   expect(await open('broker')).toMatch(/^inUse /)
 })
 
-test('the lock holds when the file that names its owner is of no use', async () => {
+test('the lock holds even if the lock file names a process that does not exist', async () => {
   await open('broker')
   const file = join(directory, '.lock')
-  // What an ordinary process sees of one in another PID namespace: a process that does not exist.
+  // Simulate an owner in another PID namespace, whose pid does not exist in this one.
   const owner: object = JSON.parse(readFileSync(file, 'utf8'))
   writeFileSync(file, JSON.stringify({ ...owner, pid: 2 ** 30, threadId: 2 ** 30 }))
   expect(await open('broker')).toMatch(/^inUse /)
 })
 
-test('of several brokers that start together, one gets the directory', async () => {
+test('only one of several brokers that start concurrently locks the directory', async () => {
   const outcomes = await Promise.all([open('broker'), open('broker'), open('broker')])
   expect(outcomes.map(outcome => outcome.split(' ')[0]).sort()).toEqual(['held', 'inUse', 'inUse'])
 })

@@ -18,7 +18,8 @@ let dataDirectory: string
 
 beforeEach(async () => {
   dataDirectory = mkdtempSync(join(tmpdir(), 'klamm-damage-'))
-  // Leaders come back soon after a restart, so that the damaged copy would be read.
+  // Restore preferred leaders soon after a restart, so that consumers read from the broker that had
+  // the corrupt replica.
   const config = { 'leader.imbalance.check.interval.seconds': 1 }
   cluster = await testCluster({ dataDirectory, config })
   const admin = client().admin()
@@ -52,8 +53,8 @@ async function fill(from: number): Promise<void> {
   const producer = client().producer({ createPartitioner: LegacyPartitioner, idempotent: true })
   await producer.connect()
   for (let i = from; i < from + recordsPerPartition; i++) {
-    // Each by itself: of a request to several brokers KafkaJS forgets what has moved, meanwhile, to
-    // one that has answered already.
+    // Send to one partition at a time. When a send spans several brokers, KafkaJS drops the records
+    // of a partition whose leadership moves to a broker that has already responded.
     for (let partition = 0; partition < partitionCount; partition++) {
       await producer.send({ topic, messages: [{ partition, value: entryOf(partition, i) }] })
     }
@@ -61,7 +62,7 @@ async function fill(from: number): Promise<void> {
   await producer.disconnect()
 }
 
-/** Reads everything once, by partition. */
+/** Reads all records once, and returns their values by partition. */
 async function readAll(count: number): Promise<Map<number, string[]>> {
   const consumer = client().consumer({ groupId: 'reader', maxWaitTimeInMs: 100 })
   await consumer.connect()
@@ -103,7 +104,7 @@ async function partitions() {
   }
 }
 
-/** Every copy is in sync, and the broker leads what it should. */
+/** Waits until all replicas are in sync and the corrupted broker leads a partition again. */
 async function whenWhole(): Promise<void> {
   await eventually(async () => {
     const all = await partitions()
@@ -112,7 +113,7 @@ async function whenWhole(): Promise<void> {
   }, 'all copies in sync')
 }
 
-/** Changes the file of the stopped broker that has its records. */
+/** Modifies the data file that holds the records of the stopped broker. */
 function damage(change: (file: Buffer) => void): void {
   const path = join(dataDirectory, `broker-${damagedBroker}`, 'segment-0000000000', 'data.mdb')
   const file = readFileSync(path)
@@ -120,7 +121,10 @@ function damage(change: (file: Buffer) => void): void {
   writeFileSync(path, file)
 }
 
-/** Flips a bit in each place where the file has these bytes, from one to another of them. */
+/**
+ * Flips a bit in the occurrences of `pattern` numbered `from` up to, but excluding, `to`. Returns
+ * the total number of occurrences.
+ */
 function flip(file: Buffer, pattern: string, from = 0, to = Number.POSITIVE_INFINITY): number {
   let count = 0
   for (let at = file.indexOf(pattern); at >= 0; at = file.indexOf(pattern, at + 1)) {
@@ -139,7 +143,7 @@ async function expectHealed(count: number): Promise<void> {
   await compareReplicas(dataDirectory, cluster.brokerIds)
 }
 
-test('flipped bits in records are never served, and the replica is replicated again', async () => {
+test('a broker never returns records with flipped bits, and re-replicates them', async () => {
   await fill(0)
   await cluster.stop(damagedBroker)
   damage(file => {

@@ -1,7 +1,7 @@
 // The snippets of the documentation type-check and run unchanged against the installed package.
 //
-// A block that begins with "```ts run" is a program; "```ts more" goes on with the one above it.
-// They find a cluster in KAFKA_BROKERS.
+// A block that begins with "```ts run" is a program; "```ts more" continues the previous one.
+// The programs read the bootstrap servers from KAFKA_BROKERS.
 
 import { execFile } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
@@ -17,11 +17,11 @@ import { testCluster } from './test-cluster.ts'
 
 const run = promisify(execFile)
 
-/** Within this package, so that other imports resolve. */
+/** The folder is inside this package, so that the snippets' other imports resolve. */
 const folder = fileURLToPath(new URL('./.cache/snippets/', import.meta.url))
 
 interface Program {
-  /** `guide.md:12`, where it begins. */
+  /** The page and line where the program starts, such as `guide.md:12`. */
   readonly name: string
   readonly file: string
   readonly code: string
@@ -46,7 +46,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true })
 })
 
-test('the README and the guide have programs', () => {
+test('the README and the guide contain runnable programs', () => {
   const pages = new Set(programs.map(({ name }) => name.replace(/:\d+$/, '')))
   expect([...pages]).toEqual(expect.arrayContaining(['README.md', 'docs/client/guide.md']))
 })
@@ -69,14 +69,17 @@ test('the programs type-check with the usual strict options', async () => {
 
 test.each(programs.map(each => [each.name, each.file] as const))('%s runs', async (_, file) => {
   const env = { ...process.env, KAFKA_BROKERS: cluster.bootstrapServers.join(',') }
-  // KafkaJS sets timers into the past, which Node warns of.
+  // KafkaJS sets timers with negative delays, which makes Node print a warning.
   const args = ['--disable-warning=TimeoutNegativeWarning', file]
   const { stderr } = await run(process.execPath, args, { env, timeout: 240_000 })
-  // Embedded brokers log warnings there, such as for a broker that the program has killed.
+  // Embedded brokers log warnings to stderr, for example when the program has killed a broker.
   expect(stderr.replaceAll(/^\{"level":"warn".*\n/gm, '')).toBe('')
 })
 
-/** Every line stays where it is on its page, so that errors are told with the page's own lines. */
+/**
+ * Extracts the programs of a page. Code keeps its line numbers, so that errors point to the right
+ * line of the page.
+ */
 function programsIn(path: string, text: string): Program[] {
   const found: { line: number; lines: string[] }[] = []
   let isCode = false

@@ -1,6 +1,6 @@
-// Waiting for what a cluster or another program brings about.
+// Polls until a cluster or another program reaches an expected state.
 
-/** Repeats `attempt` until it gives something. */
+/** Repeats `attempt` until it returns a value other than undefined. */
 export async function eventually<T>(
   attempt: () => Promise<T | undefined>,
   what: string | (() => string),

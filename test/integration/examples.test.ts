@@ -1,4 +1,4 @@
-// The programs in examples/, started as their readers start them.
+// Runs the programs in examples/ the way a user would.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
@@ -40,7 +40,10 @@ class Program {
     running.push(this)
   }
 
-  /** What the pattern's group found last, once it has been found `times` times. */
+  /**
+   * Waits until the output has matched `pattern` `times` times, and returns the first capture group
+   * of the last match.
+   */
   printed(pattern: RegExp, times = 1): Promise<string> {
     return eventually(async () => {
       const { exitCode } = this.child
@@ -71,11 +74,14 @@ function bundled(example: string): string {
 
 interface Receiver extends AsyncDisposable {
   readonly url: string
-  /** How often each webhook came. */
+  /** The number of deliveries per webhook id. */
   readonly counts: ReadonlyMap<string, number>
 }
 
-/** Somebody to post webhooks to; `answer` gives the status, the n-th time that one comes. */
+/**
+ * Starts an HTTP server that receives webhooks. `answer` returns the status code for the `count`-th
+ * delivery of a webhook.
+ */
 async function startReceiver(
   answer: (path: string, count: number) => number | Promise<number>,
 ): Promise<Receiver> {
@@ -105,7 +111,7 @@ async function order(service: string, url: string): Promise<string> {
   return response.headers.get('location') ?? ''
 }
 
-/** What became of a webhook, when it is over. */
+/** Waits until a webhook's job is completed or dead, and returns its status. */
 function outcome(service: string, path: string): Promise<object> {
   return eventually(async () => {
     const response = await fetch(new URL(path, service))
@@ -162,7 +168,7 @@ test('background tasks: service and workers are killed while busy, and nothing i
   for (const id of processes) expect(() => process.kill(Number(id), 0)).toThrow('ESRCH')
 })
 
-test('one topic, three readers: it prints what its README says', async () => {
+test('one topic, three readers: the output matches its README', async () => {
   const program = new Program(bundled('one-topic-three-readers'))
   expect([await program.ended, program.err]).toEqual([0, ''])
   const file = '../../examples/one-topic-three-readers/README.md'
@@ -170,12 +176,12 @@ test('one topic, three readers: it prints what its README says', async () => {
   expect(readme).toContain(`\`\`\`\n${program.out}\`\`\`\n`)
 })
 
-/** Nine brokers take their time on a busy machine. */
+/** Nine brokers are slow on a busy machine. */
 const timeout = 600_000
 
 test('msk-shaped: the output matches its README, and no record is lost', { timeout }, async () => {
   const TMPDIR = mkdtempSync(join(tmpdir(), 'klamm-msk-'))
-  // A provisioned cluster outlives a killed program, and would keep its ports from later runs.
+  // A provisioned cluster outlives a killed program, and would occupy ports that later runs need.
   onTestFinished(async () => {
     for (const home of readdirSync(TMPDIR).filter(name => /^klamm-\w{6}$/.test(name))) {
       await new ProvisionedCluster(join(TMPDIR, home), 'shop').destroy()
@@ -183,7 +189,7 @@ test('msk-shaped: the output matches its README, and no record is lost', { timeo
     rmSync(TMPDIR, { recursive: true })
   })
   const program = new Program(bundled('msk-shaped'), { TMPDIR })
-  // KafkaJS has Node warn of its timers.
+  // Ignore the Node warnings that KafkaJS's timers cause.
   expect([
     await program.ended,
     program.err.replace(/^.*Timeout.*\n|^\(Use `node.*\n/gm, ''),
@@ -193,7 +199,7 @@ test('msk-shaped: the output matches its README, and no record is lost', { timeo
   expect(readme).toContain(`\`\`\`\n${program.out}\`\`\`\n`)
 })
 
-/** What a browser is sent that had `last` before: each text once it has come. */
+/** Yields the text of each server-sent event as it arrives, starting after the event id `last`. */
 async function* entries(book: string, last?: number): AsyncGenerator<string> {
   const headers: Record<string, string> = last === undefined ? {} : { 'Last-Event-ID': `${last}` }
   const { body } = await fetch(`${book}/entries`, { headers })
@@ -207,7 +213,7 @@ async function* entries(book: string, last?: number): AsyncGenerator<string> {
   }
 }
 
-test('embedded: the guest book keeps everything when it is stopped, and when it is killed', async () => {
+test('embedded: the guest book keeps its entries after a graceful stop and after a kill', async () => {
   const DATA = mkdtempSync(join(tmpdir(), 'klamm-guest-book-'))
   const example = bundled('embedded')
   const start = async (): Promise<{ program: Program; book: string }> => {
@@ -227,7 +233,7 @@ test('embedded: the guest book keeps everything when it is stopped, and when it 
       { value: 'one' },
       { value: 'two' },
     ])
-    // Somebody still reads when it is stopped.
+    // Stop the program while a client is still reading the event stream.
     await first.program.stop()
     expect(await reader.next()).toMatchObject({ done: true })
     const second = await start()

@@ -17,7 +17,7 @@ import { testCluster } from './test-cluster.ts'
 
 const topic = 'ledger'
 const partitionCount = 12
-/** With twelve producers, a request is still in flight at most moments. */
+/** The pause is short enough that, with twelve producers, a request is almost always in flight. */
 const sendPauseMs = 20
 
 let cluster: Cluster
@@ -37,8 +37,9 @@ afterAll(async () => {
 })
 
 /**
- * The broker that stands still. This client goes on asking whoever accepts its connection, and the
- * system does that for a process that is stopped.
+ * The paused broker, which is omitted from the bootstrap list. This client keeps sending requests
+ * to any broker that accepts its connection, and the kernel accepts connections even for a stopped
+ * process.
  */
 let stillBrokerId = -1
 
@@ -58,7 +59,10 @@ interface Closable {
   close(force: boolean): Promise<void>
 }
 
-/** Sends records with unique values until it is stopped. A failed send leaves its outcome open. */
+/**
+ * Sends records with unique values until it is stopped. The records of a failed send may or may not
+ * be stored.
+ */
 class Load {
   readonly acked = new Map<number, string[]>()
   readonly #loops: Promise<void>[] = []
@@ -76,7 +80,10 @@ class Load {
     return [...this.acked.values()].reduce((sum, list) => sum + list.length, 0)
   }
 
-  /** Whoever waits for an answer gives up, and begins again with brokers that answer. */
+  /**
+   * Closes all producers, so that pending sends fail and new producers connect to responsive
+   * brokers.
+   */
   async renew(): Promise<void> {
     await Promise.all([...this.#producers].map(each => each.close(true).catch(() => undefined)))
   }
@@ -95,7 +102,7 @@ class Load {
         this.acked.get(partition)?.push(...values)
         await sleep(sendPauseMs)
       } catch {
-        // Perhaps written, perhaps not: these values are never sent again.
+        // These values may have been written, so they are never sent again.
         this.#producers.delete(producer)
         await producer.close(true).catch(() => undefined)
         producer = this.#newProducer(partition)
@@ -116,7 +123,10 @@ class Load {
   }
 }
 
-/** Who leads how many partitions, and who is the controller, as one of these brokers has it. */
+/**
+ * Returns the broker that leads the most partitions, and the controller, according to the metadata
+ * of one of `brokers`.
+ */
 async function leadership(
   brokers = cluster.brokers,
 ): Promise<{ mostLeading: number; controller: number }> {
@@ -144,7 +154,10 @@ async function killAndRestart(load: Load, brokerId: number): Promise<void> {
   await cluster.restart(brokerId)
 }
 
-/** As a machine does that swaps: nobody hears of it, then it believes itself the leader. */
+/**
+ * Simulates a machine that is swapping: the broker stops responding, and then resumes while it
+ * still considers itself the leader.
+ */
 async function pauseAndResume(load: Load, brokerId: number): Promise<void> {
   stillBrokerId = brokerId
   cluster.pause(brokerId)
@@ -160,7 +173,7 @@ async function pauseAndResume(load: Load, brokerId: number): Promise<void> {
   )
   cluster.resume(brokerId)
   stillBrokerId = -1
-  // Until it hears of the others it tells readers that the log ends where it did for itself.
+  // Until the broker learns of the new leaders, it reports its own stale end offsets to consumers.
   const itself = cluster.brokers.filter(broker => broker.brokerId === brokerId)
   await eventually(
     async () => ((await leadership(itself)).mostLeading === brokerId ? undefined : true),

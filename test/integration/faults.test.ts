@@ -1,4 +1,5 @@
-// What a program can have go wrong in its cluster, in every mode, and how a client bears it.
+// Tests the faults that a program can inject into its cluster in every mode, and how a client
+// tolerates them.
 
 import { present } from '@klamm/base'
 import { type Admin, Kafka, string } from '@klamm/client'
@@ -7,7 +8,7 @@ import { eventually } from './eventually.ts'
 import { testCluster } from './test-cluster.ts'
 
 for (const mode of ['inline', 'worker', 'process'] as const) {
-  test(`${mode}: refusals, full disks, lost packets and a broker that is cut off lose nothing`, async () => {
+  test(`${mode}: loses no record to errors, full disks, packet loss or an isolated broker`, async () => {
     await using cluster = await testCluster({ mode, durability: 'memory' })
     const kafka = cluster.client()
     await using admin = kafka.admin()
@@ -31,7 +32,7 @@ for (const mode of ['inline', 'worker', 'process'] as const) {
 
     const { leaderId } = await partitionOf(admin)
     const fault = await cluster.faults.isolate(leaderId)
-    // Who is cut off still believes that it leads, and would say so.
+    // The isolated broker would still report itself as the leader, so query the others.
     const others = cluster.brokers.filter(({ brokerId }) => brokerId !== leaderId)
     const elsewhere = new Kafka({ brokers: others.map(({ host, port }) => `${host}:${port}`) })
     await using observer = elsewhere.admin()
@@ -59,7 +60,7 @@ for (const mode of ['inline', 'worker', 'process'] as const) {
       'through a lossy network',
       'while the leader is cut off',
     ])
-    // None of them is there twice.
+    // No record is duplicated.
     expect(await admin.fetchTopicOffsets('t')).toEqual([expect.objectContaining({ high: 4 })])
   })
 }
@@ -69,7 +70,7 @@ async function partitionOf(admin: Admin) {
   return present(topic?.partitions[0], 'the topic has a partition')
 }
 
-test('a partition and a group change hands when they are told to', async () => {
+test('moveLeader() moves a partition leader, and moveCoordinator() a group coordinator', async () => {
   await using cluster = await testCluster({ mode: 'inline' })
   const kafka = cluster.client()
   await using admin = kafka.admin()

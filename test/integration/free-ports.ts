@@ -1,4 +1,4 @@
-// Ports for programs that cannot be given port 0.
+// Finds free ports for programs that cannot listen on port 0.
 
 import { createServer, type Server } from 'node:net'
 

@@ -1,5 +1,5 @@
-// Brokers whose disk becomes full: producers wait, readers and groups go on, and when there is room
-// again everything goes on by itself.
+// Tests brokers whose disk fills up: producers wait, consumers and groups keep working, and
+// everything resumes automatically once there is free space again.
 
 import { randomBytes } from 'node:crypto'
 import { closeSync, mkdtempSync, openSync, rmSync, statfsSync, writeSync } from 'node:fs'
@@ -15,7 +15,10 @@ import { testCluster } from './test-cluster.ts'
 const mebibyte = 1024 * 1024
 const reserve = 'log.dir.min.free.bytes'
 
-/** A new one, which is removed after the cluster in it has ended. */
+/**
+ * Creates a temporary directory. Declare it before the cluster, so that it is removed after the
+ * cluster has closed.
+ */
 function directoryIn(parent: string): Disposable & { readonly path: string } {
   const path = mkdtempSync(join(parent, 'klamm-full-'))
   return { path, [Symbol.dispose]: () => rmSync(path, { recursive: true }) }
@@ -26,7 +29,7 @@ async function clusterIn(dataDirectory: string, mode: ClusterMode = 'inline'): P
   return testCluster({ dataDirectory, mode, metricsPort: 0, logLevel: 'silent', config })
 }
 
-/** `retries`: 0 shows what the broker answers. */
+/** With `retries` set to 0, the caller sees the broker's error directly. */
 function kafkaJs(cluster: Cluster, retries = 20): Kafka {
   return new Kafka({
     brokers: [...cluster.bootstrapServers],
@@ -45,7 +48,7 @@ async function send(cluster: Cluster, topic: string, value: string | Buffer): Pr
   }
 }
 
-/** What a new consumer gets, after the group has taken note of it. */
+/** Returns the first value that a new consumer receives, after committing its offset. */
 async function consume(cluster: Cluster, topic: string, groupId: string): Promise<string> {
   const consumer = kafkaJs(cluster).consumer({ groupId, maxWaitTimeInMs: 100 })
   await consumer.connect()
@@ -71,7 +74,7 @@ async function health(cluster: Cluster): Promise<Health> {
   return (await (await fetch(`${cluster.metricsUrl}/healthz`)).json()) as Health
 }
 
-test('raising the reserve blocks producers, and lowering it lets them continue', async () => {
+test('raising log.dir.min.free.bytes blocks producers, and lowering it unblocks them', async () => {
   using directory = directoryIn(tmpdir())
   await using cluster = await clusterIn(directory.path)
   await using admin = cluster.client().admin()
@@ -81,7 +84,7 @@ test('raising the reserve blocks producers, and lowering it lets them continue',
     })
   await admin.createTopics({ topics: [{ topic: 'orders', numPartitions: 1 }] })
   await send(cluster, 'orders', 'first')
-  // Only clients are refused as long as half of it is free.
+  // As long as at least half of the reserve is free, the broker rejects only writes from clients.
   const { bavail, bsize } = statfsSync(directory.path)
   await setReserve(Math.floor(bavail * bsize * 1.5))
   await untilRefused(cluster, 'orders', 'small')
@@ -120,7 +123,8 @@ test('a broker uses no more disk space than its volume has, and the volume can g
 
 test('a broker with a full disk leaves the ISR, and rejoins when it has free space', async () => {
   using directory = directoryIn(tmpdir())
-  // Else who falls behind is left alone after a while, whatever the reason.
+  // With the default, a lagging follower would eventually be removed from the ISR for any reason,
+  // not only for its full disk.
   const config = { 'replica.lag.time.max.ms': 86_400_000 }
   await using cluster = await testCluster({
     dataDirectory: directory.path,
@@ -156,7 +160,7 @@ const disk = mountSmallDisk(400)
 afterAll(() => disk?.[Symbol.dispose]())
 
 test.skipIf(disk === undefined)(
-  'producers that fill the disk are rejected in time, and continue when a topic is deleted',
+  'rejects producers before the disk is exhausted, and resumes after a topic is deleted',
   async () => {
     using directory = directoryIn(disk?.path ?? '')
     await using cluster = await clusterIn(directory.path)
@@ -165,7 +169,7 @@ test.skipIf(disk === undefined)(
     await admin.createTopics({ topics })
     await send(cluster, 'kept', 'first')
     await untilRefused(cluster, 'large', randomBytes(mebibyte - 1_000))
-    // All brokers are on this disk: who leads refuses, and nobody falls behind.
+    // All brokers share this disk, so the leader rejects writes and no follower falls behind.
     const { status, reasons } = await health(cluster)
     expect(status).toBe('unavailable')
     for (const reason of reasons) expect(reason).toMatch(/^the disk of broker \d is full/)
@@ -207,11 +211,11 @@ test.skipIf(disk === undefined)(
     const foreign = join(disk?.path ?? '', 'foreign-file')
     fillWith(foreign)
     await untilRefused(cluster, 'orders', 'small')
-    // Metadata go on, too.
+    // Metadata changes still succeed.
     for (let i = 0; i < 20; i++) {
       await admin.createTopics({ topics: [{ topic: `more-${i}`, numPartitions: 50 }] })
     }
-    // A broker that starts now says why it cannot, and its data are as they were.
+    // A broker that starts now fails with a clear error, and its data remains intact.
     await cluster.kill(2)
     await expect(cluster.restart(2)).rejects.toThrow('no space left')
     await using patient = cluster.client().producer()
@@ -224,7 +228,7 @@ test.skipIf(disk === undefined)(
   },
 )
 
-/** Takes all the room there is. */
+/** Writes a file until the disk has no free space. */
 function fillWith(path: string): void {
   const descriptor = openSync(path, 'w')
   try {
@@ -236,7 +240,7 @@ function fillWith(path: string): void {
   }
 }
 
-/** Sends this again and again. */
+/** Sends `value` repeatedly until the broker rejects it with KAFKA_STORAGE_ERROR. */
 async function untilRefused(cluster: Cluster, topic: string, value: string | Buffer) {
   await eventually(async () => {
     try {

@@ -1,5 +1,6 @@
-// Members that have left, or have ended with the process that embeds the cluster, do not hold up
-// their group. Sessions outlast the tests, so no test can pass by a session timeout.
+// Members that have left, or have exited with the process that embeds the cluster, do not block
+// their group. The session timeout is longer than the tests, so no test can pass because a session
+// expired.
 
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
@@ -28,7 +29,7 @@ async function newDirectory(): Promise<string> {
   return directory
 }
 
-test.each(['stop', 'kill'] as const)('a leave survives a %s of the coordinator', async end => {
+test.each(['stop', 'kill'] as const)('a member that left does not reappear after a %s of the coordinator', async end => {
   await using cluster = await startCluster({ mode: 'inline', config })
   await cluster.ready()
   await using admin = cluster.client().admin()
@@ -44,7 +45,7 @@ test.each(['stop', 'kill'] as const)('a leave survives a %s of the coordinator',
 })
 
 test.each(['inline', 'worker', 'process'] as const)(
-  'after kill -9 of a service in mode %s its in-process members are gone',
+  'removes the in-process members of a service after kill -9, in mode %s',
   async mode => {
     const spec = { mode, zones: 1, dataDirectory: await newDirectory(), config }
     const options = { ...member, groupId: 'g' }
@@ -62,7 +63,7 @@ test.each(['inline', 'worker', 'process'] as const)(
   },
 )
 
-test('members of the current run, and members on sockets, keep their sessions', async () => {
+test('in-process members survive a broker restart, and TCP members a cluster restart', async () => {
   const spec = { mode: 'inline', zones: 1, dataDirectory: await newDirectory(), config } as const
   await using first = await startCluster(spec)
   await first.ready()

@@ -33,7 +33,7 @@ async function newTopic(topic: string, numPartitions: number): Promise<void> {
   await admin.disconnect()
 }
 
-test('a group outlives each broker in turn, its coordinator among them, and loses no commit', async () => {
+test('a group loses no commit when each broker fails in turn, including its coordinator', async () => {
   const topic = 'relay'
   const groupId = 'runners'
   await newTopic(topic, 3)

@@ -1,4 +1,4 @@
-// Thousands of connections that do nothing, or next to nothing, beside a client that works.
+// Tests that a client keeps working while thousands of other connections are idle or nearly idle.
 
 import { connect, type Socket } from 'node:net'
 import type { Cluster } from '@klamm/cluster'
@@ -8,20 +8,28 @@ import { testCluster } from './test-cluster.ts'
 const idleCount = 5_000
 const slowCount = 1_000
 
-/** Connected at the same time: the queue in front of a listener is short. */
+/**
+ * The number of connections opened concurrently. It is limited because the listen backlog is short.
+ */
 const atOnce = 200
 
-/** Each costs some 10 KiB; what is more than this is held for something else, in MiB. */
+/**
+ * The allowed memory growth in MiB. Each connection costs about 10 KiB, so growth beyond this limit
+ * means that the broker holds memory for something else.
+ */
 const mostMiB = 200
 
-/** ApiVersions in version 0: length, key, version, correlation id and no client id. */
+/** An ApiVersions v0 request: length, API key, version, correlation id and a null client id. */
 const hello = Buffer.from('0000000a' + '0012' + '0000' + '00000001' + 'ffff', 'hex')
 
-/** A request that is said to have 50 MiB, and of which this is all that comes. */
+/** The first 1 KiB of a request that declares a size of 50 MiB and is never completed. */
 const half = Buffer.alloc(1_024)
 half.writeInt32BE(50 * 1024 * 1024)
 
-/** Resolves when the first request was answered: who never asks is closed after 30 s. */
+/**
+ * Connects and waits for the response to one request, because the broker closes a connection that
+ * sends no request within 30 s.
+ */
 function open(port: number): Promise<Socket> {
   const { promise, resolve, reject } = Promise.withResolvers<Socket>()
   const socket = connect(port, '127.0.0.1')
@@ -40,14 +48,14 @@ async function openMany(port: number, count: number): Promise<Socket[]> {
   return sockets
 }
 
-/** Of the broker's process. */
+/** The resident memory of the broker's process. */
 async function residentMiB(cluster: Cluster): Promise<number> {
   const [, bytes] =
     /^process_resident_memory_bytes\{.*\} (\d+)$/m.exec(await cluster.metrics()) ?? []
   return Number(bytes) / 1024 / 1024
 }
 
-test('5,000 idle clients and 1,000 that never end their request leave room for one that works', async () => {
+test('a client keeps working beside 5,000 idle connections and 1,000 unfinished requests', async () => {
   await using cluster = await testCluster({ zones: 1, mode: 'process', durability: 'memory' })
   const port = Number(cluster.bootstrapServers[0]?.split(':')[1])
   const kafka = cluster.client()

@@ -1,5 +1,5 @@
-// Real clients at real brokers, and all that they are told: it fits together, and it does not any
-// more when a broker has a bug.
+// Records every response that real clients get from real brokers. The history checker must find the
+// history consistent, and must report a violation when a bug is injected into the brokers.
 
 import { seededRandom } from '@klamm/base'
 import type { AnswerFault, Cluster } from '@klamm/cluster'
@@ -22,14 +22,17 @@ const topic = 'orders'
 const partitionCount = 2
 const recordsPerCall = 5
 const clients = ['klamm', 'kafkajs', 'platformatic']
-/** Of each group, before its members have met all that there is. */
+/**
+ * The number of commits that each group must make, so that its members have been through every
+ * situation of the workload.
+ */
 const enoughCommits = 10
 
 interface Harm {
   readonly what: string
   readonly rule: RuleName
   readonly apply: () => Undo
-  /** What makes clients send again. */
+  /** A fault that makes the clients retry. */
   readonly fault?: AnswerFault
 }
 
@@ -106,7 +109,7 @@ const harms: readonly Harm[] = [
   },
 ]
 
-/** Everything but the newest batch is compacted as soon as a broker looks at it. */
+/** With these configs, the cleaner compacts everything but the newest batch on its next pass. */
 const compaction = {
   'cleanup.policy': 'compact',
   'min.cleanable.dirty.ratio': '0.01',
@@ -118,7 +121,10 @@ interface RunOptions {
   readonly isCompacted?: boolean
 }
 
-/** Until every group has committed often enough, and records are gone if they may go. */
+/**
+ * Runs the workload until every group has committed often enough and, for a compacted topic, the
+ * first record has been compacted away.
+ */
 async function run(options: RunOptions = {}): Promise<readonly HistoryEvent[]> {
   const { fault, isCompacted = false } = options
   const config = { 'log.cleaner.backoff.ms': 100 }
@@ -159,7 +165,8 @@ async function run(options: RunOptions = {}): Promise<readonly HistoryEvent[]> {
   await eventually(hasCommitted, () => `commits of ${clients}, not only ${commitCounts()}`)
   const isShorter = async () => (await firstOffset(cluster)) > 0 || undefined
   if (isCompacted) await eventually(isShorter, 'the first record is compacted away')
-  // From now on there are records: who asks where partitions end is told so at least twice.
+  // The topic now has records. Wait until the auditor has received the end offsets at least twice
+  // more.
   const enoughQuestions = questionCount() + 3
   const hasAsked = async () => questionCount() >= enoughQuestions || undefined
   await eventually(hasAsked, 'questions of the auditor')
@@ -179,7 +186,10 @@ async function firstOffset(cluster: Cluster): Promise<number> {
 
 type StoredRecord = readonly [offset: number, value: number]
 
-/** What everybody reads instead of a record, given the value that is concerned. */
+/**
+ * Returns the records that consumers appear to read in place of `record`. `value` identifies the
+ * record to corrupt.
+ */
 type Damage = (record: StoredRecord, value: number) => readonly StoredRecord[]
 
 const loss: Damage = ([offset, value], lost) => (value === lost ? [] : [[offset, value]])
@@ -214,7 +224,7 @@ function damaged(
   })
 }
 
-test('the history of three clients is consistent, and the checker notices each change to it', async () => {
+test('the history of three clients is consistent, and the checker detects each corruption', async () => {
   const history = await run()
   const { explanations } = await verdictOf(() => history)
   expect(explanations).toEqual([])
@@ -224,11 +234,11 @@ test('the history of three clients is consistent, and the checker notices each c
   }
 })
 
-test('a compacted topic keeps the last value of every key, and the checker notices a lost one', async () => {
+test('a compacted topic keeps the last value of every key, and the checker detects a loss', async () => {
   const history = await run({ isCompacted: true })
   const { explanations } = await verdictOf(() => history)
   expect(explanations).toEqual([])
-  // Of our own client, which is always told where they went.
+  // Use the sends of the Klamm producer, because it always learns the offsets of its records.
   const sent = history.flatMap(each => {
     if (each.event !== 'invoke' || !each.process.startsWith('klamm-producer')) return []
     return (each.sends ?? []).filter(([partition]) => partition === `${topic}-0`)

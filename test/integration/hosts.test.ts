@@ -1,4 +1,4 @@
-// Brokers that only know each other by their files, as on several hosts.
+// Tests brokers that find each other only through their config files, as they do on separate hosts.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -32,7 +32,7 @@ const truststore = join(directory, 'authority.pem')
 const ca = await authority()
 writeFileSync(truststore, ca.cert)
 
-/** Resolves when the broker has said that it is ready, or rejects when it ends before. */
+/** Resolves when the broker prints that it is ready, or rejects if it exits first. */
 async function start(id: number): Promise<void> {
   const file = join(directory, `broker-${id}.yaml`)
   const keystore = join(directory, `broker-${id}.pem`)
@@ -75,7 +75,7 @@ async function end(id: number, signal: 'SIGTERM' | 'SIGKILL'): Promise<number | 
   return code as number | null
 }
 
-/** Whether broker 1 answers what brokers say to each other at first. */
+/** Whether broker 1 responds to the inter-broker handshake from a peer with this certificate. */
 function greetedAsBroker(certificate: Certificate | undefined): Promise<boolean> {
   const [host, port] = peersAt(1).split(':')
   const greeting = greetingFrame({
@@ -98,7 +98,7 @@ function greetedAsBroker(certificate: Certificate | undefined): Promise<boolean>
 
 const anyName = { checkServerIdentity: () => undefined }
 
-test('they form one cluster, with one that comes later; a lost disk is filled again', async () => {
+test('brokers form a cluster, admit a late broker, and re-replicate a lost disk', async () => {
   await Promise.all(voters.map(start))
   await start(4)
   for (const stranger of [undefined, await signed(await authority(), 'broker')]) {
@@ -127,7 +127,7 @@ test('they form one cluster, with one that comes later; a lost disk is filled ag
     return described?.partitions.every(({ isr }) => isr.length === 3) ? true : undefined
   }
   await eventually(whole, 'all replicas in sync')
-  // Two voters are enough only when the one that came back votes again.
+  // The two remaining voters form a majority only once broker 2 is a voter again.
   const votesAgain = async (): Promise<true | undefined> => {
     const directory = await directoryOf2()
     return directory !== undefined && directory !== lost ? true : undefined

@@ -1,4 +1,5 @@
-// Idempotent producers whose state a partition has lost continue with their next sequence.
+// Idempotent producers continue with their next sequence number after a partition has lost their
+// producer state.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -40,7 +41,7 @@ async function kafkaJsProducer(cluster: Cluster) {
   }
 }
 
-test('KafkaJS and our client continue after an idle day', async () => {
+test('KafkaJS and Klamm producers continue after being idle for a day', async () => {
   await using cluster = await testCluster({ mode: 'inline' })
   await using admin = cluster.client().admin()
   await admin.createTopics({ topics })
@@ -55,7 +56,7 @@ test('KafkaJS and our client continue after an idle day', async () => {
   expect(await stored(cluster)).toEqual(['a', 'b', 'c', 'd', 'e'])
 })
 
-test('KafkaJS and our client continue in a topic that was deleted and created again', async () => {
+test('KafkaJS and Klamm producers continue after their topic is deleted and recreated', async () => {
   await using cluster = await testCluster({ mode: 'inline' })
   await using admin = cluster.client().admin()
   await admin.createTopics({ topics })
@@ -71,7 +72,7 @@ test('KafkaJS and our client continue in a topic that was deleted and created ag
 })
 
 test.skipIf(!isKcatInstalled)(
-  'librdkafka continues at another leader after an idle day',
+  'librdkafka continues with a new leader after being idle for a day',
   async () => {
     await using cluster = await testCluster({ mode: 'inline' })
     await using admin = cluster.client().admin()
@@ -80,7 +81,7 @@ test.skipIf(!isKcatInstalled)(
     const kcat = spawn('kcat', ['-b', brokers, '-P', '-t', topic, '-X', 'enable.idempotence=true'])
     const exited = once(kcat, 'close')
     try {
-      // kcat reads its input in blocks: the empty lines, which it skips, fill one.
+      // kcat reads its input in blocks, so fill a block with empty lines, which kcat skips.
       kcat.stdin.write(`a${'\n'.repeat(8_192)}`)
       await eventually(async () => (await stored(cluster)).length > 0 || undefined, 'a is stored')
       await cluster.clock.advance('25h')

@@ -1,4 +1,4 @@
-// Files as Windows editors save them, through the klamm command.
+// Tests that the klamm command reads files in the encodings and line endings of Windows editors.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -88,7 +88,7 @@ topics: [{ name: orders }]
   expect(out).toContain('orders')
 })
 
-test('an error in a broker file is one line with the path, and without the password', async () => {
+test('reports a broker config error in one line, with the path but not the password', async () => {
   const path = file('broker.yaml', 'users:\n  - name: alice\n\tpassword: hunter2\n', 'utf8')
   expect(await klamm('broker', '--config', path)).toEqual({
     code: 1,

@@ -1,5 +1,5 @@
-// Every behaviour of every client against an inline cluster, and a few against the other modes.
-// `npm run interop:kafka -- --bootstrap HOST:PORT` runs all of them against any cluster.
+// Runs every behaviour of every client against an inline cluster, and a few against the other
+// modes. `npm run interop:kafka -- --bootstrap HOST:PORT` runs all of them against any cluster.
 
 import type { ClusterMode } from '@klamm/cluster'
 import { afterAll, expect, test } from 'vitest'

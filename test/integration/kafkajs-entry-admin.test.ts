@@ -1,4 +1,5 @@
-// The admin of `@klamm/client/kafkajs` against that of KafkaJS: same programs, same answers.
+// Compares the admin client of `@klamm/client/kafkajs` with that of KafkaJS. The same programs must
+// get the same results.
 
 import * as ours from '@klamm/client/kafkajs'
 import type { Cluster } from '@klamm/cluster'
@@ -18,7 +19,7 @@ afterAll(() => cluster?.close())
 
 const { kafkaOf, newTopic, same, fill } = programsOn(() => cluster)
 
-test('the admin gives the same answers', async () => {
+test('admin calls return the same results as in KafkaJS', async () => {
   const answers = await same('admin', 2, async (library, topic) => {
     await fill(library, topic, 5)
     const admin = kafkaOf(library).admin()
@@ -86,7 +87,7 @@ test('the admin gives the same answers', async () => {
   expect(answers.offsets[0]).toEqual({ partition: 0, offset: '5', high: '5', low: '0' })
 })
 
-test('configs are described and records deleted alike', async () => {
+test('describeConfigs() and deleteTopicRecords() behave as in KafkaJS', async () => {
   const result = await same('configs', 1, async (library, topic) => {
     await fill(library, topic, 5)
     const admin = kafkaOf(library).admin()
@@ -109,7 +110,7 @@ test('configs are described and records deleted alike', async () => {
   expect(result.resources[1]).toMatchObject({ resourceName: 'TOPIC', errorCode: 0 })
 })
 
-test('what fails has the same classes and types', async () => {
+test('failed admin calls reject with the same error classes and types as in KafkaJS', async () => {
   const errors = await same('failures', 2, async (library, topic) => {
     const kafka = kafkaOf(library)
     const admin = kafka.admin()
@@ -139,7 +140,7 @@ test('what fails has the same classes and types', async () => {
         }),
     ]
     const told: unknown[] = []
-    // One after the other: KafkaJS mixes up what fails at the same time.
+    // Run the calls sequentially, because KafkaJS mixes up the errors of concurrent calls.
     for (const call of calls) told.push(await call().then(() => 'nothing', shapeOf))
     const nobody = await admin.describeGroups([none])
     await Promise.all([admin.disconnect(), member.disconnect()])
@@ -148,7 +149,7 @@ test('what fails has the same classes and types', async () => {
   expect(errors.told[0]).toMatchObject({ name: 'KafkaJSNumberOfRetriesExceeded' })
 })
 
-/** What programs look at. */
+/** Extracts the error fields that applications inspect. */
 function shapeOf(error: unknown): unknown {
   if (!(error instanceof Error)) return error
   const { name, type, code, retriable, errors, groups, topic, cause } = error as Error & {
@@ -164,7 +165,7 @@ function shapeOf(error: unknown): unknown {
   }
 }
 
-test('altered configs are those that are named, the others stay', async () => {
+test('alterConfigs() changes only the named configs', async () => {
   const topic = await newTopic('altered', 1)
   const admin = new ours.Kafka({ brokers: [...cluster.bootstrapServers], logLevel: 0 }).admin()
   await admin.connect()
@@ -190,7 +191,7 @@ test('altered configs are those that are named, the others stay', async () => {
   await admin.disconnect()
 })
 
-test('offsets are reset to what the beginning and the end are now', async () => {
+test('resetOffsets() commits the current earliest or latest offset', async () => {
   const topic = await newTopic('reset', 1)
   await fill(theirs, topic, 5)
   const admin = new ours.Kafka({ brokers: [...cluster.bootstrapServers], logLevel: 0 }).admin()

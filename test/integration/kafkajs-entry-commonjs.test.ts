@@ -1,4 +1,4 @@
-// A CommonJS program requires the KafkaJS entry, as it did KafkaJS.
+// Tests that a CommonJS program can require `@klamm/client/kafkajs` in place of KafkaJS.
 
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
@@ -31,7 +31,7 @@ async function main() {
 main()
 `
 
-test('require gives what import does, and the program ends when it has disconnected', async () => {
+test('a program that uses require() produces, consumes and exits after disconnecting', async () => {
   await using cluster = await testCluster()
   const args = ['--input-type=commonjs', '-e', program, cluster.bootstrapServers.join()]
   const options = { cwd: import.meta.dirname, timeout: 60_000 }

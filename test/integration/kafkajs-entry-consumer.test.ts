@@ -1,5 +1,5 @@
-// KafkaJS's consumer and ours in its words: each program runs on both libraries, against the same
-// cluster, and has to give the same.
+// Compares the consumer of `@klamm/client/kafkajs` with that of KafkaJS. Each program runs on both
+// libraries against the same cluster, and must get the same results.
 
 import type { Cluster } from '@klamm/cluster'
 import type theirs from 'kafkajs'
@@ -18,7 +18,7 @@ afterAll(() => cluster?.close())
 
 const { kafkaOf, newTopic, same, fill } = programsOn(() => cluster)
 
-test('a batch tells its offsets and lag, and what was resolved is uncommitted', async () => {
+test('a batch reports its offsets and lag, and uncommittedOffsets() the resolved offset', async () => {
   const batches = await same('batches', 1, async (library, topic) => {
     await fill(library, topic, 10)
     const consumer = kafkaOf(library).consumer({ groupId: topic, maxWaitTimeInMs })
@@ -39,7 +39,7 @@ test('a batch tells its offsets and lag, and what was resolved is uncommitted', 
           values: batch.messages.map(({ value }) => value?.toString()),
           state: [isRunning(), isStale()],
           uncommitted: rest.uncommittedOffsets().topics.flatMap(({ partitions }) => {
-            // KafkaJS says the partition as text, unlike its types.
+            // KafkaJS returns the partition as a string, contrary to its types.
             return partitions.map(({ partition, offset }) => `${partition}: ${offset}`)
           }),
         })
@@ -52,7 +52,7 @@ test('a batch tells its offsets and lag, and what was resolved is uncommitted', 
   expect(batches).toMatchObject({ first: '0', last: '9', uncommitted: ['0: 4'] })
 })
 
-test('without auto-resolve what was not resolved comes again', async () => {
+test('redelivers unresolved messages when eachBatchAutoResolve is false', async () => {
   const firsts = await same('unresolved', 1, async (library, topic) => {
     await fill(library, topic, 10)
     const consumer = kafkaOf(library).consumer({ groupId: topic, maxWaitTimeInMs })
@@ -74,7 +74,7 @@ test('without auto-resolve what was not resolved comes again', async () => {
   expect(firsts).toEqual([0, 4, 8])
 })
 
-test('what was consumed is committed, and commitOffsets and seek say where to go on', async () => {
+test('commits consumed offsets, and resumes at the offset of seek() or commitOffsets()', async () => {
   const seen = await same('progress', 1, async (library, topic) => {
     await fill(library, topic, 6)
     const values: string[][] = []
@@ -106,7 +106,7 @@ test('what was consumed is committed, and commitOffsets and seek say where to go
   expect(seen.map(values => values[0])).toEqual(['v0', 'v4', 'v3'])
 })
 
-test('a paused topic gives nothing until it is resumed', async () => {
+test('delivers no messages from a paused topic until it is resumed', async () => {
   const seen = await same('paused', 1, async (library, topic) => {
     await fill(library, topic, 4)
     const consumer = kafkaOf(library).consumer({ groupId: topic, maxWaitTimeInMs })
@@ -137,7 +137,7 @@ test('a paused topic gives nothing until it is resumed', async () => {
   })
 })
 
-test('each subscription says where its topics begin', async () => {
+test('applies fromBeginning separately for each subscribe() call', async () => {
   const seen = await same('beginnings', 1, async (library, topic) => {
     const fresh = await newTopic(`${topic}-fresh`, 1)
     for (const each of [topic, fresh]) await fill(library, each, 2)
@@ -153,7 +153,8 @@ test('each subscription says where its topics begin', async () => {
         of.push(message.offset)
       },
     })
-    // Where the end is KafkaJS finds out some time after `run`.
+    // KafkaJS looks up the end offset some time after `run`, so keep producing until a message
+    // arrives.
     await eventually(async () => {
       await fill(library, fresh, 1)
       return news.length > 0 ? true : undefined
@@ -165,7 +166,7 @@ test('each subscription says where its topics begin', async () => {
   expect(seen).toEqual({ old: ['0', '1'], isFromEnd: true })
 })
 
-test('a handler that always throws makes it crash, and restartOnFailure has the last word', async () => {
+test('crashes if a handler always throws, and lets restartOnFailure decide on a restart', async () => {
   const crash = await same('crash', 1, async (library, topic) => {
     await fill(library, topic, 1)
     const asked: string[] = []
@@ -202,7 +203,7 @@ test('a handler that always throws makes it crash, and restartOnFailure has the 
   expect(crash.asked).toEqual(['KafkaJSNumberOfRetriesExceeded'])
 })
 
-test('after a crash it goes on by itself, and after a stop it may be run again', async () => {
+test('restarts automatically after a crash, and can be run again after stop()', async () => {
   const seen = await same('again', 1, async (library, topic) => {
     await fill(library, topic, 2)
     const consumer = kafkaOf(library).consumer({
@@ -239,7 +240,7 @@ test('after a crash it goes on by itself, and after a stop it may be run again',
   expect(seen).toEqual({ restarts: [true], first: ['v0', 'v1'], second: ['v0@2'] })
 })
 
-test('run need not be awaited: seek, pause and commitOffsets may follow at once', async () => {
+test('seek() and pause() may be called before run() has resolved', async () => {
   const seen = await same('at-once', 1, async (library, topic) => {
     await fill(library, topic, 4)
     const consumer = kafkaOf(library).consumer({ groupId: topic, maxWaitTimeInMs })
@@ -264,7 +265,7 @@ test('run need not be awaited: seek, pause and commitOffsets may follow at once'
   expect(seen).toEqual({ before: [], got: ['2', '3'] })
 })
 
-test('a message that paused its topic and failed comes again when it is resumed', async () => {
+test('redelivers a message after resume() if its handler paused the topic and threw', async () => {
   const seen = await same('busy', 1, async (library, topic) => {
     await fill(library, topic, 3)
     const consumer = kafkaOf(library).consumer({ groupId: topic, maxWaitTimeInMs })
@@ -287,7 +288,7 @@ test('a message that paused its topic and failed comes again when it is resumed'
   expect(seen).toEqual(['0', '1', '1', '2'])
 })
 
-test('a long batch hears by its heartbeat that the group rebalances', async () => {
+test('heartbeat() in a long batch rejects with REBALANCE_IN_PROGRESS', async () => {
   const heard = await same('long', 2, async (library, topic) => {
     await fill(library, topic, 2)
     const member = () => {
@@ -322,7 +323,7 @@ test('a long batch hears by its heartbeat that the group rebalances', async () =
   expect(heard).toEqual(['REBALANCE_IN_PROGRESS'])
 })
 
-test('subscribe refuses a topic that is not there; whoever subscribes to none has none', async () => {
+test('subscribe() rejects an unknown topic, and a member without topics is assigned none', async () => {
   const result = await same('none', 1, async (library, topic) => {
     const options = { groupId: topic, maxWaitTimeInMs, allowAutoTopicCreation: false }
     const choosy = kafkaOf(library).consumer(options)

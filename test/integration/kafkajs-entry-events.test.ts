@@ -1,4 +1,5 @@
-// KafkaJS's events and ours: the same programs hear the same, in the same order.
+// Compares the events of `@klamm/client/kafkajs` with those of KafkaJS. The same programs must
+// receive the same events in the same order.
 
 import { type AddressInfo, createServer } from 'node:net'
 import * as ours from '@klamm/client/kafkajs'
@@ -18,7 +19,7 @@ afterAll(() => cluster?.close())
 
 const { kafkaOf, newTopic, same, fill } = programsOn(() => cluster)
 
-/** What is told of these, in order, without what differs from run to run. */
+/** Records the events named in `keys` in order, without the values that differ between runs. */
 function heard(consumer: theirs.Consumer, keys: (keyof theirs.ConsumerEvents)[], topic: string) {
   const told: unknown[] = []
   for (const key of keys) {
@@ -26,7 +27,7 @@ function heard(consumer: theirs.Consumer, keys: (keyof theirs.ConsumerEvents)[],
       const text = JSON.stringify(payload ?? null, (name, value) => {
         if (/^(memberId|leaderId)$/.test(name)) return typeof value
         if (/^(duration|retryTime)$/.test(name)) return value >= 0
-        // KafkaJS has the partition as text in one place.
+        // KafkaJS reports the partition as a string in one event.
         return name === 'partition' ? Number(value) : value
       })
       told.push([type, JSON.parse(text.replaceAll(topic, 'TOPIC'))])
@@ -47,7 +48,7 @@ const lifeCycle = [
 ] as const
 
 test.each(['eachMessage', 'eachBatch'] as const)(
-  'with %s a consumer tells of its life in the same words and order',
+  'with %s a consumer emits the same lifecycle events in the same order',
   async kind => {
     const events = await same(`life-${kind.toLowerCase()}`, 1, async (library, topic) => {
       await fill(library, topic, 5)
@@ -79,7 +80,7 @@ test.each([
   ['an object that is no error', { status: 'broken' }, 'KafkaJSNumberOfRetriesExceeded', true],
   ['what is a bug', new TypeError('broken'), 'KafkaJSNonRetriableError', false],
 ] as const)(
-  'a handler that throws %s crashes the consumer alike',
+  'a handler that throws %s crashes the consumer as in KafkaJS',
   async (_, thrown, name, restart) => {
     const events = await same(
       `crash-${name}-${restart}`.toLowerCase(),
@@ -114,7 +115,7 @@ test.each([
   },
 )
 
-test('a member hears that the group rebalances, and joins again', async () => {
+test('a member emits REBALANCING and then rejoins', async () => {
   const events = await same('rebalancing', 2, async (library, topic) => {
     const member = () => {
       const options = { groupId: topic, maxWaitTimeInMs, heartbeatInterval: 100 }
@@ -141,7 +142,7 @@ test('a member hears that the group rebalances, and joins again', async () => {
   ])
 })
 
-test('a member leaves alone what it does not subscribe to, and tells of it', async () => {
+test('a member ignores assigned topics that it did not subscribe to, and emits an event', async () => {
   const events = await same('unsubscribed', 2, async (library, topic) => {
     const other = await newTopic(`${topic}-other`, 2)
     const options = { groupId: topic, maxWaitTimeInMs, heartbeatInterval: 100 }
@@ -166,7 +167,7 @@ test('a member leaves alone what it does not subscribe to, and tells of it', asy
   ])
 })
 
-test('requests and fetches are told with the same details', async () => {
+test('request and fetch events have the same fields as in KafkaJS', async () => {
   const details = await same('network', 1, async (library, topic) => {
     const fieldsOf = (payload: object) => Object.keys(payload).sort()
     const told = new Map<string, string[]>()
@@ -192,7 +193,7 @@ test('requests and fetches are told with the same details', async () => {
   expect(details.isProduceTold).toBe(true)
 })
 
-test('a broker that never answers: requests wait in the queue, then connect rejects', async () => {
+test('if the broker never responds, requests wait in the queue and connect() rejects', async () => {
   const silent = createServer(socket => socket.resume())
   await new Promise<void>(resolve => silent.listen(0, '127.0.0.1', resolve))
   const { port } = silent.address() as AddressInfo
@@ -214,7 +215,7 @@ test('a broker that never answers: requests wait in the queue, then connect reje
   silent.close()
 })
 
-test('run resolves though the group cannot be joined, and CRASH tells why', async () => {
+test('run() resolves even if joining the group fails, and CRASH reports the error', async () => {
   const kafka = new ours.Kafka({ brokers: [...cluster.bootstrapServers], logLevel: 0 })
   const consumer = kafka.consumer({ groupId: 'hasty', sessionTimeout: 10, heartbeatInterval: 5 })
   const crash = new Promise<ours.ConsumerCrashEvent>(resolve =>

@@ -1,4 +1,5 @@
-// Groups with partition assigners of the program's own, and groups that both libraries share.
+// Tests groups with custom partition assigners, and groups with members on both KafkaJS and
+// `@klamm/client/kafkajs`.
 
 import type { Cluster } from '@klamm/cluster'
 import theirs from 'kafkajs'
@@ -17,8 +18,8 @@ afterAll(() => cluster?.close())
 const { kafkaOf, same, fill } = programsOn(() => cluster)
 
 /**
- * Gives everything to the member that says the highest number, as KafkaJS's documentation has
- * assigners: members tell by `userData`, and partitions are looked up in the `cluster`.
+ * A custom assigner, written as KafkaJS's documentation describes. It assigns all partitions to the
+ * member with the highest number in its `userData`, and looks up the partitions in `cluster`.
  */
 function highestFirst(library: Library, number: number): theirs.PartitionAssigner {
   const { MemberMetadata, MemberAssignment } = library.AssignerProtocol
@@ -55,7 +56,7 @@ function highestFirst(library: Library, number: number): theirs.PartitionAssigne
 test.each([
   ['its own', (library: Library) => library],
   ["KafkaJS's", () => theirs],
-] as const)("a program's assigner shares out among members of %s library", async (name, other) => {
+] as const)("a custom assigner assigns partitions to members of %s library", async (name, other) => {
   const assigned = await same(`assigner-${name.length}`, 3, async (library, topic) => {
     const members = [library, other(library)].map((each, number) => {
       return kafkaOf(each).consumer({
@@ -83,7 +84,7 @@ test.each([
   expect(assigned).toBe('HighestFirst')
 })
 
-test('members on both libraries share a group, whoever leads it', async () => {
+test('members on both libraries share a group, whichever of them is the leader', async () => {
   const counts = await same('shared', 4, async (library, topic) => {
     const members = [library, theirs].map(each => {
       return kafkaOf(each).consumer({ groupId: topic, maxWaitTimeInMs, heartbeatInterval: 100 })

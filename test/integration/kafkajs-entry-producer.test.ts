@@ -1,5 +1,5 @@
-// KafkaJS's producer and ours in its words: each program runs on both libraries, against the same
-// cluster, and has to give the same.
+// Compares the producer of `@klamm/client/kafkajs` with that of KafkaJS. Each program runs on both
+// libraries against the same cluster, and must get the same results.
 
 import { connect } from 'node:net'
 import * as ours from '@klamm/client/kafkajs'
@@ -19,7 +19,7 @@ afterAll(() => cluster?.close())
 
 const { kafkaOf, same } = programsOn(() => cluster)
 
-test('messages go to the same partitions and come back in the same shape', async () => {
+test('messages go to the same partitions and are consumed in the same shape', async () => {
   const result = await same('shapes', 3, async (library, topic) => {
     const producer = kafkaOf(library).producer()
     await producer.connect()
@@ -63,7 +63,7 @@ test('messages go to the same partitions and come back in the same shape', async
   expect(result.seen).toHaveLength(22)
 })
 
-test("a program's own partitioner is asked for each message, as the program gave it", async () => {
+test("calls a custom partitioner with each of the caller's messages, unchanged", async () => {
   const result = await same('partitioner', 3, async (library, topic) => {
     const asked: unknown[] = []
     const byDefault = library.Partitioners.DefaultPartitioner()
@@ -89,7 +89,7 @@ test("a program's own partitioner is asked for each message, as the program gave
   expect(result.sent).toEqual([0, 1, 2])
 })
 
-test('without a key messages go to all partitions in turn', async () => {
+test('distributes messages without a key round-robin over the partitions', async () => {
   const counts = await same('turns', 3, async (library, topic) => {
     const producer = kafkaOf(library).producer()
     await producer.connect()
@@ -104,7 +104,7 @@ test('without a key messages go to all partitions in turn', async () => {
   expect(counts).toEqual(['2', '2', '2'])
 })
 
-test('any number of requests may be on their way', async () => {
+test('accepts a large maxInFlightRequests', async () => {
   const offset = await same('in-flight', 1, async (library, topic) => {
     const producer = kafkaOf(library).producer({ maxInFlightRequests: 20 })
     await producer.connect()
@@ -115,7 +115,7 @@ test('any number of requests may be on their way', async () => {
   expect(offset).toBe('0')
 })
 
-test("sockets are made by the program's own factory", async () => {
+test("creates sockets with the application's socketFactory", async () => {
   const result = await same('sockets', 1, async (library, topic) => {
     const made: unknown[] = []
     const socketFactory: theirs.ISocketFactory = ({ host, port, ssl, onConnect }) => {
@@ -138,7 +138,7 @@ test("sockets are made by the program's own factory", async () => {
   expect(result).toEqual({ made: ['127.0.0.1', 'number', null], offset: '0' })
 })
 
-test('wrong calls reject with the same classes', async () => {
+test('invalid calls reject with the same error classes as in KafkaJS', async () => {
   const names = await same('wrong', 1, async (library, topic) => {
     const producer = kafkaOf(library).producer()
     const nameOf = async (attempt: () => Promise<unknown>): Promise<string> => {

@@ -1,4 +1,5 @@
-// Runs programs in KafkaJS's words on KafkaJS and on our entry for them, and compares results.
+// Runs programs written for the KafkaJS API on both KafkaJS and `@klamm/client/kafkajs`, and
+// compares the results.
 
 import * as ours from '@klamm/client/kafkajs'
 import type { Cluster } from '@klamm/cluster'
@@ -6,7 +7,7 @@ import theirs from 'kafkajs'
 import { expect } from 'vitest'
 import { eventually } from './eventually.ts'
 
-/** KafkaJS's types are what a program is written against. */
+/** The programs are written against KafkaJS's types. */
 export type Library = Omit<typeof theirs, 'KafkaJSStaleTopicMetadataAssignment' | 'default'>
 
 const libraries: readonly (readonly [string, Library])[] = [
@@ -31,7 +32,7 @@ export interface Programs {
   fill(library: Library, topic: string, count: number): Promise<void>
 }
 
-/** The cluster is asked for when a program runs. */
+/** `clusterOf` is called only when a program runs, so the cluster may be started later. */
 export function programsOn(clusterOf: () => Cluster): Programs {
   function kafkaOf(library: Library): theirs.Kafka {
     return new library.Kafka({
@@ -53,7 +54,9 @@ export function programsOn(clusterOf: () => Cluster): Programs {
     return topic
   }
 
-  /** Runs the program with each library, on a topic of its own, and compares what it gives. */
+  /**
+   * Runs the program with each library, on a separate topic, and checks that the results are equal.
+   */
   async function same<T>(
     name: string,
     partitions: number,

@@ -1,4 +1,4 @@
-// Runs the klamm command in this process, as scripts use it.
+// Runs the klamm command in this process, and captures its output and exit code.
 
 import { vi } from 'vitest'
 import { run } from '../../packages/cli/src/run.ts'

@@ -19,7 +19,7 @@ export interface Started {
 export function startProcess(file: string, args: readonly string[]): Started {
   const child = spawn(file, args)
   onTestFinished(() => void child.kill('SIGKILL'))
-  // A command may stop reading before its input ends.
+  // Ignore write errors, because a command may stop reading before its input ends.
   child.stdin.on('error', () => {})
   let err = ''
   child.stderr.setEncoding('utf8').on('data', chunk => {

@@ -1,10 +1,10 @@
-// Brokers that leave a cluster for good, by the command line.
+// Tests decommissioning brokers with the klamm command.
 
 import { expect, test } from 'vitest'
 import { klamm } from './klamm-command.ts'
 import { testCluster } from './test-cluster.ts'
 
-test('a broker can be removed once it is stopped and holds the only replica of no partition', async () => {
+test('removes a broker only if it is stopped and is not the sole replica of any partition', async () => {
   await using cluster = await testCluster({ durability: 'memory', zones: 4, metricsPort: 0 })
   const run = (...args: string[]) => klamm('-b', cluster.bootstrapServers[0] ?? '', ...args)
   await using admin = cluster.client().admin()

@@ -1,5 +1,5 @@
-// Configs of brokers that are changed while they run: each one takes effect at once, and is
-// described with where it comes from.
+// Tests dynamic broker configs. Each change takes effect immediately, and DescribeConfigs reports
+// the source of the value.
 
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { zeroUuid } from '@klamm/base'
@@ -24,13 +24,14 @@ let admin: Admin
 let client: RawClient
 
 beforeAll(async () => {
-  // One broker: what was answered holds there. What a rate allows in a second may be used at once.
+  // With a single broker, an acknowledged config change is already in effect. Two quota windows
+  // limit a burst to one second's worth of the rate.
   cluster = await testCluster({ zones: 1, mode: 'inline', config: { 'quota.window.num': 2 } })
   admin = cluster.client().admin()
   client = new RawClient(cluster.bootstrapServers[0] ?? '')
   await admin.createTopics({ topics: [{ topic: 'there', numPartitions: 2 }] })
   const isReady = async () => {
-    // Who asks for the coordinator has it made.
+    // The first FindCoordinator request triggers the creation of the offsets topic.
     await client.ask(FindCoordinator, 1, { key: 'first' })
     return (await join()) === 'NONE' ? true : undefined
   }
@@ -45,7 +46,7 @@ afterAll(async () => {
 
 type Value = number | boolean | string | null
 
-/** For all brokers, or for one by its id. */
+/** Sets a config for all brokers, or for the broker `brokerId`. */
 async function set(name: string, value: Value, brokerId = ''): Promise<void> {
   const resource = { type: 'broker', name: brokerId, configs: { [name]: value } } as const
   await admin.alterConfigs({ resources: [resource] })
@@ -70,7 +71,7 @@ function outcomeOf(work: Promise<unknown>): Promise<string> {
 
 let made = 0
 
-/** A name that nothing has yet. */
+/** Returns an unused name. */
 function newName(): string {
   made += 1
   return `new-${made}`
@@ -103,7 +104,10 @@ async function join(groupId = newName(), version = 3): Promise<string> {
   return errorNameOf(errorCode)
 }
 
-/** From version 4 on, a group with space responds immediately with MEMBER_ID_REQUIRED. */
+/**
+ * Joins a new group as its second member. From JoinGroup version 4 on, a group that is not full
+ * responds immediately with MEMBER_ID_REQUIRED.
+ */
 async function joinAsSecond(): Promise<string> {
   const groupId = newName()
   await join(groupId)
@@ -117,7 +121,10 @@ async function commit(): Promise<string> {
   return errorNameOf(response.topics[0]?.partitions[0]?.errorCode ?? 0)
 }
 
-/** Three times at once, so that each of them counts; 'closed' when one of them is not let in. */
+/**
+ * Opens three connections concurrently, so that all count towards the limit. Returns 'closed' if
+ * the broker rejects any of them.
+ */
 async function connect(): Promise<string> {
   const clients = [1, 2, 3].map(() => new RawClient(cluster.bootstrapServers[0] ?? ''))
   const outcome = await outcomeOf(Promise.all(clients.map(each => each.ask(ApiVersions, 0, {}))))
@@ -130,7 +137,10 @@ async function partitionsPerPage(): Promise<number | undefined> {
   return topics[0]?.partitions.length
 }
 
-/** A config, a value, what is done before and after it is set, and how that ends each time. */
+/**
+ * Each row has a config name, a value, a probe, and the probe's expected results before and after
+ * the config is set.
+ */
 const probes: readonly (readonly [string, Value, () => Promise<unknown>, unknown, unknown])[] = [
   ['message.max.bytes', 300, () => outcomeOf(produce()), 'NONE', 'MESSAGE_TOO_LARGE'],
   ['num.partitions', 4, createTopic, 1, 4],
@@ -216,7 +226,10 @@ test('a per-broker value overrides the cluster default, and both are described',
   expect((await described()).get('group.max.size')?.source).toBe('default')
 })
 
-/** Shown above by themselves, or by tests of groups, logs, quotas and access. */
+/**
+ * Configs that are covered by their own test above, or by the tests of groups, logs, quotas and
+ * access control.
+ */
 const shownElsewhere = [
   'allow.everyone.if.no.acl.found',
   'allowed.connections',
@@ -244,7 +257,7 @@ const shownElsewhere = [
   'super.users',
 ]
 
-test('every other changeable config is for logs, a default of topics, or without effect', async () => {
+test('every other dynamic config is a log config, is a topic default, or has no effect', async () => {
   const resources = [{ type: 'topic', name: 'there' }] as const
   const [topic] = await admin.describeConfigs({ resources, includeSynonyms: true })
   const ofTopics = [...(topic?.configs.values() ?? [])].flatMap(({ synonyms }) => synonyms)
@@ -253,7 +266,8 @@ test('every other changeable config is for logs, a default of topics, or without
     ({ isReadOnly, documentation }) => !isReadOnly && !documentation?.startsWith('No effect'),
   )
   const names = changeable.map(({ name }) => name).filter(name => !name.startsWith('log.'))
-  // Types and passwords of stores are read at start, and marked once they are set at run time.
+  // Key store and trust store types and passwords are read at startup. They are marked "No effect"
+  // only once they are set at run time.
   const isOfStore = (name: string) => /\.password$|store\.type$/.test(name)
   // share-group-config.test.ts changes these at run time.
   const isOfShare = (name: string) => /^(group\.share|errors\.deadletterqueue)\./.test(name)

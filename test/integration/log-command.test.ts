@@ -1,4 +1,5 @@
-// klamm log against the data of a real cluster, running, stopped and damaged.
+// Runs `klamm log` on the data of a real cluster while it is running, after it has stopped, and
+// after the data is corrupted.
 
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -7,7 +8,7 @@ import { expect, test } from 'vitest'
 import { klamm } from './klamm-command.ts'
 import { testCluster } from './test-cluster.ts'
 
-test('the data of brokers are examined when they have stopped, and damage is found', async () => {
+test('klamm log inspects the data of stopped brokers, and detects corruption', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'klamm-log-'))
   try {
     {

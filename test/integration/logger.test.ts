@@ -28,7 +28,7 @@ test.each(['inline', 'worker', 'process'] as const)(
   },
 )
 
-test('a client passes pino the fields first, and any other logger the message', async () => {
+test('a client calls pino with (fields, message), and other loggers with (message, fields)', async () => {
   await using cluster = await startCluster({ mode: 'inline', zones: 1, logLevel: 'silent' })
   await cluster
     .client()
@@ -37,7 +37,8 @@ test('a client passes pino the fields first, and any other logger the message', 
   const { entries, logger: ofPino } = recorded('warn')
   const calls: unknown[][] = []
   const warn = (...args: unknown[]): void => void calls.push(args)
-  // Like log4js, or winston with custom levels, it has two of pino's members.
+  // This logger is not pino but has two of pino's members, like log4js or winston with custom
+  // levels.
   const likePino = { fatal() {}, level: 'warn' }
   const other = { ...likePino, debug() {}, info() {}, warn, error() {}, child: () => other }
   const error = new Error('out of lamps')

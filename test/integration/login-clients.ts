@@ -1,5 +1,5 @@
-// Clients that log in, each as its own documentation says: asked for the topics, which nobody gets
-// who has not proved who he is.
+// Clients that authenticate with SASL, each configured as its documentation describes. Each lists
+// the topics, which succeeds only after authentication.
 
 import { execFile, spawnSync } from 'node:child_process'
 import { promisify } from 'node:util'
@@ -11,14 +11,14 @@ export type Mechanism = 'PLAIN' | 'SCRAM-SHA-256' | 'SCRAM-SHA-512' | 'OAUTHBEAR
 
 export interface Place {
   readonly brokers: readonly string[]
-  /** Over TLS: the file of the authority that has signed the certificate, and what is in it. */
+  /** For TLS: the path and the content of the CA certificate file. */
   readonly ca?: { readonly path: string; readonly cert: string } | undefined
 }
 
 export interface Login {
   readonly mechanism: Mechanism
   readonly username: string
-  /** Or the token. */
+  /** The password, or the token for OAUTHBEARER. */
   readonly password: string
 }
 
@@ -26,13 +26,13 @@ export const wrongPassword = 'wrong'
 
 export interface LoginClient {
   readonly name: string
-  /** Whether it takes tokens that somebody else has made. */
+  /** Whether the client accepts an externally issued OAuth token. */
   readonly takesTokens: boolean
-  /** The names of the topics. Rejects when the login is refused. */
+  /** Lists the topic names. Rejects if authentication fails. */
   topics(place: Place, login: Login): Promise<readonly string[]>
 }
 
-/** KafkaJS's words, which are ours as well. */
+/** Builds the `sasl` option, which has the same shape in KafkaJS and @klamm/client. */
 function saslOf({ mechanism, username, password }: Login) {
   if (mechanism === 'OAUTHBEARER') {
     const oauthBearerProvider = async () => ({ value: password })

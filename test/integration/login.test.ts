@@ -1,4 +1,4 @@
-// Clients that have to log in, as they are, over TLS and without.
+// Tests authentication of unmodified clients, with and without TLS.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -71,7 +71,7 @@ function brokersOf(listener: string): string[] {
 for (const client of loginClients) {
   for (const mechanism of ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'] as const) {
     for (const protocol of ['SASL_PLAINTEXT', 'SASL_SSL']) {
-      test(`${client.name} logs in by ${mechanism} on ${protocol}`, async () => {
+      test(`${client.name} authenticates with ${mechanism} on ${protocol}`, async () => {
         const place: Place = {
           brokers: brokersOf(protocol),
           ca: protocol === 'SASL_SSL' ? ca : undefined,
@@ -85,7 +85,7 @@ for (const client of loginClients) {
 }
 
 for (const client of loginClients.filter(({ takesTokens }) => takesTokens)) {
-  test(`${client.name} logs in by a token`, async () => {
+  test(`${client.name} authenticates with an OAuth token`, async () => {
     const place = { brokers: brokersOf('SASL_SSL'), ca }
     const login = { mechanism: 'OAUTHBEARER', username: '' } as const
     expect(await client.topics(place, { ...login, password: await token('klamm') })).toContain(
@@ -100,13 +100,13 @@ function kafkaJs(brokers: string[], options: object = {}): Kafka {
   return new Kafka({ brokers, logLevel: logLevel.NOTHING, retry: { retries: 0 }, ...options })
 }
 
-test('who does not log in gets nothing', async () => {
+test('rejects the requests of an unauthenticated client', async () => {
   const admin = kafkaJs(brokersOf('SASL_PLAINTEXT')).admin()
   await expect(admin.connect().then(() => admin.listTopics())).rejects.toThrow()
   await admin.disconnect()
 })
 
-test('a certificate is as good as a login, unless somebody else has signed it', async () => {
+test('authenticates a client certificate (mTLS) only if a trusted CA has signed it', async () => {
   const clientOf = async (issuer: Parameters<typeof signed>[0]) =>
     kafkaJs(brokersOf('SSL'), { ssl: { ca: ca.cert, ...(await signed(issuer, 'alice')) } }).admin()
   const known = await clientOf(ca)
@@ -118,7 +118,7 @@ test('a certificate is as good as a login, unless somebody else has signed it', 
   await unknown.disconnect()
 })
 
-test('clients are told the addresses of the listener by which they came', async () => {
+test('advertises the addresses of the listener that the client connected to', async () => {
   const [first = '', ...others] = brokersOf('PLAINTEXT')
   const admin = kafkaJs([first]).admin()
   await admin.connect()
@@ -131,7 +131,9 @@ test('clients are told the addresses of the listener by which they came', async 
 
 const scram = { mechanism: 'scram-sha-512', ...alice } as const
 const trusting = { ca: ca.cert }
-/** Where somebody comes, with what, and what is wrong with it. */
+/**
+ * Each row has a listener, a description of the client, its options, and the expected error text.
+ */
 const mismatches: readonly [string, string, Pick<KafkaOptions, 'ssl' | 'sasl'>, string][] = [
   ['SSL', 'without TLS', {}, 'set the option `ssl`'],
   ['SASL_SSL', 'with a login without TLS', { sasl: scram }, 'set the option `ssl`'],
@@ -149,7 +151,7 @@ for (const [listener, how, options, reason] of mismatches) {
     const kafka = new OurKafka({ brokers: brokersOf(listener), ...options })
     await using admin = kafka.admin()
     const error: unknown = await admin.connect().catch((thrown: unknown) => thrown)
-    // What can be tried again is, for as long as there is time.
+    // The error must not be retriable, or the client would retry until its timeout.
     expect(error).toMatchObject({ retriable: false, message: expect.stringContaining(reason) })
   })
 }

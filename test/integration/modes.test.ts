@@ -1,4 +1,5 @@
-// What a cluster does in every mode: brokers in this event loop, in threads, in processes.
+// Tests a cluster in every mode: with brokers in this event loop, in worker threads and in child
+// processes.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
@@ -11,13 +12,13 @@ import type { Kafka, Producer } from '@klamm/client'
 import type { Cluster, ClusterMode } from '@klamm/cluster'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { eventually } from './eventually.ts'
-// Bundles now, so that `startedDuring` does not see the bundler's process.
+// Build the bundle now, so that `startedDuring` does not record the bundler's process.
 import './package/bundled.ts'
 import { testCluster } from './test-cluster.ts'
 
 const modes: readonly ClusterMode[] = ['inline', 'worker', 'process']
 
-/** Writes one record to each of the partitions, so that every broker has to answer. */
+/** Writes one record to each partition, so that every broker must respond. */
 async function write(producer: Producer, value: string): Promise<void> {
   const messages = [0, 1, 2].map(partition => ({ partition, value }))
   await producer.send({ topic: 'letters', messages })
@@ -49,7 +50,7 @@ async function withLetters(cluster: Cluster): Promise<Kafka> {
   return kafka
 }
 
-test.each(modes)('%s: whoever stops or dies, the others go on, and all is kept', async mode => {
+test.each(modes)('%s: stays available and loses no record when any broker is down', async mode => {
   await using cluster = await testCluster({ mode })
   const kafka = await withLetters(cluster)
   await using producer = kafka.producer()
@@ -67,7 +68,7 @@ test.each(modes)('%s: whoever stops or dies, the others go on, and all is kept',
 })
 
 test.each(['worker', 'process'] as const)(
-  '%s: a broker that stands still is passed over, and takes part again afterwards',
+  '%s: a paused broker loses its leaderships, and rejoins the ISR when it resumes',
   async mode => {
     await using cluster = await testCluster({ mode })
     const kafka = await withLetters(cluster)
@@ -91,7 +92,10 @@ test.each(['worker', 'process'] as const)(
   },
 )
 
-/** What is started while `start` runs, by what Node tells of it. */
+/**
+ * Collects the workers or processes that Node reports on the diagnostics channel while `start`
+ * runs.
+ */
 async function startedDuring<T>(channel: string, start: () => Promise<Cluster>) {
   const started: T[] = []
   const onStart = (message: unknown): void => {
@@ -103,7 +107,7 @@ async function startedDuring<T>(channel: string, start: () => Promise<Cluster>) 
   return { cluster, started }
 }
 
-/** A cluster in each mode, and how one of its brokers comes to an end that nobody wanted. */
+/** For each mode, starts a cluster and returns a function that crashes one of its brokers. */
 const mortal = {
   async inline(start: () => Promise<Cluster>) {
     let isBroken = false
@@ -129,7 +133,8 @@ const mortal = {
   async worker(start: () => Promise<Cluster>) {
     const { cluster, started } = await startedDuring<Worker>('worker_threads', start)
     const end = () => {
-      // Within a call into LMDB it would take the whole process along, see thread-host.ts.
+      // Pause first, because terminating a worker inside an LMDB call would crash the whole
+      // process. See thread-host.ts.
       cluster.pause(2)
       started[1]?.once('message', () => started[1]?.terminate())
     }
@@ -141,7 +146,7 @@ const mortal = {
   },
 }
 
-test.each(modes)('%s: a broker that ends by itself comes back by itself', async mode => {
+test.each(modes)('%s: a crashed broker is restarted automatically', async mode => {
   const start = () => testCluster({ mode, supervise: true, logLevel: 'silent', metricsPort: 0 })
   const { cluster, end } = await mortal[mode](start)
   await using _ = cluster
@@ -165,7 +170,7 @@ test.each(modes)('%s: a broker that ends by itself comes back by itself', async 
   expect(cluster.brokers).toHaveLength(1)
 })
 
-test('brokers in processes end when the process that started them is killed', async () => {
+test('broker processes exit when their parent process is killed', async () => {
   const program = `
     import { startCluster } from '@klamm/cluster'
     const cluster = await startCluster({ mode: 'process', zones: 1 })

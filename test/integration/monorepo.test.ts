@@ -1,5 +1,5 @@
-// examples/monorepo, installed by pnpm from the tarball: three workers form the cluster and are
-// restarted and killed while the API accepts orders.
+// Tests examples/monorepo, installed by pnpm from the tarball. Three workers form the cluster, and
+// are restarted and killed while the API accepts orders.
 
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -40,7 +40,10 @@ afterAll(async () => {
   rmSync(root, { recursive: true, force: true })
 })
 
-/** No signal to the test run reaches a detached process, so it watches its standard input. */
+/**
+ * A detached process does not receive the signals sent to the test run, so this preloaded module
+ * exits when standard input closes.
+ */
 const exitWithTest =
   "data:text/javascript,import { isMainThread } from 'node:worker_threads';" +
   "if (isMainThread) process.stdin.on('end', () => process.exit(1)).resume().unref()"
@@ -119,7 +122,10 @@ test('a rolling restart and a kill -9 under load lose nothing', async () => {
       if (!issuers.has(orderId)) issuers.set(orderId, value!.issuedBy)
     },
   })
-  /** Resolves once these workers are ready, and each has invoiced an order that was sent later. */
+  /**
+   * Resolves once these workers are ready, and each has invoiced an order that was sent after this
+   * call.
+   */
   const untilWorking = async (running: readonly number[]): Promise<void> => {
     const firstId = load.statuses.length
     await until(`invoices from the workers ${running}`, async () => {

@@ -1,4 +1,5 @@
-// Mutual TLS with Java's stores on both sides, and rules that name a certificate in either form.
+// Tests mutual TLS with Java key stores on both sides, and ACLs that name a certificate's subject
+// in Kafka's or in OpenSSL's form.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -90,7 +91,7 @@ test.each([
   await expectEverywhere(topic, false)
 })
 
-test('super.users matches either form', async () => {
+test('super.users matches a subject in Kafka’s or OpenSSL’s form', async () => {
   await using admin = cluster.client().admin()
   for (const user of [opensslForm, 'User:CN=alice', kafkaForm]) {
     await admin.alterConfigs({

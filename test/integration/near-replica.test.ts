@@ -1,11 +1,11 @@
-// Consumers that say where they are read from the broker in their zone (KIP-392), and from another
-// one when that is gone.
+// Tests follower fetching (KIP-392). A consumer with a rack id fetches from the replica in its
+// zone, and from another replica when that broker is down.
 
 import kafkajs from 'kafkajs'
 import { expect, test } from 'vitest'
 import { testCluster } from './test-cluster.ts'
 
-test('a consumer that names its zone gets every record, also when the replica there is lost', async () => {
+test('a consumer with a rackId gets every record, even when the replica in its zone fails', async () => {
   await using cluster = await testCluster()
   const kafka = cluster.client()
   await using admin = kafka.admin()
@@ -26,11 +26,11 @@ test('a consumer that names its zone gets every record, also when the replica th
     const { value: message } = await messages.next()
     expect(`${message?.value}`).toBe(`${i}`)
   }
-  // Else the last one counts as being worked on.
+  // Close the iterator, or the last message would still count as being processed.
   await messages.return?.()
 })
 
-test('KafkaJS near a follower reads on where the log begins by now, not for ever nothing', async () => {
+test('KafkaJS on a follower resets to the new log start offset instead of stalling', async () => {
   await using cluster = await testCluster()
   await using admin = cluster.client().admin()
   const replicaAssignment = [{ partition: 0, replicas: [1, 2, 3] }]

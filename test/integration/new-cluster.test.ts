@@ -6,12 +6,12 @@ import { startInMode } from './test-cluster.ts'
 
 const config = { 'offsets.topic.num.partitions': 2 }
 
-test('a coordinator can be moved before the cluster is ready and the group exists', async () => {
+test('a coordinator can be moved before the cluster is ready or the group exists', async () => {
   await using cluster = await startCluster({ mode: 'inline', config })
   for (const to of [2, 3]) {
     await cluster.faults.moveCoordinator({ groupId: 'g', to })
     await using core = cluster.client().core()
-    // The broker that answers may be one metadata update behind.
+    // The broker that responds may be one metadata update behind.
     const coordinator = () => {
       core.coordinators.forget('group', 'g')
       return core.coordinators.find('group', 'g')
@@ -23,14 +23,14 @@ test('a coordinator can be moved before the cluster is ready and the group exist
   await expect(move).rejects.toThrow('cannot move to broker 1: it is not running')
 })
 
-test('ready does not wait for a broker that is killed meanwhile', async () => {
+test('ready() does not wait for a broker that is killed meanwhile', async () => {
   await using cluster = await startCluster({ mode: 'inline' })
   await Promise.all([cluster.ready(), cluster.kill(1)])
   await cluster.start()
   expect(cluster.brokers).toHaveLength(3)
 })
 
-test('ready rejects when the cluster is closed meanwhile', async () => {
+test('ready() rejects when the cluster is closed meanwhile', async () => {
   const cluster = await startCluster({ mode: 'inline' })
   await cluster.faults.isolate(1)
   const rejected = expect(cluster.ready()).rejects.toThrow('the cluster was closed')

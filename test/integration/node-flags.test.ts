@@ -1,5 +1,5 @@
-// A cluster starts however Node.js was invoked: its threads and processes do not trip over the
-// flags of the host program.
+// A cluster must start regardless of how Node.js was invoked. The host program's flags must not
+// break the cluster's threads and processes.
 
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'

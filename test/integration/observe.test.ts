@@ -1,4 +1,4 @@
-// Metrics and health of real clusters, compared with what clients did.
+// Compares the metrics and health endpoints of real clusters with the activity of their clients.
 
 import type { Cluster, ClusterMode } from '@klamm/cluster'
 import { expect, test } from 'vitest'
@@ -21,7 +21,7 @@ async function sum(cluster: Cluster, name: string, ...labels: readonly string[])
   return chosen.reduce((total, line) => total + Number(line.slice(line.lastIndexOf(' '))), 0)
 }
 
-test.each(modes)('%s: what was sent, read and left is what the metrics say', async mode => {
+test.each(modes)('%s: the metrics report produced records, requests and consumer lag', async mode => {
   await using cluster = await testCluster({ mode, metricsPort: 0 })
   const kafka = cluster.client()
   await using admin = kafka.admin()
@@ -30,7 +30,7 @@ test.each(modes)('%s: what was sent, read and left is what the metrics say', asy
   const sends = Array.from({ length: records }, (_, i) =>
     producer.send({ topic: 'orders', messages: [{ partition: i % 3, value: `order ${i}` }] }),
   )
-  // Asked in the middle of it as well.
+  // Also scrape while the sends are in flight.
   expect((await ask(cluster, '/metrics')).status).toBe(200)
   await Promise.all(sends)
   const topic = 'topic="orders"'
@@ -52,7 +52,7 @@ test.each(modes)('%s: what was sent, read and left is what the metrics say', asy
   expect(await sum(cluster, 'kafka_consumergroup_lag', topic, 'partition="0"')).toBe(10)
 })
 
-test('a broker that is gone is told by readiness and health, until it is back', async () => {
+test('/readyz and /healthz report a killed broker until it has restarted', async () => {
   await using cluster = await testCluster({ metricsPort: 0 })
   await using admin = cluster.client().admin()
   await admin.createTopics({ topics: [{ topic: 'orders', numPartitions: 3 }] })

@@ -1,11 +1,14 @@
-// Libraries of ours that are loaded before a program (LD_PRELOAD), to see or change what the system
-// does for it.
+// Builds the test libraries that are loaded with LD_PRELOAD to observe or alter a program's system
+// calls.
 
 import { spawnSync } from 'node:child_process'
 import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
-/** Compiles a C file into a directory. Undefined where that cannot be done. */
+/**
+ * Compiles a C file into a shared library in `directory`, and returns its path. Returns undefined
+ * if the platform is not Linux or the compilation fails.
+ */
 export function compilePreloaded(source: URL, directory: string): string | undefined {
   if (process.platform !== 'linux') return undefined
   const file = fileURLToPath(source)

@@ -40,7 +40,7 @@ function serverOf(brokerId: number): string {
   return `${broker?.host}:${broker?.port}`
 }
 
-/** Its one partition is led by broker 1. Gives its id. */
+/** Creates a topic with one partition, led by broker 1, and returns the topic id. */
 async function newTopic(name: string, configs: Readonly<Record<string, string>> = {}) {
   const { topics } = await client.ask(CreateTopics, 7, {
     topics: [
@@ -56,7 +56,8 @@ async function newTopic(name: string, configs: Readonly<Record<string, string>> 
   })
   expect(topics[0]?.errorCode).toBe(errorCodes.NONE)
   const topicId = topics[0]?.topicId ?? ''
-  // Another broker may be the controller, whose answer is here before the metadata are.
+  // If another broker is the controller, its response may arrive before broker 1 has the new
+  // metadata.
   return eventually(async () => {
     const known = await client.ask(Metadata, 12, { topics: [{ topicId, name: null }] })
     return known.topics[0]?.partitions[0]?.leaderId === 1 ? topicId : undefined
@@ -87,12 +88,12 @@ function produce(version: number, topic: string, topicId: string, records: reado
   })
 }
 
-test('whatever is advertised is answered, even when nothing is asked', async () => {
+test('responds to an empty request in every advertised API and version', async () => {
   const { apiKeys } = await client.ask(ApiVersions, 0, {})
   const unanswered: string[] = []
   for (const { apiKey, minVersion, maxVersion } of apiKeys) {
     const schema = apiSchemas.find(({ key }) => key === apiKey) as ApiSchema
-    // Produce is advertised from 0 and served from 3.
+    // Produce is advertised from version 0, but supported only from version 3.
     const first = schema === Produce ? 3 : minVersion
     for (let version = first; version <= maxVersion; version++) {
       using other = new RawClient(serverOf(1))
@@ -105,7 +106,7 @@ test('whatever is advertised is answered, even when nothing is asked', async () 
   expect(unanswered).toEqual([])
 })
 
-test('a client from the future learns which versions there are, and goes on', async () => {
+test('a too-new ApiVersions request gets the supported versions, and the client can retry', async () => {
   using other = new RawClient(serverOf(2))
   const [first = new Uint8Array(), ...rest] = encodeRequest(ApiVersions, 4, 7, 'new', {
     clientSoftwareName: 'new',
@@ -136,7 +137,7 @@ test('a new cluster finalizes every feature at its highest level', async () => {
   })
 })
 
-test('what is no request closes its connection, and nobody else notices', async () => {
+test('closes a connection that sends malformed data, without affecting other connections', async () => {
   for (const bytes of ['GET / HTTP/1.1\r\n\r\n', '\xff\xff\xff\xff', '\x00\x00\x00\x02??']) {
     using other = new RawClient(serverOf(1))
     expect(await other.send(Buffer.from(bytes, 'latin1'))).toBe(undefined)
@@ -144,7 +145,7 @@ test('what is no request closes its connection, and nobody else notices', async 
   expect((await client.ask(ApiVersions, 0, {})).errorCode).toBe(errorCodes.NONE)
 })
 
-test('bad names are told alike by whoever is asked', async () => {
+test('CreateTopics and Metadata both reject invalid names with INVALID_TOPIC_EXCEPTION', async () => {
   for (const name of ['', '.', '..', 'a b', 'ä', 'x'.repeat(250)]) {
     const topic = { name, numPartitions: 1, replicationFactor: 3, assignments: [], configs: [] }
     const created = await client.ask(CreateTopics, 7, { topics: [topic], timeoutMs: 10_000 })
@@ -155,7 +156,7 @@ test('bad names are told alike by whoever is asked', async () => {
   }
 })
 
-test('a fetch from the middle of a batch is given the whole batch', async () => {
+test('a fetch from the middle of a batch returns the whole batch', async () => {
   const topicId = await newTopic('middle')
   const values = ['a', 'b', 'c', 'd']
   await produce(
@@ -190,7 +191,7 @@ test('a fetch from the middle of a batch is given the whole batch', async () => 
   }
 })
 
-test('a compacted topic refuses records without a key, and says which', async () => {
+test('a compacted topic rejects records without a key, and reports their indexes', async () => {
   const topicId = await newTopic('by-key', { 'cleanup.policy': 'compact' })
   const sent = [null, 'k', null].map(key => ({ key, value: 'v' }))
   for (const version of [7, 8, 13]) {
@@ -204,7 +205,7 @@ test('a compacted topic refuses records without a key, and says which', async ()
   expect(responses[0]?.partitionResponses[0]).toMatchObject({ errorCode: 0, baseOffset: 0 })
 })
 
-/** A connection to the broker that coordinates the group, once it does. */
+/** Waits until the group's coordinator is ready, and returns a connection to it. */
 async function coordinatorOf(groupId: string): Promise<RawClient> {
   return eventually(async () => {
     const found = await client.ask(FindCoordinator, 4, { keyType: 0, coordinatorKeys: [groupId] })
@@ -222,7 +223,7 @@ async function coordinatorOf(groupId: string): Promise<RawClient> {
   }, `the coordinator of ${groupId}`)
 }
 
-test('what was committed comes back with what was noted beside it, in every version', async () => {
+test('returns the offset and metadata committed with each OffsetCommit version', async () => {
   const name = 'noted'
   const topicId = await newTopic(name)
   using coordinator = await coordinatorOf('notes')
@@ -247,7 +248,7 @@ test('what was committed comes back with what was noted beside it, in every vers
   }
 })
 
-test('a group that nobody knows has committed nothing, which is no error', async () => {
+test('OffsetFetch for an unknown group returns offset -1 and no error', async () => {
   const name = 'unread'
   const topicId = await newTopic(name)
   using coordinator = await coordinatorOf('strangers')

@@ -1,5 +1,5 @@
-// Another version of Klamm takes over a provisioned cluster: broker by broker, while a producer
-// writes. One whose brokers cannot serve changes nothing.
+// Tests a rolling upgrade of a provisioned cluster while a producer is writing. An upgrade to a
+// version whose brokers cannot start must leave the cluster unchanged.
 
 import { execFile } from 'node:child_process'
 import { appendFileSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -16,7 +16,10 @@ import { bundledApplication, requireBundled } from './package/bundled.ts'
 const sendPauseMs = 20
 const { ProvisionedCluster, parseProvision } = requireBundled('klamm/provision') as typeof Provision
 
-/** The same code in another place is another version. Returns the directory of the package. */
+/**
+ * Copies the bundle, because the same code at another path counts as a different version. Returns
+ * the directory of the package.
+ */
 function copyTo(place: string): string {
   const modules = join(place, 'node_modules')
   cpSync(join(bundledApplication, 'node_modules'), modules, { recursive: true })

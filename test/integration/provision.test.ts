@@ -1,4 +1,5 @@
-// Clusters that are made and kept as a file says: by the command, whose processes are killed too.
+// Tests `klamm provision`, which creates and updates a cluster from a spec file, including when its
+// processes are killed.
 
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -53,7 +54,7 @@ async function status(): Promise<Provision.ProvisionStatus> {
   return JSON.parse((await provision('status')).out)
 }
 
-/** Records are in the topic, by whatever address the brokers have now. */
+/** Reads the values of the topic `orders`, using the brokers' current addresses. */
 async function texts(): Promise<string[]> {
   const { brokers } = await status()
   const servers = brokers.map(({ host }) => `${host}:${port}`).join(',')
@@ -61,7 +62,7 @@ async function texts(): Promise<string[]> {
   return out.split('\n').slice(0, -1).sort()
 }
 
-test('a cluster is made as the file says, and goes on after its processes were killed', async () => {
+test('creates a cluster from its spec file, and recovers after its processes are killed', async () => {
   write(`topics: [{ name: orders, partitions: 6 }]`)
   expect(JSON.parse((await provision('plan')).out)[0]).toBe('the cluster is made')
   expect(await provision('apply')).toMatchObject({ code: 0 })
@@ -72,7 +73,8 @@ test('a cluster is made as the file says, and goes on after its processes were k
   await using producer = new Kafka({ brokers: `127.0.1.1:${port}` }).producer()
   await producer.send({ topic: 'orders', messages: [{ value: 'one' }, { value: 'two' }] })
 
-  // Killed while a broker restarts, which it would never hear of once it has started.
+  // Change a config that brokers read only at startup, and kill the supervisor during the resulting
+  // rolling restart.
   write(`topics: [{ name: orders, partitions: 8 }]\nconfig: { connections.max.reauth.ms: 60000 }`)
   const cluster = new ProvisionedCluster(home, 'lab')
   const cut = cluster.apply(parseProvision(read()))
@@ -103,7 +105,7 @@ test('a cluster is made as the file says, and goes on after its processes were k
     return !existsSync(journal) || /"delete"/.test(readFileSync(journal, 'utf8')) || undefined
   }
   await eventually(isUnderWay, 'the deletion')
-  // Faster than this test it may be over by now.
+  // The deletion may already have finished.
   if (existsSync(journal)) process.kill(pid, 'SIGKILL')
   expect(await destroyed).toMatchObject({ code: 0 })
   expect(existsSync(join(home, 'lab'))).toBe(false)

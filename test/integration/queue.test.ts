@@ -1,5 +1,5 @@
-// The parts of `kafka.queue` that need a real cluster: handlers in threads, ACLs, and volume. The
-// other tests run in virtual time, in test/simulation/queue-api.
+// Tests the parts of `kafka.queue` that need a real cluster: handlers in threads, ACLs, and large
+// numbers of jobs. The other tests run in virtual time, in test/simulation/queue-api.
 
 import { type Acl, Kafka } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
@@ -52,7 +52,8 @@ test('a timeout, a crash or a cancellation in one thread affects no other job', 
     .finally(() => {
       isTerminated = true
     })
-  // Another job is running in the second thread whenever the first one is terminated.
+  // Keep the second thread busy, so that a job is running there when the first thread is
+  // terminated.
   while (!isTerminated) expect(await run('block', 300)).toMatchObject({ attemptsMade: 0 })
   expect(await endless).toMatchObject({ message: expect.stringContaining('timeout of 2000 ms') })
 
@@ -127,7 +128,7 @@ test('users who may only produce and consume can use an existing queue', async (
   await expect(as('api').queue('mail-2')).rejects.toThrow('AUTHORIZATION_FAILED')
 })
 
-test('100,000 jobs pass one that is delayed for a week, and each runs once', async () => {
+test('a job delayed for a week does not block 100,000 later jobs, and each runs once', async () => {
   await using queue = await cluster.client().queue<number>('volume')
   const runAt = new Date(Date.now() + 7 * 86_400_000)
   await queue.add('late', -1, { runAt })

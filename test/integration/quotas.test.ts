@@ -1,5 +1,5 @@
-// Client quotas with real clients: who uses more than it may is slowed down, and nothing else
-// happens to it.
+// Tests client quotas with real clients. A client that exceeds its quota is throttled, and is not
+// otherwise affected.
 
 import { Kafka } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
@@ -10,7 +10,8 @@ import { testCluster } from './test-cluster.ts'
 let cluster: Cluster
 
 beforeAll(async () => {
-  // A second's worth may be used at once: then a test need not use up ten.
+  // Allow a burst of one second's worth of the quota instead of ten, so that the tests reach the
+  // limit sooner.
   cluster = await testCluster({
     zones: 1,
     config: { 'quota.window.num': 2, 'controller.quota.window.num': 2 },
@@ -24,8 +25,8 @@ const value = Buffer.alloc(100_000, 'x')
 const count = 6
 
 /**
- * What is used before the last request, of two messages at most, and beyond what may be used at
- * once takes this long.
+ * The minimum duration of a throttled transfer. It excludes the last request, which holds at most
+ * two messages, and the one-second burst allowance.
  */
 const leastMs = (((count - 2) * value.length - rate) / rate) * 1_000
 
@@ -40,7 +41,9 @@ async function timed(work: () => Promise<void>): Promise<number> {
   return performance.now() - beganMs
 }
 
-/** Every message once and in order. */
+/**
+ * Reads the keys of all messages, so that the caller can check that each occurs once and in order.
+ */
 async function readAll(clientId: string, topic: string): Promise<string[]> {
   const kafka = new Kafka({ brokers: cluster.bootstrapServers, clientId })
   const groupId = `${clientId} ${topic}`
@@ -52,7 +55,7 @@ async function readAll(clientId: string, topic: string): Promise<string[]> {
 
 const keys = Array.from({ length: count }, (_, index) => `${index}`)
 
-test('a producer beyond its quota is slowed down, and loses and doubles nothing', async () => {
+test('throttles a producer over its quota, without losing or duplicating records', async () => {
   await limit('greedy', { producer_byte_rate: rate })
   const kafka = new Kafka({ brokers: cluster.bootstrapServers, clientId: 'greedy' })
   await using producer = kafka.producer()
@@ -66,7 +69,7 @@ test('a producer beyond its quota is slowed down, and loses and doubles nothing'
   expect(Number(seconds) * 1_000).toBeGreaterThan(leastMs)
 })
 
-test('so is one of KafkaJS', async () => {
+test('throttles a KafkaJS producer over its quota, without losing or duplicating records', async () => {
   await limit('greedy-js', { producer_byte_rate: rate })
   const brokers = [...cluster.bootstrapServers]
   const kafka = new KafkaJs({ brokers, clientId: 'greedy-js', logLevel: logLevel.NOTHING })
@@ -80,7 +83,7 @@ test('so is one of KafkaJS', async () => {
   expect(await readAll('reader', 'theirs')).toEqual(keys)
 })
 
-test('who creates more partitions than it may gets them, later', async () => {
+test('delays, but completes, topic creations that exceed controller_mutation_rate', async () => {
   await limit('creator', { controller_mutation_rate: 4 })
   const kafka = new Kafka({ brokers: cluster.bootstrapServers, clientId: 'creator' })
   await using admin = kafka.admin()
@@ -90,12 +93,13 @@ test('who creates more partitions than it may gets them, later', async () => {
       await admin.createTopics({ topics: [{ topic, numPartitions: 6 }] })
     }
   })
-  // Four at once, the other eight of the first two at four a second.
+  // The first two topics have twelve partitions. Four fit in the burst allowance, and the other
+  // eight take two seconds at four per second.
   expect(tookMs).toBeGreaterThan(1_990)
   expect(await admin.listTopics()).toEqual(expect.arrayContaining(topics))
 })
 
-test('a consumer beyond its quota gets everything, later', async () => {
+test('throttles a consumer over its quota, and still delivers every record', async () => {
   await limit('hungry', { consumer_byte_rate: rate })
   const tookMs = await timed(async () => {
     expect(await readAll('hungry', 'ours')).toEqual(keys)

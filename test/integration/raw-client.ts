@@ -1,4 +1,5 @@
-// A client that sends just what a test says, in the version it says: for what no library sends.
+// A client that sends exactly the request and version that a test specifies, for requests that no
+// client library would send.
 
 import { connect, type Socket } from 'node:net'
 import { type ConnectionOptions, connect as tlsConnect } from 'node:tls'
@@ -35,7 +36,10 @@ export class RawClient implements Disposable {
     })
   }
 
-  /** The answer to any bytes, without its length; undefined when the broker closes. */
+  /**
+   * Sends raw bytes. Resolves with the response without its length prefix, or with undefined if the
+   * broker closes the connection.
+   */
   async send(...chunks: readonly Uint8Array[]): Promise<Uint8Array | undefined> {
     if (this.#isClosed) return undefined
     for (const chunk of chunks) this.#socket.write(chunk)
@@ -44,7 +48,7 @@ export class RawClient implements Disposable {
     return answer.promise
   }
 
-  /** Fields left out of `request` have their defaults. */
+  /** Sends a request. Fields omitted from `request` get their defaults. */
   async ask<S extends ApiSchema>(
     schema: S,
     version: number,

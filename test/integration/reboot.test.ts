@@ -9,14 +9,14 @@ import { testCluster } from './test-cluster.ts'
 
 const topic = 'letters'
 
-/** The directory was last used in another run of the operating system. */
+/** Simulates a reboot by changing the boot id stored in the directory. */
 function reboot(directory: string): void {
   const path = join(directory, '.unsynced')
   const marker: object = JSON.parse(readFileSync(path, 'utf8'))
   writeFileSync(path, JSON.stringify({ ...marker, bootId: 'an earlier one' }))
 }
 
-test.each([1, 3])('%i brokers start with their topics and records', async count => {
+test.each([1, 3])('%i brokers keep their topics and records across a reboot', async count => {
   const dataDirectory = mkdtempSync(join(tmpdir(), 'klamm-reboot-'))
   onTestFinished(() => rmSync(dataDirectory, { recursive: true }))
   const brokerIds = [1, 2, 3].slice(0, count)
@@ -54,7 +54,7 @@ test.each([1, 3])('%i brokers start with their topics and records', async count 
   expect(read).toEqual([...values, 'last'])
 })
 
-test('a single broker whose Raft state 0.1.0 left torn says how to get at its records', async () => {
+test('a single broker with a torn Raft state from 0.1.0 explains how to recover its records', async () => {
   const dataDirectory = mkdtempSync(join(tmpdir(), 'klamm-reboot-'))
   onTestFinished(() => rmSync(dataDirectory, { recursive: true }))
   const spec = { dataDirectory, zones: 1, durability: 'os', mode: 'inline' } as const

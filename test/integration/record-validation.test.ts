@@ -1,4 +1,5 @@
-// Validation in a real broker: a batch that needs the worker thread, between ordinary ones.
+// Tests record validation in a real broker, with batches that need the worker thread mixed with
+// ordinary ones.
 
 import { errorNameOf, Produce, zeroUuid } from '@klamm/protocol'
 import { rawBatch } from '@klamm/protocol/testing'
@@ -6,7 +7,7 @@ import { expect, test } from 'vitest'
 import { RawClient } from './raw-client.ts'
 import { testCluster } from './test-cluster.ts'
 
-test('large batches are validated in a thread, stored in order, found and consumed', async () => {
+test('large batches are validated in a thread, stored in order, found by timestamp and consumed', async () => {
   await using cluster = await testCluster({ zones: 1, mode: 'worker' })
   const kafka = cluster.client()
   await using admin = kafka.admin()

@@ -1,4 +1,5 @@
-// What `npm run build` makes, installed as on a host: a cluster of it, and its command.
+// Tests the output of `npm run build`, installed as on a production host: the klamm command, and
+// clusters started with it.
 
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -24,11 +25,11 @@ beforeAll(async () => {
 
 afterAll(() => rm(directory, { recursive: true, force: true }))
 
-test('a name and a version', async () => {
+test('klamm --version prints a version number', async () => {
   expect((await klamm('--version')).trim()).toMatch(/^\d+\.\d+\.\d+$/)
 })
 
-test('what batches pass through has plain members, what knows of secrets has not', () => {
+test('the bundle removes #private fields on hot paths, but keeps them in the SCRAM code', () => {
   const code = globSync(join(dirname(command), '*.js')).map(path => readFileSync(path, 'utf8'))
   const withPrivate = code
     .flatMap(text => text.split(/^\/\/ (?=packages\/|node_modules\/)/m))
@@ -39,7 +40,7 @@ test('what batches pass through has plain members, what knows of secrets has not
   expect(withPrivate).toContain('packages/protocol/src/sasl/scram.ts')
 })
 
-test.each(['worker', 'process', 'inline'])('a cluster in mode %s', async mode => {
+test.each(['worker', 'process', 'inline'])('the installed command runs a cluster in mode %s, produces and consumes', async mode => {
   const port = await freePorts(3)
   const data = join(directory, mode)
   const args = ['up', '--mode', mode, '--port', `${port}`, '--data', data]

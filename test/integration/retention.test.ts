@@ -1,4 +1,4 @@
-// Records that are deleted, by a client or by their age, as KafkaJS sees it.
+// Tests with KafkaJS how records are deleted, by DeleteRecords and by time-based retention.
 
 import type { Cluster } from '@klamm/cluster'
 import kafkajs, { type Admin, type Kafka } from 'kafkajs'
@@ -26,7 +26,10 @@ afterAll(async () => {
   await cluster?.close()
 })
 
-/** Ten records of these ages, each in a batch of its own. */
+/**
+ * Creates a topic and sends one record per entry of `agesMs` (ten by default), each in its own
+ * batch.
+ */
 async function filled(
   topic: string,
   configs: Readonly<Record<string, string>> = {},
@@ -64,7 +67,7 @@ async function consumed(topic: string, groupId: string, count: number): Promise<
   return values
 }
 
-test('deleted records are gone, and who wanted to read them goes on with the first there is', async () => {
+test('a consumer whose offset was deleted resumes at the log start offset', async () => {
   await filled('deleted')
   await admin.setOffsets({
     groupId: 'late',
@@ -78,12 +81,13 @@ test('deleted records are gone, and who wanted to read them goes on with the fir
   expect(await boundsOf('deleted')).toBe('10 to 10')
 })
 
-test('records that are too old go by themselves, and do not come back with another leader', async () => {
+test('retention deletes expired records, and they stay deleted after a leader change', async () => {
   const hourMs = 3_600_000
   const ages = [5, 5, 5, 4, 3, 0, 0, 0, 0, 0].map(hours => hours * hourMs)
   await filled('aged', { 'retention.ms': `${2 * hourMs}` }, ages)
   const isDone = async () => {
-    // A leader may not know yet what clients were told before, and KafkaJS does not ask again.
+    // A new leader may reject ListOffsets until its high watermark has caught up, and KafkaJS does
+    // not retry.
     const bounds = await boundsOf('aged').catch(() => undefined)
     return bounds === '5 to 10' || undefined
   }
@@ -92,7 +96,7 @@ test('records that are too old go by themselves, and do not come back with anoth
   const leader = topics[0]?.partitions[0]?.leader ?? -1
   await cluster.kill(leader)
   const again = async () => {
-    // Whom KafkaJS asks may be the one that was killed: it tells so once, and asks another then.
+    // KafkaJS may query the killed broker. That call fails, and the next one uses another broker.
     const metadata = await admin.fetchTopicMetadata({ topics: ['aged'] }).catch(() => undefined)
     const next = metadata?.topics[0]?.partitions[0]?.leader
     return next === undefined || next < 0 || next === leader ? undefined : next

@@ -1,4 +1,4 @@
-// Brokers come and go under load, and no client notices.
+// Brokers are added and removed under load, without any client error.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
@@ -36,7 +36,7 @@ test('scaling from three brokers and voters to five and back causes no error or 
     expect([await cluster.addBroker(), await cluster.addBroker()]).toEqual([4, 5])
     expect(await holders()).toEqual(new Set([1, 2, 3, 4, 5]))
     await eventually(async () => ((await voting()).length === 5 ? true : undefined), 'five voters')
-    // One that has led and voted from the beginning, and one that came later.
+    // Remove one broker that was a leader and a voter from the start, and one that was added later.
     await cluster.removeBroker(1)
     await cluster.removeBroker(5)
     expect(await holders()).toEqual(new Set([2, 3, 4]))

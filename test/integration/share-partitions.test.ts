@@ -20,7 +20,10 @@ afterAll(() => cluster?.close())
 
 const patience = { timeout: 30_000 }
 
-/** Topic and group `name`, with the schedule topic `name.later` and the jobs 0 to `count` - 1. */
+/**
+ * Creates the topic and share group `name`, the schedule topic `name.later`, and the jobs 0 to
+ * `count` - 1. Returns a share consumer.
+ */
 async function createQueue(name: string, count: number, configs: Record<string, string | number>) {
   const kafka = cluster.client({ clientId: name })
   await using admin = kafka.admin()
@@ -101,7 +104,7 @@ test('a job too large for the dead letter topic is reported there, and counts ag
   expect(await cluster.metrics()).toMatch(/^klamm_throttled_seconds_total\S* [\d.]*[1-9]/m)
 })
 
-test('after the leader is killed, the other jobs run, and all are deleted in the end', async () => {
+test('after the leader is killed, the remaining jobs run, and all are eventually deleted', async () => {
   await using consumer = await createQueue('moving', 200, {})
   await using admin = cluster.client().admin()
   const done = new Set<string | null>()
@@ -126,7 +129,7 @@ test('after the leader is killed, the other jobs run, and all are deleted in the
   expect(done.size).toBe(200)
 })
 
-test('a queue without workers has its metrics again after a restart', async () => {
+test('a queue without workers reports its metrics again after a restart', async () => {
   await using single = await startTestCluster({ zones: 1 })
   await using admin = single.client().admin()
   await admin.createTopics({ topics: [{ topic: 'q', configs: { 'klamm.queue.group': 'q' } }] })

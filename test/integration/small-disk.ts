@@ -1,4 +1,4 @@
-// A real disk that is soon full: a file system in memory, where this user may mount one.
+// Mounts a small tmpfs as a real disk that fills up quickly, if the user is allowed to mount one.
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -9,7 +9,7 @@ export interface SmallDisk extends Disposable {
   readonly path: string
 }
 
-/** Undefined where nothing may be mounted. */
+/** Returns undefined if mounting is not permitted. */
 export function mountSmallDisk(mebibytes: number): SmallDisk | undefined {
   const path = mkdtempSync(join(tmpdir(), 'klamm-disk-'))
   const size = `size=${mebibytes}m`

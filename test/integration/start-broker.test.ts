@@ -17,7 +17,7 @@ import { freePorts, listen } from './free-ports.ts'
 
 const secret = 'the secret of the instances in this test'
 
-/** A service with this many voters, whose instances all log to `entries`. */
+/** Sets up a service with `voterCount` voters, whose instances all log to `entries`. */
 async function service(voterCount: number) {
   const directory = mkdtempSync(join(tmpdir(), 'klamm-service-'))
   const firstPort = await freePorts(voterCount + 1)
@@ -77,7 +77,7 @@ async function read(
   return values.sort()
 }
 
-test('instances form a cluster, reach all brokers, and refill an emptied volume', async () => {
+test('instances form a cluster, reach all brokers, and re-replicate a wiped volume', async () => {
   const { start, entries, messages, dataOf, addressOf } = await service(3)
   const first = await start(0)
   await until(first, 'broker 2')
@@ -120,7 +120,7 @@ test('a broker thread that crashes is restarted with its data', async () => {
   expect(entries).toContainEqual(
     expect.objectContaining({ level: 30, msg: 'listening', broker: 0 }),
   )
-  // The thread's handler throws on this.
+  // A null message makes the thread's message handler throw.
   thread.postMessage(null)
   expect((await broker.health()).reasons.join()).toContain('it crashed')
   const crash = await eventually(
@@ -146,7 +146,8 @@ test('an inline broker that crashes is not ready, and is restarted with its data
   const broker = await start(0, { dataDirectory: relative('.', dataOf(0)) })
   await broker.ready()
   await send(broker, 'a')
-  // A relative path must keep its meaning when the application changes its directory.
+  // A relative path must still refer to the same directory after the application changes its
+  // working directory.
   const cwd = vi.spyOn(process, 'cwd').mockReturnValue(join(directory, 'a/b/c/d/e/f/g/h'))
   onTestFinished(() => cwd.mockRestore())
   crash()
@@ -155,7 +156,7 @@ test('an inline broker that crashes is not ready, and is restarted with its data
   expect(await read(broker, 1)).toEqual(['a'])
 })
 
-test('a broker whose volume has vanished is lost, and creates no new cluster', async () => {
+test('a broker whose volume has vanished reports itself lost, and creates no new cluster', async () => {
   const { start, dataOf, entries, messages } = await service(1)
   const crash = inlineCrashes()
   const broker = await start(0)
@@ -181,7 +182,8 @@ test('the client runs transactions, and a KIP-848 group drops a dead member', as
   await using producer = broker.client().producer({ transactionalId: 't' })
   await producer.transaction(tx => tx.send({ topic: 'orders', messages: [{ value: 'a' }] }))
   const options = { groupId: 'g', topics: ['orders'], fromBeginning: true, autoCommit: false }
-  // Like a killed one, a static member keeps its partitions until its session times out.
+  // A closed static member keeps its partitions until its session times out, so it stands in for a
+  // killed member.
   const dead = broker
     .client()
     .consumer({ ...options, groupProtocol: 'consumer', groupInstanceId: 'a' })
@@ -205,7 +207,7 @@ test('a broker without a client listener warns only of configs that have no effe
   expect(entries.flatMap(({ configs }) => configs ?? [])).toEqual(['num.io.threads'])
 })
 
-test('closing an inline broker that has no majority ends the wait for it', async () => {
+test('closing an inline broker that has no majority rejects a pending ready()', async () => {
   const { start } = await service(2)
   const both = await Promise.all([start(0), start(1)])
   await Promise.all(both.map(broker => broker.ready()))
@@ -216,7 +218,7 @@ test('closing an inline broker that has no majority ends the wait for it', async
   await waiting
 })
 
-test('no cluster forms with another cluster id, or with bootstrap: false', async () => {
+test('no cluster forms if the cluster ids differ, or with bootstrap: false', async () => {
   const { start, messages } = await service(2)
   const first = await start(0)
   const stranger = await start(1, { cluster: 'A'.repeat(22) })
@@ -231,7 +233,7 @@ test('no cluster forms with another cluster id, or with bootstrap: false', async
   expect(messages().join()).not.toContain('creating a new cluster')
 })
 
-test('problems that the operator can fix reject the start', async () => {
+test('startBroker() rejects on problems that the operator can fix', async () => {
   const { start, directory, firstPort } = await service(1)
   await expect(start(0, { bootstrap: false })).rejects.toThrow("mount the cluster's volume")
   const file = join(directory, 'file')

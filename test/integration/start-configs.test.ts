@@ -1,5 +1,5 @@
-// Broker configs that limit sizes and rates take effect, and admin requests with extreme values are
-// answered.
+// Tests that broker configs that limit sizes and rates take effect, and that the broker responds to
+// admin requests with extreme values.
 
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
@@ -89,7 +89,7 @@ test('a fetch returns at most fetch.max.bytes', async () => {
   expect(bytes).toBeLessThanOrEqual(25_000)
 })
 
-test('without cache slots there are no fetch sessions', async () => {
+test('creates no fetch session when the session cache has no slots', async () => {
   expect(await fetchAll()).toMatchObject({ errorCode: errorCodes.NONE, sessionId: 0 })
 })
 
@@ -101,11 +101,11 @@ test('quota.window.* sets the burst that a quota allows and the longest throttle
   await setQuota('consumer_byte_rate')
 })
 
-test('controller.quota.window.* sets the burst of partition changes', async () => {
+test('controller.quota.window.* sets the allowed burst of partition mutations', async () => {
   await setQuota('controller_mutation_rate', 0.01)
   using client = new RawClient(server)
   const errors: unknown[] = []
-  // The window allows 10 partitions; the request that exceeds them is the last to succeed.
+  // The window allows 10 partitions. The request that crosses that limit is the last to succeed.
   for (const name of ['a', 'b', 'c', 'd']) {
     const topic = { name, numPartitions: 4, replicationFactor: 1, assignments: [], configs: [] }
     const { topics } = await client.ask(CreateTopics, 6, { topics: [topic], timeoutMs: 10_000 })
@@ -129,21 +129,21 @@ test.each(['max.connections', 'max.connection.creation.rate'])(
   },
 )
 
-test('a broker in memory describes its log directory with exact numbers', async () => {
+test('an in-memory broker describes its log directory with exact numbers', async () => {
   const [broker] = await admin.describeLogDirs()
   const { totalBytes = Number.NaN, usableBytes = Number.NaN } = broker?.logDirs[0] ?? {}
   expect([totalBytes, usableBytes].every(Number.isSafeInteger)).toBe(true)
   expect(totalBytes - usableBytes).toBeGreaterThan(100_000)
 })
 
-test('an error message that quotes a name of the greatest length is truncated', async () => {
+test('an error message that quotes a maximum-length name is truncated', async () => {
   using client = new RawClient(server)
   const resources = [{ resourceType: 2, resourceName: 'x'.repeat(32_767), configs: [] }]
   const { responses } = await client.ask(IncrementalAlterConfigs, 1, { resources })
   expect(responses[0]?.errorCode).toBe(errorCodes.INVALID_TOPIC_EXCEPTION)
 })
 
-test('klamm config get marks a value without effect', async () => {
+test('klamm config get marks a config that has no effect', async () => {
   const set = await klamm(
     'config',
     'set',
@@ -160,7 +160,7 @@ test('klamm config get marks a value without effect', async () => {
   expect(out).toMatch(/num\.partitions .*broker\s*$/m)
 })
 
-test('a cluster of three brokers logs one warning about configs without effect', async () => {
+test('a cluster of three brokers logs one warning about configs that have no effect', async () => {
   const program = `
     const { startCluster } = await import('@klamm/cluster')
     const config = { 'num.io.threads': 3, 'num.partitions': 2 }

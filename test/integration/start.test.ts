@@ -105,7 +105,7 @@ test('a double Ctrl-C, as under npm, still shuts down gracefully', async () => {
   expect(existsSync(join(data, 'broker-1', '.lock'))).toBe(false)
 })
 
-test('after a kill it starts again on the same data', async () => {
+test('klamm start restarts on the same data directory after a kill', async () => {
   const data = newDirectory()
   const port = await freePorts(3)
   const first = start('--data', data, '--port', `${port}`)
@@ -141,7 +141,7 @@ test('a killed broker process is restarted, and a deliberate stop is not a crash
   expect(out.match(/the broker crashed and will be restarted/g)).toHaveLength(1)
 })
 
-test('a port in use is one clear sentence and exit code 1', async () => {
+test('prints a one-line error and exits with code 1 if a port is in use', async () => {
   const port = await freePorts(3)
   const server = await listen(port + 1)
   const { ended } = start('--data', newDirectory(), '--port', `${port}`)
@@ -151,7 +151,7 @@ test('a port in use is one clear sentence and exit code 1', async () => {
   expect(code).toBe(1)
 })
 
-test('a data directory in use by another process is left alone', async () => {
+test('rejects a data directory that another process is using, and leaves it unchanged', async () => {
   const data = newDirectory()
   const first = start('--data', data, '--port', `${await freePorts(3)}`)
   await first.ready
@@ -164,7 +164,7 @@ test('a data directory in use by another process is left alone', async () => {
   expect((await first.ended).code).toBe(0)
 })
 
-test('a data directory of another cluster is refused', async () => {
+test('rejects the data directory of another cluster', async () => {
   const data = newDirectory()
   const port = await freePorts(3)
   const first = start('--data', data, '--port', `${port}`)
@@ -179,7 +179,7 @@ test('a data directory of another cluster is refused', async () => {
   expect(code).toBe(1)
 })
 
-test('a directory that holds something else is refused', async () => {
+test('rejects a directory that contains an unrelated cluster.json', async () => {
   const data = newDirectory()
   writeFileSync(join(data, 'cluster.json'), '{"name": "mine"}')
   const { code, err } = await start('--data', data, '--port', `${await freePorts(3)}`).ended
@@ -187,13 +187,13 @@ test('a directory that holds something else is refused', async () => {
   expect(code).toBe(1)
 })
 
-test('an unknown option is exit code 2', async () => {
+test('exits with code 2 on an unknown option', async () => {
   const { code, err } = await start('--nonsense').ended
   expect(err).toContain("unknown option '--nonsense'")
   expect(code).toBe(2)
 })
 
-test('--no-console serves none, and klamm console finds out that the cluster needs a login', async () => {
+test('--no-console disables the console, and klamm console detects that SASL is required', async () => {
   const users = join(newDirectory(), 'users.txt')
   writeFileSync(users, 'alice:a secret\n')
   const small = ['--zones', '1', '--mode', 'inline', '--durability', 'memory', '--port', '0']

@@ -1,5 +1,5 @@
-// A cluster without a data directory leaves nothing in the temporary directory, however its program
-// ends.
+// A cluster without a data directory leaves nothing in the temporary directory, regardless of how
+// its program exits.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -30,7 +30,10 @@ function start(spec: object, end: string) {
   return child
 }
 
-/** Broker processes share the program's output, which ends when the last of them has exited. */
+/**
+ * Runs the program and returns its output. Broker processes share the program's output pipes, so
+ * this waits until the last of them has exited.
+ */
 async function run(spec: object, end: string): Promise<string> {
   const { stdout, stderr } = start(spec, end)
   return (await Promise.all([text(stdout), text(stderr)])).join('')
@@ -52,7 +55,7 @@ test.each([
   ['worker', 1, `throw new Error('a bug')`, /a bug/],
   ['process', 2, `process.kill(process.pid, 'SIGKILL')`, /^/],
   ['process', 1, 'cluster.pause(1); process.exit()', /^$/],
-])('in mode %s, %i broker(s) leave nothing after %s', async (mode, zones, end, output) => {
+])('in mode %s, %i broker(s) leave no temporary files after %s', async (mode, zones, end, output) => {
   expect(await run({ mode, zones }, end)).toMatch(output)
   expect(leftOver()).toEqual([])
 })

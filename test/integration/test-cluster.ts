@@ -4,7 +4,7 @@
 
 import { type Cluster, type ClusterSpec, startCluster } from '@klamm/cluster'
 
-/** Kafka's defaults wait longer than a test should. */
+/** Shorter delays and timeouts than Kafka's defaults, which are too slow for tests. */
 export const testConfig = {
   'group.initial.rebalance.delay.ms': 0,
   'group.consumer.assignment.interval.ms': 0,

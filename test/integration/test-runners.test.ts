@@ -1,5 +1,5 @@
-// The examples of tests with a cluster, under the test runners that they are for. The Jest
-// example needs the built package: see package/tools.test.ts.
+// Runs the example tests in examples/tests, each under its test runner. The Jest example needs the
+// built package, so it runs in package/tools.test.ts.
 
 import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
@@ -9,7 +9,7 @@ import { expect, test } from 'vitest'
 const execute = promisify(execFile)
 const cwd = fileURLToPath(new URL('../../examples/tests/', import.meta.url))
 
-/** All that it says, without the colours that some think somebody would like. */
+/** Runs a command and returns its stdout and stderr, without colour codes. */
 async function run(command: string, args: readonly string[]): Promise<string> {
   const { stdout, stderr } = await execute(command, args, { cwd })
   return stripVTControlCharacters(stdout + stderr)

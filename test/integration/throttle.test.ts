@@ -1,4 +1,4 @@
-// Partitions that move no faster than they may, while clients are served as ever.
+// Tests that partition reassignments respect the replication throttle, and do not block clients.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { liftThrottles, movePartitions, throttleMoves } from '@klamm/cluster/moves'
@@ -8,8 +8,9 @@ import { testCluster } from './test-cluster.ts'
 
 const mib = 1024 * 1024
 
-test('a throttled move is slow, does not block producers, and removes its throttle', async () => {
-  // A second's worth may be copied at once: then a test need not copy ten.
+test('a throttled reassignment is slow, does not block producers, and removes its throttle', async () => {
+  // Allow a burst of one second's worth of the throttle rate instead of ten, so that the test needs
+  // less data.
   await using cluster = await testCluster({ config: { 'replication.quota.window.num': 2 } })
   const kafka = cluster.client()
   await using admin = kafka.admin()
@@ -34,7 +35,7 @@ test('a throttled move is slow, does not block producers, and removes its thrott
   isMoving = false
   await load
 
-  // Four seconds' worth, but for what may be copied at once and what the last fetch has.
+  // The data takes four seconds at the throttle rate, minus the burst allowance and the last fetch.
   expect(tookMs).toBeGreaterThan(2_000)
   expect(sentMeanwhile).toBeGreaterThan(10)
   const [moved] = await admin.describeTopics(['heavy'])
@@ -44,7 +45,7 @@ test('a throttled move is slow, does not block producers, and removes its thrott
   expect(await liftThrottles(admin)).toEqual([])
 })
 
-test('a topic that is deleted while its move is throttled leaves no throttle either', async () => {
+test('removes the throttle even if a topic is deleted during its throttled reassignment', async () => {
   await using cluster = await testCluster({ mode: 'inline', durability: 'memory' })
   await using admin = cluster.client().admin()
   const topics = ['stays', 'goes'].map(topic => {
@@ -59,13 +60,13 @@ test('a topic that is deleted while its move is throttled leaves no throttle eit
   expect(await liftThrottles(admin)).toEqual([])
 })
 
-test('waiting for a move fails when the move is cancelled', async () => {
+test('movePartitions() rejects when the reassignment is cancelled', async () => {
   await using cluster = await testCluster({ mode: 'inline', durability: 'memory' })
   await using admin = cluster.client().admin()
   const at = { topic: 'heavy', partition: 0 }
   const replicaAssignment = [{ partition: 0, replicas: [1] }]
   await admin.createTopics({ topics: [{ topic: 'heavy', replicaAssignment }] })
-  // Broker 2 copies nothing, so that the move is still under way when it is cancelled.
+  // Isolate broker 2, so that the reassignment is still in progress when it is cancelled.
   await cluster.faults.isolate(2)
   const moving = expect(movePartitions(admin, [{ ...at, replicas: [2] }])).rejects.toThrow(
     'the reassignment of heavy-0 was cancelled: its replicas are 1',

@@ -69,7 +69,8 @@ function platformatic(transactionalId: string) {
     serializers: stringSerializers,
     idempotent: true,
     transactionalId,
-    // Its defaults are 0, with which a second instance is fenced itself, also by Kafka.
+    // This client defaults both values to 0, and then a second instance is itself fenced, by Apache
+    // Kafka as well.
     producerId: -1n,
     producerEpoch: -1,
     retries: 100,
@@ -148,7 +149,7 @@ test.skipIf(!isKcatInstalled)('librdkafka commits, and is fenced by a second pro
     return { stdin: child.stdin, errors: text(child.stderr) }
   }
   const zombie = start()
-  // kcat reads its input in blocks.
+  // kcat reads its input in blocks, so pad the input to fill one.
   zombie.stdin.write(`zombie\n${'z'.repeat(8_192)}`)
   await using admin = cluster.client().admin()
   await eventually(async () => {

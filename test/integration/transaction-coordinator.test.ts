@@ -59,7 +59,7 @@ async function init(transactionalId: string) {
 
 type Producer = Awaited<ReturnType<typeof init>>
 
-/** The error of each partition. */
+/** Sends AddPartitionsToTxn, and returns the error name for each partition. */
 async function add(
   producer: Producer,
   version = 3,
@@ -90,7 +90,7 @@ async function described(transactionalId: string) {
   return (await client.ask(DescribeTransactions, 0, request)).transactionStates[0]
 }
 
-test.each([0, 1, 2, 3, 4])('a fenced producer gets the error that v%i knows', async version => {
+test.each([0, 1, 2, 3, 4])('a fenced producer gets the error code that v%i supports', async version => {
   const old = await init(`fenced ${version}`)
   await add(old)
   await init(old.transactionalId)
@@ -129,7 +129,7 @@ test('no partition is added if one of them is unknown or internal', async () => 
   expect(await described('all or none')).toMatchObject({ transactionState: 'Empty', topics: [] })
 })
 
-test('verification passes only the partitions that were added', async () => {
+test('verifyOnly succeeds only for partitions that were added to the transaction', async () => {
   const producer = await init('verified')
   await add(producer, 5)
   expect(await add(producer, 5, [{ name: 't', partitions: [0, 1] }], { verifyOnly: true })).toEqual(
@@ -142,7 +142,7 @@ test('verification passes only the partitions that were added', async () => {
   })
 })
 
-test('back-to-back v2 transactions continue under a new id when the epochs run out', async () => {
+test('back-to-back v2 transactions get a new producer id when the epoch is exhausted', async () => {
   let producer = await init('rotating')
   const firstId = producer.producerId
   const seen: string[] = []
@@ -158,7 +158,7 @@ test('back-to-back v2 transactions continue under a new id when the epochs run o
   expect(seen).toEqual(['first 1', 'first 2', 'first 3', 'second 0', 'second 1'])
 })
 
-test('a transaction survives its connection, and a replaced connection cannot end it', async () => {
+test('a transaction survives a disconnect, and a replaced connection cannot end it', async () => {
   const producer = await init('reconnecting')
   {
     using lost = connect()

@@ -1,5 +1,5 @@
-// The transactional programs of all clients, and `klamm txn`, against Klamm. The programs also run
-// against any other cluster: `npm run interop:kafka -- --bootstrap HOST:PORT`.
+// Runs the transaction scenarios of all clients, and `klamm txn`, against Klamm. The scenarios also
+// run against any other cluster: `npm run interop:kafka -- --bootstrap HOST:PORT`.
 
 import { afterAll, expect, test } from 'vitest'
 import { clients } from './interop/clients.ts'

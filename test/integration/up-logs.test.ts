@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { eventually } from './eventually.ts'
 import { bundledCommand } from './package/bundled.ts'
 
-test('klamm up logs to standard output, and keeps running when its reader has gone', async () => {
+test('klamm up logs to standard output, and keeps running when that pipe is closed', async () => {
   const options = '--mode inline --zones 1 --durability memory --port 0 --metrics-port 0'
   const up = spawn(process.execPath, [
     bundledCommand,

@@ -1,5 +1,5 @@
-// Volumes that grow by themselves while a producer writes, up to their maximum: what it is told
-// there, and who may go on.
+// Tests volumes that expand automatically while a producer writes. At the maximum size, producers
+// get an error, while consumers and admin requests keep working.
 
 import { randomBytes } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -14,7 +14,7 @@ import { testCluster } from './test-cluster.ts'
 
 const mebibyte = 1024 * 1024
 
-test('a volume grows to its maximum unnoticed; then producers are told, and readers go on', async () => {
+test('a volume grows to its maximum without errors, then rejects producers but not consumers', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'klamm-volumes-'))
   await using stack = new AsyncDisposableStack()
   stack.defer(() => rmSync(directory, { recursive: true }))
@@ -41,7 +41,8 @@ test('a volume grows to its maximum unnoticed; then producers are told, and read
   const volumes = new Volumes(admin, journal, nodeClock)
   const message = { value: randomBytes(mebibyte - 1_000) }
   const producer = stack.use(cluster.client().producer())
-  // Twice what the volume had at first: it has grown before that is there.
+  // Send about 50 MiB, more than the volume's initial size. The volume must expand before it is
+  // full.
   for (let sent = 0; sent < 50; sent++) {
     await producer.send({ topic: 'orders', messages: [message] })
     await volumes.check()

@@ -1,5 +1,4 @@
-// Known bugs of the stores that only a power cut brings to light: switched on in the process whose
-// power is cut.
+// Deliberate storage bugs that only a power cut reveals. They are injected into the writer process.
 
 import { present } from '@klamm/base'
 import { ReplicaLog } from '../../packages/broker/src/log/replica-log.ts'
@@ -14,9 +13,9 @@ import { method, together } from '../simulation/mutations/patching.ts'
 import type { DiskEvent } from './recording.ts'
 
 export interface Bug extends Mutation {
-  /** Under which it shows; 'fsync' by default. */
+  /** The durability under which the bug appears. Defaults to 'fsync'. */
   readonly durability?: 'os'
-  /** It shows only shortly after an event of this kind. */
+  /** The bug appears only if the power is cut shortly after an event of this kind. */
   readonly cutAfter?: DiskEvent['kind']
 }
 
@@ -42,7 +41,7 @@ export const bugs: readonly Bug[] = [
             this.dropReleased(checkpointed, Number.POSITIVE_INFINITY)
           }
         }),
-        // Else it is a race which of them comes first.
+        // Make commits wait for the segment's removal. Otherwise the two would race.
         method(LmdbEnvironment.prototype, 'close', original => {
           return function () {
             dropped = Promise.withResolvers()
@@ -98,7 +97,7 @@ export const bugs: readonly Bug[] = [
             return false
           }
         }),
-        // Else it is a race between the removal and the next flush.
+        // Disable flushes. Otherwise the segment's removal would race with the next flush.
         method(LmdbEnvironment.prototype, 'sync', () => () => new Promise(() => {})),
         method(SegmentFlusher.prototype, 'flush', () => async () => {}),
       ),

@@ -1,5 +1,5 @@
-// A log that is compacted when the power is cut, as in a broker: the leader of a partition appends
-// records with keys, and the broker's own task takes out what later ones have replaced.
+// A log that is being compacted when the power is cut. As in a broker, the partition leader appends
+// keyed records, and the broker's compaction task removes superseded ones.
 
 import { silentLogger } from '@klamm/base/env'
 import { inlineCleaner } from '../../packages/broker/src/compaction/cleaner.ts'
@@ -16,15 +16,15 @@ import type { SegmentStore } from '../../packages/broker/src/storage/segments/se
 import { keyedBatchAt } from './written.ts'
 
 export interface CompactedLogOptions {
-  /** Tells what is durable: see promises.ts. */
+  /** Reports which data is durable. See promises.ts. */
   readonly say: (line: string) => void
   readonly onFailure: (error: unknown) => void
 }
 
-/** Between two looks whether there is anything to compact, in ms. */
+/** The interval in ms between two checks for logs to compact. */
 const backoffMs = 50
 
-/** Everything but the newest batch is compacted, and deletions go before long. */
+/** Everything but the newest batch is compacted, and tombstones expire quickly. */
 const configs = {
   'cleanup.policy': 'compact',
   'min.cleanable.dirty.ratio': '0.01',
@@ -71,7 +71,9 @@ export class CompactedLog implements AsyncDisposable {
     partition.whenCommitted(endOffset, () => this.#options.say(`end ${logId} ${endOffset}`))
   }
 
-  /** Compaction goes on, as far as it does without waiting for the disk. */
+  /**
+   * Advances the clock, so that compaction proceeds as far as it can without waiting for the disk.
+   */
   tick(): void {
     this.#replica.clock.advance(backoffMs)
   }

@@ -1,15 +1,15 @@
-// What has to be in a log that is compacted, wherever the power was cut: the last record of each
-// key, or nothing if that was a deletion; only what was appended, where it was appended; and no key
-// twice where the log says that it is done.
+// Checks a compacted log after a power cut. The log must contain the last record of each key,
+// unless that record is a tombstone and the key is entirely gone. It must contain only appended
+// records, at their original offsets, and no key twice below `cleanEndOffset`.
 
 import { type NewRecord, readRecords, type StoredRecord, splitBatches } from '@klamm/protocol'
 import type { PartitionLog } from '../../packages/broker/src/storage/segments/segment-store.ts'
 import { keyedRecordAt } from './written.ts'
 
-/** Many states have the same. */
+/** Caches the expected records by offset, because many disk states contain the same ones. */
 const appended: NewRecord[] = []
 
-/** Throws when something is wrong. */
+/** Throws if the log violates one of the rules in this file's header. */
 export function checkCompacted(log: PartitionLog): void {
   const { id, logStartOffset, logEndOffset, cleanEndOffset } = log
   const found = new Map<string, number>()
@@ -33,7 +33,7 @@ export function checkCompacted(log: PartitionLog): void {
   }
   for (const [key, offset] of latest) {
     const last = found.get(key)
-    // A deletion goes in the end, but never before what it deletes.
+    // A tombstone is eventually removed, but never before the records that it deletes.
     const isDeleted = last === undefined && appendedAt(offset).value === null
     if (last === offset || isDeleted) continue
     throw new Error(`${id} has lost ${offset}, the last of ${key}; before it there is ${last}`)

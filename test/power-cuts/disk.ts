@@ -1,5 +1,5 @@
-// A disk on which recorded events happen again, and what it may hold after a power cut: all that
-// was flushed, and of the rest whatever the disk happened to have written.
+// A simulated disk that replays recorded events, and generates states that a power cut could leave:
+// all flushed data, plus a random part of the unflushed data.
 
 import { assert, present, type Random } from '@klamm/base'
 import type { DiskEvent } from './recording.ts'
@@ -9,23 +9,26 @@ type Change = Extract<DiskEvent, { kind: 'write' | 'resize' }>
 interface StoredFile {
   readonly isDirectory: boolean
   content: Uint8Array
-  /** Not flushed, in order. */
+  /** The unflushed changes, in order. */
   pending: Change[]
 }
 
 type Names = Map<string, StoredFile>
 
-/** A name that came or went, and whether that is durable depends on a flush of its directory. */
+/**
+ * A created, renamed or removed directory entry. The change is durable once its directory is
+ * flushed.
+ */
 interface NameChange {
   readonly number: number
   readonly directory: string
   readonly apply: (names: Names) => void
 }
 
-/** What is written at once, or not at all. */
+/** The size of a sector, which the disk writes atomically. */
 const sectorBytes = 512
 
-/** How much of what was not flushed survives. */
+/** The ways of choosing which unflushed writes survive. */
 const moods = ['nothing', 'everything', 'aPrefix', 'someWrites', 'someSectors', 'theLast'] as const
 type Mood = (typeof moods)[number]
 
@@ -64,10 +67,13 @@ export class RecordedDisk {
     }
   }
 
-  /** Content by path; directories have none. */
+  /**
+   * Returns one random state that a power cut could leave, as file contents by path. Directories
+   * map to undefined.
+   */
   survivors(random: Random): Map<string, Uint8Array | undefined> {
     const names: Names = new Map(this.#durableNames)
-    // File systems keep the order of these in their journal.
+    // A file system's journal keeps directory changes in order, so a prefix of them survives.
     const count = random.below(this.#nameChanges.length + 1)
     for (const { apply } of this.#nameChanges.slice(0, count)) apply(names)
     const mood = random.pick(moods)
@@ -79,7 +85,7 @@ export class RecordedDisk {
     return found
   }
 
-  /** Whether a power cut now could do any harm. */
+  /** Whether there are unflushed changes that a power cut could lose. */
   get isAtRisk(): boolean {
     return (
       this.#nameChanges.length > 0 || this.#names.values().some(each => each.pending.length > 0)
@@ -97,7 +103,7 @@ export class RecordedDisk {
 
   #flushed({ path, flush, isOfOne }: Extract<DiskEvent, { kind: 'flushed' }>): void {
     const file = this.#names.get(path)
-    // It was removed meanwhile.
+    // The file was removed during the flush.
     if (file === undefined) return
     const isDurable = (number: number): boolean => (isOfOne ? number === flush : number < flush)
     if (file.isDirectory) {
@@ -157,7 +163,7 @@ function* sectorsOf(write: Extract<Change, { kind: 'write' }>): Generator<Change
   }
 }
 
-/** In place when it fits. */
+/** Applies a change to the content. A write that fits is applied in place. */
 function changed(content: Uint8Array, change: Change): Uint8Array {
   if (change.kind === 'resize') return resized(content, change.length)
   const { offset, bytes } = change
@@ -168,7 +174,10 @@ function changed(content: Uint8Array, change: Change): Uint8Array {
   return all
 }
 
-/** A file has holes where nobody wrote. */
+/**
+ * Returns a copy with the given length. Unwritten ranges are zeros, like the holes of a sparse
+ * file.
+ */
 function resized(content: Uint8Array, length: number): Uint8Array {
   const other = new Uint8Array(length)
   other.set(content.subarray(0, length))

@@ -1,5 +1,5 @@
-// Cuts the power of a process that writes, at any point of what it did, and looks at what may then
-// be on the disk, state by state.
+// Records the disk writes of a writer process, simulates power cuts at random points of the
+// recording, and checks each resulting disk state.
 
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
@@ -17,29 +17,35 @@ import { maxOpenFiles, saidFile } from './written.ts'
 export interface ExploreOptions {
   readonly seed: number
   readonly states: number
-  /** Of the process whose power is cut; 'fsync' by default. */
+  /** The durability of the writer process. Defaults to 'fsync'. */
   readonly durability?: 'fsync' | 'os' | undefined
-  /** Each recording is cut at this many points. */
+  /** The number of power cuts to simulate per recording. */
   readonly statesPerRecording?: number
-  /** Share of flushes that the disk only pretends to have done. */
+  /** The fraction of flushes that the disk acknowledges but does not perform. */
   readonly lies?: number
-  /** The name of one that the process has: see bugs.ts. */
+  /** The name of a bug to inject into the writer. See bugs.ts. */
   readonly bug?: string
   /** Cuts the power only right after events of this kind. */
   readonly cutAfter?: DiskEvent['kind'] | undefined
-  /** A module that every process with stores loads first. */
+  /** A module that the writer and the judge process load first. */
   readonly preload?: URL
-  /** In place of `preload`: a process that explorations share. By default each has its own. */
+  /**
+   * A judge process to share between explorations, in which case `preload` is ignored. By default
+   * each exploration starts its own.
+   */
   readonly judge?: Judge
-  /** Ends when so many states were wrong. */
+  /** Stops after this many invalid states. */
   readonly maxFindings?: number
-  /** After each state, with what is wrong with it. */
+  /** Called after each state is checked, with the problem found, if any. */
   readonly onProgress?: (done: number, finding: Finding | undefined) => void
 }
 
 const writerPath = fileURLToPath(new URL('./writer.ts', import.meta.url))
 
-/** To be loaded first: LMDB is opened as it is by default, which trusts too much. */
+/**
+ * A module for `preload` that opens LMDB with its default options, which are unsafe after a power
+ * cut.
+ */
 export const trustingLmdb = new URL('./trusting-lmdb.ts', import.meta.url)
 
 export interface Finding {
@@ -49,11 +55,14 @@ export interface Finding {
   readonly problem: string
 }
 
-/** Undefined where no recorder can be made. */
+/**
+ * Checks `states` disk states and returns the problems found. Returns undefined if the recorder
+ * cannot be compiled.
+ */
 export async function explore(options: ExploreOptions): Promise<readonly Finding[] | undefined> {
   const { states, statesPerRecording = 250, onProgress = () => {} } = options
   const { maxFindings = Number.POSITIVE_INFINITY } = options
-  // A file system in memory, where there is one: nothing here depends on a real disk.
+  // Use an in-memory file system if there is one, because nothing here depends on a real disk.
   const parent = existsSync('/dev/shm') ? '/dev/shm' : tmpdir()
   const directory = mkdtempSync(join(parent, 'klamm-power-'))
   using ownJudge = new Judge(options.preload)
@@ -109,9 +118,10 @@ async function* cuts(
     for (; next < point; next++) happen(events[next] as DiskEvent, disk, promises, random, lies)
     const root = join(directory, 'after')
     lay(root, disk.survivors(random))
-    // The operator may change the durability at this very restart.
+    // Also cover an operator who changes the durability setting at the restart after the power cut.
     const reopenAs = durability === 'os' && point % 2 === 0 ? 'os' : 'fsync'
-    // With the writer's limit, reading all logs reopens files all the time, which is slow.
+    // Use the writer's low limit only for some states, because it makes reading the logs reopen
+    // files constantly, which is slow.
     const limit = { maxOpenFiles: point % 5 === 0 ? maxOpenFiles : 100 }
     const problem = await judge.ask({ directory: root, promises, durability: reopenAs, ...limit })
     rmSync(root, { recursive: true })
@@ -133,7 +143,7 @@ function happen(
     }
     return
   }
-  // Who has the directory open does not outlive a power cut.
+  // Ignore lock files, because their owner does not survive a power cut.
   if (event.path.startsWith('/.lock') || event.path === '/.klamm.lock') return
   if (event.kind === 'flushed' && random.chance(lies)) return
   disk.apply(event)
@@ -150,12 +160,15 @@ function lay(root: string, files: ReadonlyMap<string, Uint8Array | undefined>): 
   }
 }
 
-/** The process that opens and checks each state. It starts on demand, also after it has crashed. */
+/**
+ * The process that opens and checks each disk state. It is started on demand, and again after a
+ * crash.
+ */
 export class Judge implements Disposable {
   readonly nodeOptions: readonly string[]
   #process: ChildProcess | undefined
 
-  /** `preload` is a module that this process and the writer load first. */
+  /** `preload` is a module that the judge process and the writer load first. */
   constructor(preload?: URL) {
     this.nodeOptions = preload === undefined ? [] : [`--import=${preload}`]
   }

@@ -1,5 +1,5 @@
-// Opens what a power cut has left, and says what is wrong with it. A process of its own: what LMDB
-// does with a torn file can be a signal.
+// Opens a disk state left by a power cut, and reports any problem with it. It runs in its own
+// process, because a torn file can crash LMDB with a signal.
 
 import { isDeepStrictEqual } from 'node:util'
 import { logId as compactedLogId } from '../../packages/broker/src/partition/testing/replica.ts'
@@ -25,7 +25,7 @@ export interface Question {
 }
 
 export interface Verdict {
-  /** Undefined: all is well. */
+  /** Undefined if the state is valid. */
   readonly problem: string | undefined
 }
 
@@ -51,7 +51,7 @@ async function problemWith(question: Question): Promise<string | undefined> {
 }
 
 function checkRaft({ raft, raftSoon }: Promises, state: unknown): void {
-  // Nothing was promised before the store was formatted, which is told by its first write.
+  // The store may be unformatted until the writer has announced its first Raft write.
   if (state === undefined && raftSoon === 0) return
   let number = 0
   for (const { after } of raftHistory()) {
@@ -77,7 +77,8 @@ async function checkLogs(
       },
       ...storeOptions,
     })
-    // Also after a finding: a checkpoint in the background must not outlive the engine.
+    // Close the store even if a check fails, because a background checkpoint must not outlive the
+    // engine.
     await using _closing = { [Symbol.asyncDispose]: () => store.close() }
     const [reason] = start === 'after the cut' ? log.unexpectedAfterCrash : log.reasons
     if (reason !== undefined) throw new Error(`the index was rebuilt ${start}: ${reason}`)
@@ -85,7 +86,7 @@ async function checkLogs(
     for (const [id, error] of store.corruptLogs)
       throw new Error(`${id} is corrupt`, { cause: error })
     for (const [id, promise] of Object.entries(promises.logs)) checkLog(store, id, promise)
-    // What is written on top of it has to last as well.
+    // Records appended after the recovery must survive the following restarts too.
     if (start === 'after the cut') await goOn(store, promises)
   }
 }
@@ -126,7 +127,9 @@ function checkLog(store: SegmentStore, id: string, promise: LogPromise): void {
   }
 }
 
-/** The states of one recording have mostly the same batches. */
+/**
+ * Caches the expected batches, because the states of one recording mostly contain the same ones.
+ */
 const appended = new Map<string, Uint8Array>()
 const maxAppended = 10_000
 
@@ -138,7 +141,7 @@ function appendedAt(id: string, baseOffset: number, epoch: number): Uint8Array {
   return bytes
 }
 
-/** Reads all of it and compares it with what was appended. */
+/** Reads the whole log, and compares each batch with the one that was appended. */
 function* read(log: PartitionLog): Generator<{ baseOffset: number; epoch: number }> {
   let offset = log.logStartOffset
   while (offset < log.logEndOffset) {

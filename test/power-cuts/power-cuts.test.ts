@@ -1,5 +1,5 @@
-// What power cuts leave on a real disk under real LMDB: STO-1 to STO-4. Left out where there is no
-// compiler for the recorder.
+// Tests the invariants STO-1 to STO-4 with real LMDB, on the disk states that power cuts can leave.
+// The tests that need the recorder are skipped if there is no C compiler.
 
 import { spawnSync } from 'node:child_process'
 import { seededRandom } from '@klamm/base'
@@ -15,38 +15,39 @@ const states = Number(process.env.POWER_CUTS ?? 60)
 const judge = new Judge()
 afterAll(() => judge[Symbol.dispose]())
 
-test.runIf(canRecord)('a disk that ignores flushes is caught', async () => {
+test.runIf(canRecord)('detects data loss on a disk that ignores flushes', async () => {
   const findings = await explore({ judge, seed: 1, states: 20, lies: 0.5 })
   expect(findings?.length).toBeGreaterThan(5)
 })
 
 test.runIf(canRecord).each(bugs)(
-  'a power cut shows the bug $name',
+  'a power cut reveals the bug $name',
   async ({ name, durability, cutAfter }) => {
-    // One state in ten, or more, is wrong.
+    // With each bug, at least one state in ten is invalid.
     const options = { judge, seed: 1, states: 250, statesPerRecording: 50, maxFindings: 1 }
     expect(await explore({ ...options, bug: name, durability, cutAfter })).toHaveLength(1)
   },
 )
 
-// These come after the bugs: they also show that a finding does not make the judge report more.
+// These tests run after the bug tests, so they also show that an earlier finding does not cause
+// false reports from the shared judge.
 test.runIf(canRecord)('no acknowledged write is lost in a power cut', async () => {
   expect(await explore({ judge, seed: 1, states })).toEqual([])
 })
 
-test.runIf(canRecord)("with durability 'os', nothing flushed is lost", async () => {
+test.runIf(canRecord)("with durability 'os', no flushed write is lost", async () => {
   expect(await explore({ judge, seed: 1, states: states / 2, durability: 'os' })).toEqual([])
 })
 
-test.runIf(canRecord)("LMDB's default options are caught losing data", async () => {
-  // One state in twenty shows it.
+test.runIf(canRecord)("detects data loss with LMDB's default options", async () => {
+  // About one state in twenty shows the data loss.
   const options = { seed: 1, states: 1_000, statesPerRecording: 50, maxFindings: 1 }
   expect(await explore({ ...options, preload: trustingLmdb })).toHaveLength(1)
 })
 
 type Event = DiskEvent extends infer E ? (E extends DiskEvent ? Omit<E, 'number'> : never) : never
 
-/** Everything that may be left after these events. */
+/** Samples the disk states that a power cut can leave after these events. */
 function leftAfter(events: readonly Event[]): Set<string> {
   const disk = new RecordedDisk()
   for (const [i, event] of events.entries()) disk.apply({ ...event, number: i + 1 } as DiskEvent)

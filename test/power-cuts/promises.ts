@@ -1,22 +1,30 @@
-// What the writer said while it wrote, line by line, and so what must be on the disk after a power
-// cut and what may be. Lines are only ever told after the fact, except for those that end in
-// `soon`: what they announce may be durable before that is known.
+// Parses the lines that the writer reports, to derive which data must be on the disk after a power
+// cut, and which may be. Most lines are reported after a change is durable. The `soon` lines
+// announce a change in advance, because it may become durable before the writer is notified.
 
 import { present } from '@klamm/base'
 
 export interface LogPromise {
-  /** Everything before it is there, unless the log was cut below it since. */
+  /**
+   * The acknowledged end offset. All earlier records must be present. A truncation lowers this
+   * value.
+   */
   end: number
-  /** The log begins in between. */
+  /** The log start offset must be between `start` and `latestStart`. */
   start: number
   latestStart: number
-  /** Batches that begin at `from` or later are of this leader epoch or a later one. */
+  /**
+   * The completed truncations. Batches that start at or after `from` must have the leader epoch
+   * `epoch` or a later one.
+   */
   cuts: { readonly from: number; readonly epoch: number }[]
 }
 
 export interface Promises {
   readonly logs: Record<string, LogPromise>
-  /** The raft state is the one after so many writes, or a later one, up to `raftSoon`. */
+  /**
+   * The stored Raft state must be the state after n writes, for some n from `raft` to `raftSoon`.
+   */
   raft: number
   raftSoon: number
 }
@@ -25,7 +33,7 @@ export function noPromises(): Promises {
   return { logs: {}, raft: 0, raftSoon: 0 }
 }
 
-/** Takes note of a line: `what id numbers…`. */
+/** Updates `promises` from one line of the writer, in the format `what id numbers…`. */
 export function heard(promises: Promises, line: string): void {
   const [what, id = '', first = '', second = ''] = line.split(' ')
   const number = Number(first)

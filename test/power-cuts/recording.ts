@@ -1,17 +1,21 @@
-// What a process has done to the files of one directory, in order, as `recorder.c` wrote it down.
+// Records and parses the file operations of a process in one directory, in order, using
+// `recorder.c`.
 
 import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { compilePreloaded } from '../integration/preloaded.ts'
 
-/** `number` counts the events. Paths begin below the directory; the directory itself is ''. */
+/**
+ * `number` is the event's sequence number. Paths are relative to the recorded directory, whose own
+ * path is ''.
+ */
 export type DiskEvent = { readonly number: number; readonly path: string } & (
   | { readonly kind: 'write'; readonly offset: number; readonly bytes: Uint8Array }
   | { readonly kind: 'resize'; readonly length: number }
   | { readonly kind: 'flush' | 'create' | 'makeDirectory' | 'remove' }
   /**
-   * What was written before the flush number `flush` began is durable; with `isOfOne` only the
-   * write with that number.
+   * A flush has completed: all writes before the event numbered `flush` are durable. If `isOfOne`
+   * is true, only the write with that number is.
    */
   | { readonly kind: 'flushed'; readonly flush: number; readonly isOfOne: boolean }
   | { readonly kind: 'rename'; readonly to: string }
@@ -31,12 +35,15 @@ const kinds = [
 
 const headerBytes = 32
 
-/** Compiles the recorder into a directory. Undefined where that cannot be done. */
+/** Compiles the recorder into `directory`. Returns undefined if it cannot be compiled. */
 export function compileRecorder(directory: string): string | undefined {
   return compilePreloaded(new URL('./recorder.c', import.meta.url), directory)
 }
 
-/** Runs Node and gives what it did to the files below `root`. Rejects when it fails. */
+/**
+ * Runs Node with `args`, and returns its operations on the files below `root`. Rejects if the
+ * process fails.
+ */
 export async function record(
   recorder: string,
   root: string,

@@ -1,6 +1,6 @@
-// Loaded before a process that has stores: LMDB is opened there as it is by default, which trusts
-// whatever is in a file for as long as the operating system has not been started again. A disk that
-// lost its power alone is not as that expects.
+// A preload module that makes the stores open LMDB with its default options. With those, LMDB
+// trusts a file's content as long as the operating system has not rebooted. That assumption fails
+// when only the disk loses power.
 
 import { registerHooks } from 'node:module'
 

@@ -1,5 +1,5 @@
-// With durability 'os' an acknowledgement survives a power cut only once its segment is flushed, so
-// the writer's promises are held back until then.
+// With durability 'os', an acknowledged write survives a power cut only once its segment is
+// flushed, so the writer's durability reports are held back until then.
 
 import type { StorageEngine } from '@klamm/base/env'
 
@@ -9,7 +9,7 @@ export function sayingWhenFlushed(
   engine: StorageEngine,
   sayNow: Say,
 ): { readonly engine: StorageEngine; readonly say: Say } {
-  /** With the newest segment that the line may be about. */
+  /** The held-back lines, each with the newest segment that it may refer to. */
   const held = new Set<{ readonly segment: string; line: string }>()
   let segment = ''
   const open = engine.open.bind(engine)

@@ -1,6 +1,5 @@
-// The process whose power is cut: a segment store and a raft store on one disk, under everything
-// that is done to them, and word of what is durable.
-// `node writer.ts DIRECTORY SEED ROUNDS DURABILITY [BUG]`
+// The process whose power is cut. It exercises a segment store and a Raft store on one disk, and
+// reports which writes are durable. Usage: `node writer.ts DIRECTORY SEED ROUNDS DURABILITY [BUG]`
 
 import { openSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
@@ -66,7 +65,7 @@ for (let round = 1; round <= Number(rounds); round++) {
 await Promise.all(logs.map(log => log.whenDurable(log.logEndOffset)))
 await compacted[Symbol.asyncDispose]()
 await store.close()
-// The first start on data of b940a8d, which has no index.
+// Simulate the first start on data written by commit b940a8d, which has no index.
 await engine.drop(indexName)
 await (await openSegmentStore(engine, { ...options, checkpointRows: 25 })).close()
 await raft.close()
@@ -79,7 +78,7 @@ function append(log: PartitionLog, count: number): void {
   }
 }
 
-/** As a follower does that has what its new leader does not have. */
+/** Truncates the log, as a follower does when it has records that its new leader lacks. */
 function cut(log: PartitionLog, random: Random): void {
   const { logStartOffset, logEndOffset } = log
   const from = log.batchAt(logStartOffset + random.below(logEndOffset - logStartOffset + 1))

@@ -1,5 +1,5 @@
-// What the writer writes, so that whoever reads it knows what must be there: each batch is a
-// function of its place.
+// Generates the writer's data. Each batch is a deterministic function of its log and position, so
+// the judge process can recompute what must be stored.
 
 import { seededRandom } from '@klamm/base'
 import { BatchBuilder, type NewRecord, patchBatchStart } from '@klamm/protocol'
@@ -7,7 +7,7 @@ import { type MadeBatch, makeBatch } from '../../packages/broker/src/storage/tes
 
 export const logIds = ['log-0', 'log-1', 'log-2', 'log-3']
 
-/** Small, so that there are many of them. */
+/** Small limits, so that there are many segments, index pages and checkpoints. */
 export const storeOptions = {
   segmentBytes: 300_000,
   cacheBytes: 0,
@@ -16,10 +16,10 @@ export const storeOptions = {
   checkpointRows: 100,
 }
 
-/** So few that segment files are closed and opened again all the time. */
+/** The limit is so low that segment files are constantly closed and reopened. */
 export const maxOpenFiles = 2
 
-/** Where the writer says what it promises; not part of the disk. */
+/** The file in which the writer reports durable writes. It is not part of the simulated disk. */
 export const saidFile = '.said'
 
 /** The batch that a leader of this epoch appends at an offset. */
@@ -34,19 +34,19 @@ export function batchAt(id: string, baseOffset: number, leaderEpoch: number): Ma
   })
 }
 
-/** Few, so that most records are compacted away before long. */
+/** There are few keys, so that most records are soon compacted away. */
 const keyCount = 40
 
-/** The record that is appended at an offset of the log that is compacted. */
+/** The record at `offset` of the compacted log. */
 export function keyedRecordAt(offset: number): NewRecord {
   const random = seededRandom(`record ${offset}`)
   const key = new TextEncoder().encode(`key ${random.below(keyCount)}`)
-  // Without a value it deletes its key.
+  // A null value is a tombstone.
   const value = random.chance(0.1) ? null : random.bytes(random.below(2_000))
   return { key, value, timestamp: offset }
 }
 
-/** The batch that begins at an offset of that log, if it is appended now. */
+/** The batch that the writer appends to the compacted log at `baseOffset`. */
 export function keyedBatchAt(baseOffset: number): MadeBatch {
   const random = seededRandom(`batch ${baseOffset}`)
   const endOffset = baseOffset + 1 + random.below(6)

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 
-/** `CHROMIUM`, or the first one on PATH. */
+/** The value of the `CHROMIUM` environment variable, or else the first Chromium on PATH. */
 export const chromiumPath: string | undefined =
   process.env.CHROMIUM ??
   (process.env.PATH ?? '')
@@ -13,7 +13,7 @@ export const chromiumPath: string | undefined =
     .flatMap(directory => ['chromium', 'chromium-browser'].map(name => join(directory, name)))
     .find(path => existsSync(path))
 
-/** This list replaces Playwright's own. */
+/** This list replaces Playwright's default list of disabled features. */
 const disabledFeatures = [
   // Background networking.
   'AimEnabled',
@@ -51,7 +51,10 @@ export const viewport = { width: 900, height: 600 }
 
 export interface WatchedPage {
   readonly page: Page
-  /** A test that expects an entry, such as `400 POST topics`, removes it. */
+  /**
+   * The problems recorded so far. A test that expects one, such as `400 POST topics`, removes it
+   * from the list.
+   */
   readonly problems: string[]
 }
 

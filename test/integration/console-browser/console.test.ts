@@ -1,7 +1,8 @@
-// Every screen of the console with its main action, in Chromium, against a cluster with users. The
-// tests share the browser and the cluster. After each, the page must have had no script error, no
-// policy violation, no unexpected error response and no request outside the console's mount path.
-// Most tests use the keyboard, which takes Chromium fewer frames than the mouse.
+// Tests every screen of the console and its main action in Chromium, against a cluster with users.
+// The tests share the browser and the cluster. After each test, the page must have had no script
+// error, no policy violation, no unexpected error response and no request outside the console's
+// mount path. Most tests use the keyboard, because Chromium then renders fewer frames than for the
+// mouse.
 
 import { type Admin, type Kafka, UnrecoverableError } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
@@ -30,7 +31,7 @@ beforeAll(async () => {
     console.warn('Chromium is not installed, so the tests of the console in a browser are skipped')
     return
   }
-  // A busy machine must not fence a broker.
+  // Use a long session timeout, so that no broker is fenced when the machine is busy.
   const config = {
     'super.users': 'User:ada',
     'broker.session.timeout.ms': 6_000,
@@ -76,7 +77,7 @@ const dialog = () => page.getByRole('dialog')
 const field = (label: string) => dialog().getByLabel(label, { exact: true })
 const stat = (label: string) => page.locator(`.stat:has(dt:text-is("${label}")) dd`)
 
-/** The cells of a table's column, which is counted from 1. */
+/** The cells of a table's column. `index` starts at 1. */
 const column = (table: string, index: number) =>
   page.locator(`table[aria-label="${table}"] > tbody > tr:not(.detail) > td:nth-child(${index})`)
 
@@ -150,7 +151,7 @@ test('a topic is created, altered and deleted', async () => {
   expect(problems.splice(0).filter(each => !each.startsWith('404 GET topics/orders'))).toEqual([])
 })
 
-test('search, order and page of a list are in the URL', async () => {
+test('the URL stores the search text, sort order and page of a list', async () => {
   const names = numbered(55, i => `page-${String(i).padStart(2, '0')}`)
   const topics = names.map(topic => ({ topic, numPartitions: 1, replicationFactor: 1 }))
   await admin.createTopics({ topics: [...topics, { topic: 'other' }] })
@@ -216,7 +217,7 @@ test('the live tail keeps the newest rows, and holds them while paused', async (
   await open('topics/clicks')
   await button('Live tail').press('Enter')
   await page.getByText('Waiting for new messages').waitFor()
-  // Several events, because the server skips what exceeds its own limit for one.
+  // Send small batches, because the server skips messages beyond its limit per event.
   for (let sent = 0; sent < 240; sent += 40) {
     await produce(
       'clicks',
@@ -254,7 +255,7 @@ test('keys, values and headers are shown as text, whatever they contain', async 
   )
 })
 
-test('a group of any name has a page', async () => {
+test('the group page opens for group ids with special characters', async () => {
   await topicWith('named', ['a'])
   const names = {
     '..': '..',
@@ -275,7 +276,7 @@ test('a group of any name has a page', async () => {
   await page.getByRole('heading', { name: 'Page not found' }).waitFor()
 })
 
-test('a group shows its lag, is explained, and is reset after a preview', async () => {
+test('the group page shows lag and a diagnosis, and resets offsets after a preview', async () => {
   await topicWith('invoices', numbered(10, String))
   const partitions = [{ partition: 0, offset: 4 }]
   await admin.setOffsets({ groupId: 'billing', topic: 'invoices', partitions })
@@ -335,7 +336,7 @@ test('a dead job shows its payload and error and is redriven; a delayed one is c
   await page.getByText('Next step').first().waitFor()
 })
 
-test('operations list the quorum, and abort an open transaction', async () => {
+test('the Operations page lists the quorum and aborts an open transaction', async () => {
   await topicWith('ledger', [])
   await using producer = kafka.producer({ transactionalId: 'shop/1' })
   const transaction = await producer.beginTransaction()
@@ -368,7 +369,7 @@ test('users and ACLs are added and deleted', async () => {
   await page.getByText('No ACLs').waitFor()
 })
 
-test('a dialog works by keyboard, and returns the focus', async () => {
+test('a dialog works by keyboard, and restores the focus when it closes', async () => {
   await open('topics')
   await button('Create topic').focus()
   await page.keyboard.press('Enter')

@@ -1,4 +1,5 @@
-// What every client can expect of every cluster; each behaviour throws when it finds it otherwise.
+// The behaviours that every client can expect from every cluster. Each check throws if the
+// behaviour differs.
 
 import assert from 'node:assert/strict'
 import type { CompressionName } from '@klamm/protocol'
@@ -11,9 +12,9 @@ import { Unsupported } from './unsupported.ts'
 
 export interface Behaviour {
   readonly name: string
-  /** Whether the client has what it takes; all of them when left out. */
+  /** Whether the client supports this behaviour. By default, every client does. */
   readonly isOffered?: (client: InteropClient) => boolean
-  /** `witness` is another client, which has to see the same. */
+  /** `witness` is a different client, which must read the same results. */
   check(site: Site, client: InteropClient, witness: InteropClient): Promise<void>
 }
 
@@ -47,7 +48,8 @@ export const behaviours: readonly Behaviour[] = [
   })),
   {
     name: 'a running classic group migrates to KIP-848 and back',
-    // Its classic member sends OffsetFetch with epoch -1, which Apache Kafka then rejects.
+    // Platformatic's classic member sends OffsetFetch with epoch -1, which Apache Kafka rejects
+    // after the migration.
     isOffered: ({ name }) => name !== 'platformatic',
     check: migrationStory,
   },
@@ -140,7 +142,7 @@ async function transactions(...[site, client]: CheckArguments): Promise<void> {
   await writer.commits(['3'])
   const all = await client.read(topic, 6, { isUncommitted: true })
   assert.deepEqual(valuesOf(all), ['0', '1', 'x', '2', 'y', '3'])
-  // What comes after an open transaction waits for its end.
+  // A read_committed consumer blocks at an open transaction until the transaction completes.
   const open = await writer.begins(['z'])
   const committed = client.read(topic, 5)
   await open.abort()
@@ -175,7 +177,7 @@ async function createdBySending(...[site, client]: CheckArguments): Promise<void
 
 type AdminCheck = (site: Site, admin: InteropAdmin, client: InteropClient) => Promise<void>
 
-/** A behaviour of clients that can administer. */
+/** Builds a behaviour that applies only to clients with an admin API. */
 function administered(check: AdminCheck): Omit<Behaviour, 'name'> {
   return {
     isOffered: ({ admin }) => admin !== undefined,

@@ -1,5 +1,5 @@
-// What the interop suite asks of a client, so that each behaviour is written once. An adapter says
-// it in the words of its client, in as few lines as that takes.
+// The client interface of the interop suite, which lets each behaviour be written once. A minimal
+// adapter implements it for each client library.
 
 import type { CompressionName } from '@klamm/protocol'
 
@@ -8,7 +8,7 @@ export interface Sent {
   readonly value: string | null
   /** In order; a name may occur several times. */
   readonly headers: readonly (readonly [name: string, value: string])[]
-  /** In ms since 1970. */
+  /** Milliseconds since the Unix epoch. */
   readonly timestamp: number
 }
 
@@ -23,15 +23,18 @@ export interface SendOptions {
 }
 
 export interface ReadOptions {
-  /** An offset, or the first record at or after a time; the beginning when left out. */
+  /**
+   * Where to start reading: an offset, or the first record at or after a timestamp. Defaults to the
+   * beginning.
+   */
   readonly from?: { readonly offset: number } | { readonly timestamp: number }
-  /** Also what belongs to open and aborted transactions. */
+  /** Whether to include the records of open and aborted transactions. */
   readonly isUncommitted?: boolean
 }
 
-/** A member of a group that reads from the beginning, and commits what it has seen. */
+/** A group member that reads from the beginning, and commits the records that it has consumed. */
 export interface Member {
-  /** The partitions it has, as far as it knows. */
+  /** The partitions that this member currently considers assigned to it. */
   owned(): readonly number[]
   readonly seen: readonly Seen[]
   /** Commits, leaves the group and closes. */
@@ -39,11 +42,11 @@ export interface Member {
 }
 
 export interface MortalMember extends Member {
-  /** Gone without a word. */
+  /** Crashes the member, without leaving the group. */
   die(): void
 }
 
-/** What a client can administer, in the least words that it can be asked for with. */
+/** The minimal set of admin operations that the suite needs from a client. */
 export interface InteropAdmin {
   createTopic(topic: string, partitions: number): Promise<void>
   deleteTopic(topic: string): Promise<void>
@@ -53,36 +56,42 @@ export interface InteropAdmin {
   setConfig(topic: string, name: string, value: string): Promise<void>
   config(topic: string, name: string): Promise<string | null | undefined>
   groups(): Promise<readonly string[]>
-  /** Its state and the number of its members. */
+  /** Returns the group's state and its number of members. */
   describeGroup(groupId: string): Promise<readonly [state: string, members: number]>
   deleteGroup(groupId: string): Promise<void>
 }
 
 export interface InteropClient {
-  /** As in `clients.ts`. */
+  /** The client's name in `clients.ts`. */
   readonly name: string
-  /** The names that a group agrees on; the first is what it does by itself. */
+  /** The protocol names of the assignors that the client supports. The first is its default. */
   readonly assignors: readonly string[]
-  /** False when every record has the time at which it was sent. */
+  /** False if the client cannot set a timestamp, so that every record gets its send time. */
   readonly setsTimestamps: boolean
-  /** Whether it leaves out all that was aborted. */
+  /** Whether the client can filter out all records of aborted transactions. */
   readonly readsCommitted: boolean
-  /** Sends to partition 0 of a topic, each batch with a call of its own, one after the other. */
+  /** Sends the batches to partition 0 of a topic sequentially, with one call per batch. */
   send(topic: string, batches: readonly (readonly Sent[])[], options: SendOptions): Promise<void>
-  /** So many records of partition 0. */
+  /** Reads `count` records from partition 0. */
   read(topic: string, count: number, options?: ReadOptions): Promise<Seen[]>
   join(groupId: string, topic: string, assignor: string): Promise<Member>
-  /** The same in a process of its own. */
+  /** Like `join`, but runs the member in its own process. */
   joinMortal(groupId: string, topic: string, assignor: string): MortalMember
   topics(): Promise<readonly string[]>
   readonly admin?: InteropAdmin
 }
 
-/** As the `assignor` of `join`: the KIP-848 protocol, with the coordinator's default assignor. */
+/**
+ * Pass this as the `assignor` of `join` to use the KIP-848 protocol with the coordinator's default
+ * assignor.
+ */
 export const kip848 = 'KIP-848'
 
-/** Of classic members: enough for a busy machine, and the least that a broker allows by default. */
+/**
+ * The session timeout of classic members. It is long enough for a busy machine, and is the minimum
+ * that a broker allows by default.
+ */
 export const sessionTimeoutMs = 6_000
 export const heartbeatIntervalMs = 300
-/** A consumer that stops waits for its fetch. */
+/** Short, because a consumer that stops first waits for its in-flight fetch. */
 export const maxWaitMs = 200

@@ -1,4 +1,4 @@
-// The clients of the interop suite, by the names that the command line knows them by.
+// The clients of the interop suite, keyed by their names on the command line.
 
 import type { InteropClient } from './client.ts'
 import { openKafkaJs } from './kafkajs.ts'

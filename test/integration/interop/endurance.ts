@@ -1,5 +1,5 @@
-// @klamm/client sends and a group of two reads for a while, during which somebody may kill brokers:
-// nothing is lost, nothing stored twice, everything seen.
+// @klamm/client produces and a group of two members consumes for a while, during which brokers may
+// be killed externally. Every record must be stored exactly once and be consumed.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Kafka, string } from '@klamm/client'
@@ -10,12 +10,14 @@ import { Ledger, type StoredRecord } from './ledger.ts'
 import type { Site } from './site.ts'
 
 const partitionCount = 6
-/** Twenty records each time. */
+/** The pause between two sends of twenty records each. */
 const pauseMs = 10
-/** Brokers that were killed last may not be back yet. */
+/**
+ * The time allowed for the group to catch up. The most recently killed brokers may still be down.
+ */
 const recoveryMs = 180_000
 
-/** Resolves with how many records that were. */
+/** Runs the workload for `seconds`, and resolves with the number of records sent. */
 export async function endure(site: Site, seconds: number): Promise<number> {
   const topic = await site.newTopic(partitionCount)
   const groupId = site.newName()

@@ -1,5 +1,5 @@
-// Transactions of other clients against any cluster, read back with @klamm/client. The KafkaJS
-// program also runs on @klamm/client/kafkajs.
+// Runs transactions with third-party clients against any cluster, and reads the results with
+// @klamm/client. The KafkaJS program also runs on @klamm/client/kafkajs.
 
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
@@ -25,7 +25,10 @@ export const foreignTransactions: readonly Scenario[] = [
   { client: 'kcat', name, check: kcat },
 ]
 
-/** KafkaJS does not retry every request while a coordinator is loading. */
+/**
+ * Waits until the coordinators have loaded, because KafkaJS does not retry every request while a
+ * coordinator is loading.
+ */
 async function loadCoordinators(site: Site, id: string): Promise<void> {
   await site.admin.fenceProducers([id])
   await site.admin.fetchOffsets({ groupId: id })
@@ -74,7 +77,7 @@ async function platformatic(site: Site): Promise<void> {
     transactionalId: topic,
     producerId: -1n,
     producerEpoch: -1,
-    // Also the transaction timeout.
+    // This client also uses `timeout` as the transaction timeout.
     timeout: 60_000,
     retries: 100,
     retryDelay: 100,
@@ -88,11 +91,14 @@ async function platformatic(site: Site): Promise<void> {
   assert.deepEqual(await committedValues(site, topic), ['commit', 'commit'])
 }
 
-/** kcat commits at the end of its input. The first one is killed, and the second one aborts it. */
+/**
+ * kcat commits at the end of its input. The first kcat process is killed, and the second aborts the
+ * transaction that the first left open.
+ */
 async function kcat(site: Site): Promise<void> {
   const topic = await site.newTopic()
   const place = ['-b', site.brokers.join(','), '-P', '-t', topic]
-  // -m is how long it waits for the coordinator, in seconds.
+  // -m sets how long kcat waits for the coordinator, in seconds.
   const args = [...place, '-m', '60', '-X', `transactional.id=${topic}`]
   const start = () => spawn('kcat', args, { stdio: ['pipe', 'ignore', 'ignore'] })
   const killed = start()

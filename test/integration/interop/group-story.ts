@@ -1,5 +1,5 @@
-// A group of two clients whose members come, leave and die. Each time it has settled, every
-// partition has one owner, and what is sent is seen by that one, in order.
+// Tests a group with members from two client libraries that join, leave and crash. After each
+// rebalance, every partition must have one owner, which consumes the new records in order.
 
 import assert from 'node:assert/strict'
 import { eventually } from '../eventually.ts'
@@ -7,11 +7,14 @@ import { type InteropClient, kip848, type Member, type Seen } from './client.ts'
 import { openKlamm } from './klamm.ts'
 import type { Site } from './site.ts'
 
-/** A coordinator that dies may cost Apache Kafka most of a minute, and a busy machine more. */
+/** A coordinator failover can take Apache Kafka almost a minute, and longer on a busy machine. */
 const settleTimeoutMs = 120_000
 const partitions = [0, 1, 2, 3, 4, 5]
 
-/** The oldest member and a late one are of @klamm/client, and those in between of the other. */
+/**
+ * The first and the last member to join use @klamm/client. The two in between use the `other`
+ * client.
+ */
 export async function groupStory(
   site: Site,
   other: Pick<InteropClient, 'join' | 'joinMortal'>,
@@ -26,7 +29,8 @@ export async function groupStory(
     const second = await group.joins(other.join(...place))
     const mortal = other.joinMortal(...place)
     await group.joins(mortal)
-    // From here on a member of the other client leads the group, and for a while there is no other.
+    // From here on, a member of the other client is the group leader, and for a while the group has
+    // only members of that client.
     await group.loses(oldest, () => oldest.leave())
     const late = await group.joins(klamm.join(...place))
     await group.loses(mortal, mortal.die)
@@ -37,7 +41,10 @@ export async function groupStory(
   }
 }
 
-/** A classic member of the other client stays while KIP-848 members of ours come and go. */
+/**
+ * A classic member of the other client stays in the group while KIP-848 members of @klamm/client
+ * join and leave.
+ */
 export async function migrationStory(site: Site, other: InteropClient): Promise<void> {
   await site.demand('ConsumerGroupHeartbeat')
   const klamm = openKlamm(site.brokers)
@@ -85,7 +92,10 @@ class Group {
     if (this.#members.size > 0) await this.#settles()
   }
 
-  /** After a failure, which is what has to be told, whatever becomes of those that are left. */
+  /**
+   * Makes the remaining members leave. Ignores their errors, so that they cannot hide the original
+   * test failure.
+   */
   async ends(): Promise<void> {
     await Promise.allSettled([...this.#members].map(member => member.leave()))
   }
@@ -105,8 +115,8 @@ class Group {
   }
 
   async #eachRecordIsSeenByOne(members: readonly Member[]): Promise<void> {
-    // A fetch that was under way when its partition went to somebody else may still bring records:
-    // @platformatic/kafka hands them out. The next ones have to be right.
+    // A fetch that was in flight when its partition was reassigned may still return records, and
+    // @platformatic/kafka delivers them. So retry: a later round must be correct.
     for (let tries = 3; tries > 0; tries--) {
       const { sent, seen } = await this.#sendRound(members)
       if (`${seen}` === `${sent}`) return
@@ -114,7 +124,10 @@ class Group {
     }
   }
 
-  /** Some records for each partition, and who saw them: by partition, in the order they came. */
+  /**
+   * Sends some records to each partition. Returns the values sent and the values consumed, the
+   * latter by partition in order of arrival.
+   */
   async #sendRound(members: readonly Member[]) {
     this.#round += 1
     const prefix = `${this.#round}:`
@@ -124,7 +137,7 @@ class Group {
     await this.#site.producer.send({ topic: this.topic, messages })
     const sent = messages.map(({ value }) => value)
     const seenBy = ({ seen }: Member): Seen[] => {
-      // A member that joined again may see a record again.
+      // A member that rejoined may consume a record twice.
       const byValue = new Map(seen.map(each => [each.value, each]))
       return [...byValue.values()].filter(({ value }) => value?.startsWith(prefix))
     }

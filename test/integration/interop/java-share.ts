@@ -1,4 +1,5 @@
-// Apache Kafka's tools: kafka-share-groups, kafka-groups and the console share consumer.
+// Scenarios for Apache Kafka's tools: kafka-share-groups, kafka-groups and the console share
+// consumer.
 
 import assert from 'node:assert/strict'
 import { eventually } from '../eventually.ts'

@@ -1,5 +1,5 @@
-// Apache Kafka's own tools as a client of the interop suite, for whoever has them: KAFKA_HOME is
-// where its `libs` are. By hand only, for each call starts a Java machine.
+// Apache Kafka's own tools as a client of the interop suite. KAFKA_HOME must be the directory that
+// contains Kafka's `libs`. This client is only run manually, because each call starts a JVM.
 
 import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
@@ -12,7 +12,7 @@ import {
   sessionTimeoutMs,
 } from './client.ts'
 
-/** Undefined when there are none. */
+/** Undefined if Kafka's tools are not available. */
 export const kafkaHome = process.env.KAFKA_HOME
 
 const assignors = {
@@ -140,12 +140,12 @@ export function openJava(brokers: readonly string[]): InteropClient {
 
 const entity = (topic: string): string[] => ['--entity-type', 'topics', '--entity-name', topic]
 
-/** `--option name=value` for each of them. */
+/** Builds the arguments `--option name=value` for each property. */
 function listed(option: string, properties: Readonly<Record<string, unknown>>): string[] {
   return Object.entries(properties).flatMap(([name, value]) => [option, `${name}=${value}`])
 }
 
-/** A line of the console consumer. */
+/** Parses an output line of the console consumer. */
 function seenOf(line: string): Seen {
   const [time, partition, offset, headers = '', key = '', value = ''] = line.split('\t')
   const pairs = headers === 'NO_HEADERS' ? [] : headers.split(',')

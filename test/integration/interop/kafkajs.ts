@@ -80,7 +80,7 @@ export function openKafkaJs(brokers: readonly string[]): InteropClient {
         const found = await withAdmin(a => a.fetchTopicOffsetsByTimestamp(topic, from.timestamp))
         offset = found[0]?.offset
       }
-      // By itself it goes back to what it had committed when it has to join again.
+      // After a rejoin KafkaJS resumes from its committed offset, so seek again.
       consumer.on('consumer.group_join', () => {
         seen.length = 0
         consumer.seek({ topic, partition: 0, offset: offset ?? '0' })
@@ -122,7 +122,8 @@ export function openKafkaJs(brokers: readonly string[]): InteropClient {
 
     admin: {
       async createTopic(topic, numPartitions) {
-        // It would ask a broker that may not know the topic yet, and give up.
+        // With waitForLeaders, KafkaJS would query a broker that may not know the topic yet, and
+        // fail.
         const request = { topics: [{ topic, numPartitions }], waitForLeaders: false }
         await withAdmin(admin => admin.createTopics(request))
       },

@@ -1,5 +1,5 @@
-// kcat, librdkafka's own tool, as a client of the interop suite. Debian has it (`apt-get install
-// kcat`). It sets no timestamps and administers nothing.
+// kcat, librdkafka's command-line tool, as a client of the interop suite. On Debian, install it
+// with `apt-get install kcat`. It cannot set timestamps and has no admin operations.
 
 import { spawn, spawnSync } from 'node:child_process'
 import { createInterface } from 'node:readline'
@@ -16,9 +16,9 @@ import {
 
 export const isKcatInstalled = spawnSync('kcat', ['-V']).status === 0
 
-/** A line of `-J`. */
+/** A line of kcat's JSON output (`-J`). */
 interface Line extends Omit<Seen, 'headers' | 'value' | 'timestamp'> {
-  /** Names and values in turn. */
+  /** Alternating header names and values. */
   readonly headers?: readonly string[]
   readonly payload: string | null
   readonly ts: number
@@ -75,7 +75,10 @@ function hasNull({ key, value }: Sent): boolean {
   return key === null || value === null
 }
 
-/** Runs of records that one call of kcat can send: it sets headers, and nulls, for all of them. */
+/**
+ * Splits records into runs that one kcat invocation can send, because kcat's options for headers
+ * and nulls apply to all its records.
+ */
 function alike(records: readonly Sent[]): Sent[][] {
   const runs: Sent[][] = []
   let last = ''
@@ -102,7 +105,8 @@ function join(group: readonly string[], topic: string, assignor: string): Mortal
   const seen: Seen[] = []
   const owned = new Set<number>()
   createInterface(child.stdout).on('line', line => seen.push(seenOf(line)))
-  // `% Group g rebalanced … assigned: t [0], t [1]`, or `… revoke …`: what came or went.
+  // Track the assignment from log lines such as `% Group g rebalanced … assigned: t [0], t [1]` or
+  // `… revoke …`.
   createInterface(child.stderr).on('line', line => {
     if (!line.includes(' rebalanced')) return
     for (const [, partition] of line.matchAll(/ \[(\d+)\]/g)) {

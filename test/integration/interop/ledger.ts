@@ -1,5 +1,5 @@
-// What is sent while brokers come and go: afterwards each acknowledged record is stored once, in
-// order, and where its sender was told.
+// A producer workload for tests in which brokers crash and restart. Afterwards, each acknowledged
+// record must be stored exactly once, in order, and at the offset reported to the producer.
 
 import assert from 'node:assert/strict'
 import type { Producer, RecordMetadata } from '@klamm/client'
@@ -10,7 +10,7 @@ export interface StoredRecord {
   readonly value: string | null | undefined
 }
 
-/** Sends ascending numbers, by many calls at once, until it is stopped. */
+/** Sends ascending numbers with many concurrent calls, until it is stopped. */
 export class Ledger {
   readonly #producer: Producer
   readonly #topic: string
@@ -25,7 +25,10 @@ export class Ledger {
     this.#topic = topic
   }
 
-  /** Resolves with how many records were sent, once it was stopped and all are acknowledged. */
+  /**
+   * Resolves with the number of records sent, after `stop` was called and all of them are
+   * acknowledged.
+   */
   async run(pauseMs = 2): Promise<number> {
     const sends: Promise<void>[] = []
     while (!this.#isStopped) {
@@ -41,19 +44,19 @@ export class Ledger {
     this.#isStopped = true
   }
 
-  /** Resolves when so many more records are acknowledged. */
+  /** Resolves when `count` more records have been acknowledged. */
   grows(count: number): Promise<void> {
     return new Promise(resolve => {
       this.#goal = { count: this.#acked.size + count, reached: resolve }
     })
   }
 
-  /** `stored` is the whole topic, each partition in the order of its log. */
+  /** Checks the stored records. `stored` is the whole topic, with each partition in log order. */
   check(stored: readonly StoredRecord[]): void {
     const last = new Map<number, number>()
     for (const { partition, offset, value } of stored) {
       const place = this.#acked.get(`${value}`)
-      // The offset of a repeated batch is not always known.
+      // The producer does not always learn the offset of a retried batch, and then reports -1.
       const isThere = place?.partition === partition && [offset, -1].includes(place.offset)
       assert(isThere, `${value} is at ${partition}:${offset}, not at ${JSON.stringify(place)}`)
       const before = last.get(partition) ?? -1

@@ -1,4 +1,5 @@
-// Runs Python programs on a current librdkafka. The one in kcat lacks KIP-848 and share groups.
+// Runs Python programs on a current librdkafka, because kcat's version lacks KIP-848 and share
+// groups.
 
 import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -11,7 +12,10 @@ import type { Site } from './site.ts'
 
 const confluentKafka = 'confluent-kafka==2.16.2'
 
-/** Installs the Python client in `.cache`. Resolves with the variables that Python needs for it. */
+/**
+ * Installs the Python client in `.cache`. Resolves with the environment variables that Python needs
+ * to find it.
+ */
 export async function installLibrdkafka(): Promise<{ readonly PYTHONPATH: string }> {
   const target = join(import.meta.dirname, '../../../.cache', confluentKafka)
   const install = ['-m', 'pip', 'install', '--quiet', '--target', target, confluentKafka]
@@ -19,7 +23,7 @@ export async function installLibrdkafka(): Promise<{ readonly PYTHONPATH: string
   return { PYTHONPATH: target }
 }
 
-/** Members on librdkafka and on @klamm/client join, leave and die in one KIP-848 group. */
+/** Members on librdkafka and on @klamm/client join, leave and crash in one KIP-848 group. */
 export async function librdkafkaGroup(site: Site): Promise<void> {
   const env = { ...process.env, ...(await installLibrdkafka()) }
   const program = [join(import.meta.dirname, 'librdkafka_member.py'), site.brokers.join(',')]

@@ -1,5 +1,5 @@
-// npm run interop:kafka: the interop suite against a cluster that is already there. Prints the
-// table of clients and behaviours, then what the cluster lacks and what failed.
+// `npm run interop:kafka` runs the interop suite against an existing cluster. It prints the table
+// of clients and behaviours, followed by the unsupported features and the failures.
 
 import { KafkaError } from '@klamm/client'
 import { Command, InvalidArgumentError, Option } from 'commander'
@@ -18,11 +18,11 @@ interface Options {
 
 interface Outcome extends Cell {
   readonly mark: 'ok' | 'lacking' | 'FAILED'
-  /** What the cluster lacks, or what was wrong. */
+  /** The feature that the cluster lacks, or the failure. */
   readonly note: string | undefined
 }
 
-/** How many behaviours are tried at once: most of the time they wait. */
+/** The number of behaviours that run concurrently. They spend most of their time waiting. */
 const concurrency = 4
 const connectTimeoutMs = 15_000
 
@@ -53,7 +53,10 @@ function parseSeconds(text: string): number {
   throw new InvalidArgumentError('a number of seconds, a day at most')
 }
 
-/** Addresses that make no sense, or a cluster that went away for good. */
+/**
+ * Prints a client error, such as for invalid addresses or an unreachable cluster, and returns the
+ * exit code.
+ */
 function explain(error: unknown): number {
   if (!KafkaError.is(error)) throw error
   print(error.message)

@@ -1,5 +1,5 @@
-// A member of a group in a process of its own, so that it can be killed:
-// `node mortal-member.ts CLIENT BROKERS GROUP TOPIC ASSIGNOR`. Leaves in order when it is told to.
+// Runs a group member in its own process, so that it can be killed. It leaves the group gracefully
+// on SIGTERM. Usage: `node mortal-member.ts CLIENT BROKERS GROUP TOPIC ASSIGNOR`.
 
 import type { MemberReport } from './mortal.ts'
 

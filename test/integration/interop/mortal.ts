@@ -1,4 +1,4 @@
-// Members in processes of their own, for clients that live in this one.
+// Runs group members in child processes, for client libraries that otherwise run in this process.
 
 import { type ChildProcessByStdio, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -7,13 +7,16 @@ import type { Readable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import type { MortalMember, Seen } from './client.ts'
 
-/** What such a member says on each line: what it has, and what it has seen since the last one. */
+/**
+ * One output line of a member process: its partitions, and the records that it has consumed since
+ * the previous line.
+ */
 export interface MemberReport {
   readonly owned: readonly number[]
   readonly seen: readonly Seen[]
 }
 
-/** Joins a group as `client.join` does, with the client of that name in `mortal-member.ts`. */
+/** Like `client.join`, but in a child process. `client` is a client name in `mortal-member.ts`. */
 export function joinElsewhere(
   client: string,
   brokers: readonly string[],
@@ -24,7 +27,7 @@ export function joinElsewhere(
   return memberOf(spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] }))
 }
 
-/** A process that prints one `MemberReport` per line, and leaves its group on SIGTERM. */
+/** Wraps a process that prints one `MemberReport` per line and leaves its group on SIGTERM. */
 export function memberOf(child: ChildProcessByStdio<null, Readable, null>): MortalMember {
   const exited = once(child, 'exit')
   const seen: Seen[] = []

@@ -44,7 +44,8 @@ export function openPlatformatic(brokers: readonly string[]): InteropClient {
     name: 'platformatic',
     assignors: [...Object.keys(assigners), kip848],
     setsTimestamps: true,
-    // Of several aborted transactions of one producer in a fetch it leaves out the last only.
+    // If a fetch contains several aborted transactions of one producer, this client filters out
+    // only the last one.
     readsCommitted: false,
 
     async send(topic, batches, { compression = 'none', isIdempotent: idempotent = false }) {
@@ -55,7 +56,7 @@ export function openPlatformatic(brokers: readonly string[]): InteropClient {
           partition: 0,
           ...(key === null ? {} : { key: Buffer.from(key) }),
           ...(value === null ? {} : { value: Buffer.from(value) }),
-          // Names that are equal are different keys of the map as long as they are buffers.
+          // Buffer keys are compared by identity, so the map can hold the same header name twice.
           headers: new Map(headers.map(([name, each]) => [Buffer.from(name), Buffer.from(each)])),
           timestamp: BigInt(timestamp),
         }))

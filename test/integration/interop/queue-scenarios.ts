@@ -1,4 +1,4 @@
-// What `kafka.queue` must do on any cluster with share groups and dead letters.
+// Scenarios that `kafka.queue` must pass on any cluster with share groups and dead letters.
 
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'

@@ -1,4 +1,4 @@
-// Reads what a `read_committed` consumer sees of a topic.
+// Helpers that read a topic as a `read_committed` consumer.
 
 import { type Message, string } from '@klamm/client'
 import { eventually } from '../eventually.ts'
@@ -37,7 +37,7 @@ export async function committedValues(site: Site, topic: string): Promise<string
   return (await readCommitted(site, topic)).map(({ value }) => `${value}`).sort()
 }
 
-/** The group's committed offsets, once no transaction has pending ones. */
+/** The group's committed offsets, once no transaction has pending offset commits. */
 export async function stableOffsets(site: Site, groupId: string): Promise<number[]> {
   const topics = await site.admin.fetchOffsets({ groupId, requireStable: true })
   return topics.flatMap(({ partitions }) => partitions.map(({ offset }) => offset))

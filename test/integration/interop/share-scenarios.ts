@@ -1,4 +1,4 @@
-// What `kafka.shareConsumer` must do on any cluster that has share groups.
+// Scenarios that `kafka.shareConsumer` must pass on any cluster with share groups.
 
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -17,7 +17,10 @@ type Options = Partial<ShareConsumerOptions<Buffer, number>>
 
 const timeoutMs = 60_000
 
-/** The shortest lock that is tried. Kafka allows it only if its minimum is lowered. */
+/**
+ * The shortest record lock duration in these scenarios. Kafka allows it only if its configured
+ * minimum is lowered.
+ */
 const shortLockMs = 1_500
 
 /** A topic of numbers, and a share group of the same name that starts at its beginning. */
@@ -83,7 +86,10 @@ class Numbers implements AsyncDisposable {
     }
   }
 
-  /** Closes all consumers, and returns what a new one gets before a newly sent record. */
+  /**
+   * Closes all consumers, sends a marker record, and returns the values that a new consumer
+   * receives before the marker.
+   */
   async unfinished(): Promise<unknown[]> {
     await this[Symbol.asyncDispose]()
     await this.send([-1])

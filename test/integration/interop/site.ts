@@ -1,5 +1,5 @@
-// The cluster that the interop suite runs against: names that nobody else there has, what it can
-// do, and everything taken away again at the end.
+// Wraps the cluster that the interop suite runs against. It generates unique topic and group names,
+// checks which APIs the cluster supports, and cleans up at the end.
 
 import { type Admin, Kafka, type Producer } from '@klamm/client'
 import { type ApiName, ApiVersions, apiKeys } from '@klamm/protocol'
@@ -11,7 +11,7 @@ export class Site implements AsyncDisposable {
   readonly admin: Admin
   readonly producer: Producer
   readonly kafka: Kafka
-  /** Of all topics and groups made here. */
+  /** The name prefix of all topics and groups that this instance creates. */
   readonly #prefix = `interop-${crypto.randomUUID().slice(0, 8)}-`
   #count = 0
 
@@ -22,7 +22,7 @@ export class Site implements AsyncDisposable {
     this.producer = this.kafka.producer()
   }
 
-  /** For a topic or a group. */
+  /** Returns a unique name for a topic or a group. */
   newName(): string {
     this.#count += 1
     return `${this.#prefix}${this.#count}`
@@ -34,7 +34,7 @@ export class Site implements AsyncDisposable {
     return topic
   }
 
-  /** Throws Unsupported when the brokers do not speak it. */
+  /** Throws `Unsupported` if the brokers do not support `api`. */
   async demand(api: ApiName): Promise<void> {
     await using core = this.kafka.core()
     const software = { clientSoftwareName: 'interop', clientSoftwareVersion: '1' }
@@ -51,12 +51,15 @@ export class Site implements AsyncDisposable {
     return found?.configs.get(name)?.value
   }
 
-  /** Deletes all topics and groups made here. Resolves with the groups that still have members. */
+  /**
+   * Deletes all topics and groups that this instance created. Resolves with the groups that still
+   * have members.
+   */
   async cleanUp(): Promise<string[]> {
     const isOurs = (name: string): boolean => name.startsWith(this.#prefix)
     const topics = (await this.admin.listTopics()).filter(isOurs)
     if (topics.length > 0) await this.admin.deleteTopics({ topics })
-    // A member that was killed counts until its session ends.
+    // A killed member stays in its group until its session expires.
     const deadlineMs = performance.now() + 2 * sessionTimeoutMs
     for (;;) {
       const groups = (await this.admin.listGroups()).map(({ groupId }) => groupId).filter(isOurs)

@@ -1,4 +1,4 @@
-// The interop suite as a table: behaviours of clients, against one cluster.
+// The interop suite as a table with one cell per client and behaviour, run against one cluster.
 
 import { behaviours } from './behaviours.ts'
 import type { InteropClient } from './client.ts'
@@ -16,11 +16,14 @@ import { whatIsMissing } from './unsupported.ts'
 export interface Cell {
   readonly client: string
   readonly behaviour: string
-  /** Resolves with what the cluster lacks for it, if anything. Rejects when it is not so. */
+  /**
+   * Runs the check, and rejects if it fails. Resolves with the missing feature if the cluster does
+   * not support the behaviour.
+   */
   readonly run: () => Promise<string | undefined>
 }
 
-/** What each of the clients has to show. */
+/** Returns one cell for each behaviour and each client that supports it. */
 export function cellsOf(site: Site, clients: readonly InteropClient[]): Cell[] {
   const klamm = openKlamm(site.brokers)
   const other = openPlatformatic(site.brokers)
@@ -40,7 +43,7 @@ export function librdkafkaCellOf(site: Site): Cell {
   return { client: 'librdkafka', behaviour: 'a KIP-848 group shared with @klamm/client', run }
 }
 
-/** The transactional programs of these clients. */
+/** Returns the cells for the transaction scenarios of these clients. */
 export function transactionCellsOf(site: Site, clients: readonly string[]): Cell[] {
   return [...transactionScenarios, ...foreignTransactions]
     .filter(({ client }) => clients.includes(client))
@@ -55,7 +58,10 @@ export function transactionCellsOf(site: Site, clients: readonly string[]): Cell
     }))
 }
 
-/** The share consumer and the queues of @klamm/client, or Kafka's tools for share groups. */
+/**
+ * Returns the cells for the share consumer and queues of @klamm/client, or for Kafka's share group
+ * tools.
+ */
 export function shareCellsOf(site: Site, client: 'klamm' | 'java' = 'klamm'): Cell[] {
   const scenarios =
     client === 'java' ? javaShareScenarios : { ...shareScenarios, ...queueScenarios }

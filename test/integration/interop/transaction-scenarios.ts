@@ -1,5 +1,5 @@
-// Transactions of @klamm/client against any cluster. Each scenario throws if the cluster or the
-// client behaves otherwise.
+// Transaction scenarios for @klamm/client that run against any cluster. Each scenario throws if the
+// cluster or the client misbehaves.
 
 import assert from 'node:assert/strict'
 import { isDeepStrictEqual } from 'node:util'
@@ -15,7 +15,7 @@ export interface Scenario {
   check(site: Site): Promise<void>
 }
 
-/** Producer options, by the transaction version that they lead to on a current cluster. */
+/** Producer options, keyed by the transaction version that they select on a current cluster. */
 const versions = {
   v1: { [Symbol.for('klamm.client.maxTransactionVersion')]: 1 },
   v2: {},
@@ -58,7 +58,7 @@ async function atomic(site: Site, options: object): Promise<void> {
   const committed = ['commit 0', 'commit 0', 'commit 3', 'commit 3']
   assert.deepEqual(await committedValues(site, topic), committed)
   assert.deepEqual(await stableOffsets(site, groupId), [3])
-  // An open transaction also holds back the records behind it.
+  // An open transaction also hides later non-transactional records from read_committed consumers.
   await producer.transaction(async tx => {
     await writeBoth(tx, topic, 'open')
     await site.producer.enqueue({ topic, value: 'plain' })
@@ -96,12 +96,16 @@ async function recovery(site: Site, options: object): Promise<void> {
     void writeBoth(tx, topic, 'late')
     await new Promise(resolve => tx.signal.addEventListener('abort', resolve))
   })
-  // Under version 1, a coordinator that is faster with its own abort fences the producer.
+  // With transaction version 1, the producer is fenced if the coordinator aborts the timed-out
+  // transaction first.
   await assert.rejects(late, { code: /^(ERR_TRANSACTION_TIMEOUT|PRODUCER_FENCED)$/ })
   assert.deepEqual(await committedValues(site, topic), ['next', 'next'])
 }
 
-/** Handlers fail, the input has aborted records, one pipeline joins and the other leaves. */
+/**
+ * Checks exactly-once output while handlers fail, the input contains aborted records, a second
+ * pipeline joins and the first one leaves.
+ */
 async function pipelines(
   site: Site,
   options: object,
@@ -115,7 +119,7 @@ async function pipelines(
     const consumer = { groupId, topics: [input], maxWaitMs, restart: { maxRestarts: 100 } }
     const pipeline = site.kafka.pipeline({
       consumer: { ...group, ...consumer, key: string(), value: string() },
-      // A busy machine must not get a version 1 producer fenced.
+      // Use a long timeout, because a timeout on a busy machine would fence a version 1 producer.
       producer: { ...options, transactionTimeoutMs: 60_000 },
     })
     const running = pipeline.run({
@@ -126,7 +130,7 @@ async function pipelines(
         throw new Error(`the first attempt at ${value} fails`)
       },
     })
-    // Reported by `await running`.
+    // Avoid an unhandled rejection. The error is reported where `running` is awaited.
     running.catch(() => {})
     return Object.assign(pipeline, { running })
   }
@@ -156,7 +160,9 @@ async function pipelines(
   assert.deepEqual(await committedValues(site, output), expected.sort())
 }
 
-/** Repeats both requests: the coordinator moves between them if a busy broker is fenced. */
+/**
+ * Retries both requests, because the coordinator can move between them if a busy broker is fenced.
+ */
 async function checkListing({ admin }: Site, transactionalId: string, producerId: number) {
   let problem = ''
   const isListed = async () => {

@@ -1,4 +1,4 @@
-// Transactions for consumers to see, or not to see; KafkaJS writes them.
+// Writes committed, aborted and open transactions with KafkaJS, for consumer tests to read.
 
 import { Kafka, logLevel, type Producer, type Transaction } from 'kafkajs'
 import { eventually } from '../eventually.ts'
@@ -33,7 +33,7 @@ export class TransactionWriter implements AsyncDisposable {
   }
 
   async begins(values: readonly string[]): Promise<Transaction> {
-    // KafkaJS gives up while a coordinator that nobody had needed before is loading.
+    // KafkaJS fails instead of retrying while the coordinator is loading on its first use.
     const isLoading = (error: Error): boolean => `${error.cause ?? error}`.includes('is loading')
     const transaction = await eventually(
       () =>

@@ -1,16 +1,19 @@
-// Telling what a cluster does not offer from what it does wrong.
+// Distinguishes features that a cluster does not support from real failures.
 
-/** Thrown by a behaviour that finds out by itself. */
+/** Thrown by a behaviour that itself detects a missing feature. */
 export class Unsupported extends Error {}
 
-/** What each client says, as a code or name, when the brokers do not speak an API. */
+/** The error code or name that each client reports when the brokers do not support an API. */
 const signs: ReadonlySet<unknown> = new Set([
   'ERR_UNSUPPORTED_VERSION',
   'KafkaJSServerDoesNotSupportApiKey',
   'PLT_KFK_UNSUPPORTED_API',
 ])
 
-/** Resolves when the check passes, with what the cluster lacks if it is that; rejects otherwise. */
+/**
+ * Runs the check. Resolves with undefined if it passes, or with a message if the cluster lacks a
+ * feature. Rejects on any other failure.
+ */
 export async function whatIsMissing(check: () => Promise<void>): Promise<string | undefined> {
   try {
     await check()

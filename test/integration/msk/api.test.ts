@@ -1,4 +1,5 @@
-// The MSK API as AWS's SDK sees it, on a provisioner without brokers. clusters.test.ts has brokers.
+// Tests the MSK API through the AWS SDK, on a fake provisioner without brokers. clusters.test.ts
+// uses real brokers.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -52,7 +53,7 @@ const inputs = {
 } satisfies Partial<CreateClusterRequest>
 
 describe('clusters', () => {
-  test('both API generations describe every input, and the provisioner gets its translation', async () => {
+  test('the v1 and v2 APIs describe every input, and the provisioner gets the matching spec', async () => {
     const release = hold(fake)
     const Tags = { team: 'shop' }
     const Provisioned = { ...inputs, KafkaVersion: '3.9.x' }
@@ -194,7 +195,7 @@ describe('clusters', () => {
 describe('configurations', () => {
   const properties = (text: string) => ({ ServerProperties: new TextEncoder().encode(text) })
 
-  test('a cluster runs the revision that it was given, which then cannot be deleted', async () => {
+  test('a cluster uses the given revision, and a configuration in use cannot be deleted', async () => {
     const first = properties(
       '\uFEFF# a comment\r\nnum.partitions = 3 \r\nzookeeper.session.timeout.ms=18000',
     )
@@ -257,7 +258,7 @@ describe('configurations', () => {
   })
 })
 
-test('SCRAM secrets become users, follow their file, and are never stored', async () => {
+test('SCRAM secrets become users, track changes to the secrets file, and are never stored', async () => {
   const ClusterArn = await created(withScram)
   const users = () => fake.cluster(ClusterArn).spec?.users
   const [alice, unknown] = [secretArn('AmazonMSK_alice-Ab12Cd'), secretArn('AmazonMSK_bob')]

@@ -23,7 +23,8 @@ import {
   smallest,
 } from './sdk.ts'
 
-// The same code as the command's, so that the cluster keeps its version when the server changes.
+// Use the same bundle as the klamm command, so that the cluster's version does not change when the
+// test switches servers.
 const { startMsk } = requireBundled('klamm/msk') as typeof MskEntry
 
 const alice = { username: 'alice', password: 'a secret of alice' }
@@ -48,7 +49,7 @@ test('a cluster survives restarts, a kill and updates under load without a faile
   const stop = await startLoad('before the restart', scram, sent, failures)
   await stop()
 
-  // The next server is the command, in a process that can be killed.
+  // Run the next server with the klamm command, in a process that can be killed.
   await server.close()
   const command = await serve('--home', home, '--keys', aws.keysFile, '--secrets', secretsFile)
   ;({ msk } = clientsOf(command.endpoint))
@@ -116,7 +117,7 @@ async function create(msk: Msk): Promise<string> {
   return ClusterArn
 }
 
-/** Leaves the topic `orders` with four partitions. */
+/** Exercises the topic operations. Afterwards, the topic `orders` exists with four partitions. */
 async function checkTopics(msk: Msk, ClusterArn: string): Promise<void> {
   const encoded = (configs: object) => Buffer.from(JSON.stringify(configs)).toString('base64')
   const topic = { ClusterArn, TopicName: 'orders' }
@@ -155,7 +156,10 @@ async function scaleIn(msk: Msk, ClusterArn: string, kafka: Kafka, records: numb
   expect(offsets.reduce((sum, { high }) => sum + Number(high), 0)).toBe(records)
 }
 
-/** This changes nothing on the brokers, but the provisioner must store it. */
+/**
+ * Registers a storage scaling policy. The policy changes nothing on the brokers, but the
+ * provisioner must store it.
+ */
 async function scaleStorage(endpoint: string, ResourceId: string): Promise<void> {
   const { scaling } = clientsOf(endpoint)
   const ScalableDimension = 'kafka:broker-storage:VolumeSize'

@@ -11,7 +11,7 @@ export class FakeCluster implements Provisioned {
   spec: ProvisionSpec | undefined
   state: ProvisionStatus['state'] = 'STOPPED'
   expandedBytes: number | undefined
-  /** The ids of brokers that no longer exist. */
+  /** The number of ids used up by brokers that no longer exist. */
   spentIds = 0
   readonly restarted: number[] = []
   /** Runs in `apply` after the spec is stored. */
@@ -62,7 +62,7 @@ export class FakeCluster implements Provisioned {
 
 export class FakeProvisioner {
   readonly #clusters = new Map<string, FakeCluster>()
-  /** For clusters that are created from now on. */
+  /** The `duringApply` hook of clusters that are created from now on. */
   duringApply: FakeCluster['duringApply'] = () => {}
 
   /** The cluster with this ARN or id. */

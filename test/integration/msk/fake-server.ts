@@ -1,4 +1,5 @@
-// The MSK server of a test file, on the fake provisioner. Its clusters are deleted after each test.
+// Starts the MSK server for one test file, on the fake provisioner. The server's clusters are
+// deleted after each test.
 
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -21,7 +22,7 @@ export async function fakeServer() {
     return { server, ...strictClientsOf(server.endpoint) }
   }
 
-  /** Replaces `server` and its clients. */
+  /** Restarts the server, and replaces `server` and its clients. */
   async function restart(more: object = {}, whileStopped = (): unknown => 0): Promise<void> {
     await running.server.close()
     try {
@@ -47,7 +48,8 @@ export async function fakeServer() {
   afterAll(async () => {
     await running.server.close()
     await aws[Symbol.asyncDispose]()
-    // A port that stays reserved would fail the next test file in this process.
+    // Check that the port reservation was released. Otherwise the next test file in this process
+    // would fail.
     const reservation = await listen(reservationPort(options.brokerPort))
     await new Promise(resolve => reservation.close(resolve))
   })

@@ -1,4 +1,4 @@
-// AWS's own clients for a local MSK server, and waits for what they start.
+// AWS SDK clients for a local MSK server, and helpers that wait for asynchronous operations.
 
 import { setTimeout } from 'node:timers/promises'
 import { ApplicationAutoScaling } from '@aws-sdk/client-application-auto-scaling'
@@ -23,7 +23,7 @@ export const smallest = {
   BrokerNodeGroupInfo: { InstanceType: 'kafka.t3.small', ClientSubnets: ['subnet-a', 'subnet-b'] },
 } satisfies CreateClusterRequest
 
-/** `guardAws` must be in effect. */
+/** Creates the SDK clients. The caller must have called `guardAws` first. */
 export function clientsOf(endpoint: string, options: object = {}) {
   const config = { endpoint, region, credentials, maxAttempts: 1, ...options }
   return { msk: new Kafka(config), scaling: new ApplicationAutoScaling(config) }
@@ -107,7 +107,7 @@ export async function deleted(msk: Msk, ClusterArn: string): Promise<void> {
   await expect.poll(stateOrError).toBe('NotFoundException')
 }
 
-/** What the SDK throws, for `toMatchObject`. */
+/** The expected SDK error, for `toMatchObject`. */
 export function rejection(name: string, message: string) {
   return { name: `${name}Exception`, message: expect.stringContaining(message) }
 }

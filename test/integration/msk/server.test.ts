@@ -26,7 +26,7 @@ function send(headers: Record<string, string>, method = 'GET', body = '') {
   })
 }
 
-test('without keys it serves local programs, but no web page and no other address', async () => {
+test('without keys it accepts local programs, but not browsers or non-loopback addresses', async () => {
   expect(await send({ host: 'localhost:1' })).toBe(200)
   expect(await send({ origin: 'http://localhost:3000' })).toBe(403)
   expect(await send({ 'sec-fetch-site': 'cross-site' })).toBe(403)
@@ -68,7 +68,7 @@ test('with keys it verifies the signature of each request, for both services', a
   await restart()
 })
 
-test('a home has one server, and a temporary home is removed', async () => {
+test('only one server can use a home directory, and a temporary one is removed on close', async () => {
   await expect(fake.serve(options)).rejects.toThrow('is in use by another MSK server')
   const other = await fake.serve({})
   expect(existsSync(other.caFile)).toBe(true)
@@ -76,7 +76,7 @@ test('a home has one server, and a temporary home is removed', async () => {
   expect(existsSync(other.caFile)).toBe(false)
 })
 
-test('the next server finishes the operations in the state file that a kill leaves', async () => {
+test('after a kill, the next server finishes the pending operations in the state file', async () => {
   const [updating, deleting] = [await created(), await created({ ClusterName: 'other' })]
   const releases = [hold(fake.cluster(updating)), hold(fake.cluster(deleting))]
   const started = await api.msk.updateBrokerCount({
@@ -112,8 +112,9 @@ test('a state file that is corrupt or from a newer version is reported and left 
   })
 })
 
-test('a state file of format 1 opens whole, and its unfinished operation completes', async () => {
-  // Written by the first server with this format. Never edit it: add a file for a new format.
+test('a state file of format 1 loads completely, and its unfinished operation completes', async () => {
+  // The first server version with this format wrote this fixture. Never edit it; add a new file for
+  // a new format.
   const stored = JSON.parse(readFileSync(new URL('msk-format-1.json', import.meta.url), 'utf8'))
   const [cluster] = stored.clusters
   // The stored ports may belong to a parallel test.
@@ -141,7 +142,7 @@ test('a state file of format 1 opens whole, and its unfinished operation complet
   expect((await api.msk.listConfigurations({})).Configurations).toMatchObject([{ Name: 'tuned' }])
 })
 
-test('docs/msk.md lists each operation of the SDKs as the server treats it', async () => {
+test('docs/msk.md correctly lists each SDK operation as supported or unsupported', async () => {
   const page = readFileSync(new URL('../../../docs/msk.md', import.meta.url), 'utf8')
   const rows = [...page.matchAll(/^\| (.+?) \| (.*) \| (.*) \|$/gm)]
   const listed = (service: string, column: number) =>
@@ -161,7 +162,7 @@ test('docs/msk.md lists each operation of the SDKs as the server treats it', asy
     const all = methods.map(name => name[0]!.toUpperCase() + name.slice(1)).sort()
     expect(listed(service, 2)).toEqual(Object.keys(handlers).sort())
     expect([...listed(service, 2), ...listed(service, 3)].sort()).toEqual(all)
-    // The SDK needs the parameters in the path.
+    // The SDK requires a value for every parameter in the URL path.
     const labels = [
       'Arn',
       'ClusterArn',

@@ -104,7 +104,7 @@ describe('updates', () => {
     expect((await described(msk, ClusterArn)).CurrentBrokerSoftwareInfo?.KafkaVersion).toBe('3.9.x')
   })
 
-  test('an update is retried, and is undone if it keeps failing', async () => {
+  test('an update is retried, and is rolled back if it keeps failing', async () => {
     const arn = await created()
     const cluster = fake.cluster(arn)
     let failures = 1

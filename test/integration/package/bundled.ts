@@ -1,6 +1,7 @@
-// The bundled code of `klamm`, for tests that start threads and processes: these start with a third
-// of the CPU time that the source needs. Importing this module bundles the code if a source file
-// has changed. Unlike installed.ts, it builds no types or tarballs and does not run npm.
+// The bundled code of `klamm`, for tests that start threads and processes. The bundle starts with a
+// third of the CPU time that the source needs. Importing this module rebuilds the bundle if a
+// source file has changed. Unlike installed.ts, it builds no types or tarballs and does not run
+// npm.
 
 import { mkdirSync, symlinkSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -27,7 +28,8 @@ export const bundledApplication = await cachedDirectory(
 export const bundledCommand = join(bundledApplication, 'node_modules', 'klamm', 'klamm.js')
 
 /**
- * Loads an entry point into the test's process. Its classes are not those of the source. Do not run
- * inline brokers with it: two copies of lmdb in one thread would share the state of one addon.
+ * Loads an entry point of the bundle into the test's process. Its classes are distinct from those
+ * of the source. Do not run inline brokers with it, because two copies of lmdb in one thread would
+ * share the state of one native addon.
  */
 export const requireBundled: (name: string) => unknown = createRequire(bundledCommand)

@@ -21,7 +21,7 @@ import { filesBelow, readFile, repositoryRoot } from '../../../scripts/repositor
 
 const cache = join(repositoryRoot, 'node_modules', '.cache', 'klamm-package')
 
-/** Taken once, so that an edit during a run does not start another build. */
+/** Computed once, so that an edit during a test run does not trigger another build. */
 export const hashOfSources = sourceHash()
 
 /** Fills a temporary directory, unless another caller has done so for the same `version`. */
@@ -67,8 +67,8 @@ function sourceHash(): string {
 }
 
 /**
- * Calls a function of scripts/release.ts, and resolves with its result as JSON. It runs in a
- * process of its own, because the bundler keeps hundreds of MB.
+ * Calls a function of scripts/release.ts, and resolves with its result as JSON. The function runs
+ * in a separate process, because the bundler retains hundreds of MB.
  */
 export async function callReleaseScript(name: string, output: string): Promise<string> {
   const script = new URL('../../../scripts/release.ts', import.meta.url)

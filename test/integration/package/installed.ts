@@ -11,7 +11,9 @@ import { cachedDirectory, callReleaseScript, hashOfSources } from './cached-dire
 
 const execute = promisify(execFile)
 
-/** For the hook that first needs the packages, and may have to build and install them. */
+/**
+ * The timeout of the first hook that needs the packages, which may have to build and install them.
+ */
 export const buildTimeoutMs = 600_000
 
 /** The paths of the tarballs that `npm run build` makes. */

@@ -1,4 +1,4 @@
-// The installed package on each supported version of Node, and on an older one.
+// Tests the installed package on each supported version of Node, and on unsupported ones.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -29,7 +29,7 @@ test.each(versions)('on Node %s the library works and changes no global state', 
   })
 })
 
-test.each(['18.20.8', '20.18.3', '21.7.3'])('Node %s gets one sentence', async version => {
+test.each(['18.20.8', '20.18.3', '21.7.3'])('prints a one-sentence error on the unsupported Node %s', async version => {
   const directory = await applicationDirectory()
   const pretend = `Object.defineProperty(process.versions, 'node', { value: '${version}' })`
   writeFileSync(join(directory, 'old.cjs'), pretend)

@@ -1,4 +1,5 @@
-// The tarballs under the tools that applications use: compiler, test runners, bundler and pnpm.
+// Tests the tarballs with the tools that applications use: compiler, test runners, bundler and
+// pnpm.
 
 import {
   cpSync,
@@ -98,7 +99,7 @@ test('publint and attw find no problem', async () => {
   }
 })
 
-test('Jest on Node 20, without a custom environment, and the Jest example', async () => {
+test('Jest on Node 20 runs a cluster test and the example without a custom environment', async () => {
   const directory = await applicationDirectory()
   const jest = join(await tool('jest', '30.5.2'), 'bin', 'jest.js')
   const example = join(repositoryRoot, 'examples', 'tests', 'jest', 'orders.test.js')
@@ -125,7 +126,7 @@ test('vitest', async () => {
   expect(outcome).toMatchObject({ status: 0, stdout: expect.stringMatching(/Tests +1 passed/) })
 })
 
-test('an esbuild bundle with klamm external', async () => {
+test('runs in an esbuild bundle that marks klamm as external', async () => {
   const directory = await applicationDirectory()
   const esbuild = join(await tool('esbuild', '0.28.2'), 'bin', 'esbuild')
   const flags = ['--bundle', '--platform=node', '--external:klamm', '--outfile=out/service.js']
@@ -133,7 +134,7 @@ test('an esbuild bundle with klamm external', async () => {
   expect(await run(directory, node, 'out/service.js')).toEqual(printed('before,after\n'))
 })
 
-test('a service of a pnpm monorepo after pnpm deploy --prod', async () => {
+test('runs in a service of a pnpm monorepo after pnpm deploy --prod', async () => {
   const [workspace, deployed] = [emptyDirectory(), emptyDirectory()]
   cpSync((await builtPackages()).klamm, join(workspace, 'vendor', 'klamm.tgz'))
   const service = join(workspace, 'services', 'orders')
@@ -153,7 +154,7 @@ test('a service of a pnpm monorepo after pnpm deploy --prod', async () => {
   expect(await run(deployed, node, 'service.cjs')).toEqual(printed('before,after\n'))
 })
 
-test('@klamm/client alone has no LMDB, and produces to a cluster on Node 20', async () => {
+test('@klamm/client installs without LMDB, and produces to a cluster on Node 20', async () => {
   const [directory, application] = [emptyDirectory(), await applicationDirectory()]
   await npmInstall(directory, [(await builtPackages()).client])
   const absent = klamm.dependencies.filter(name => !client.dependencies.includes(name))

@@ -10,7 +10,10 @@ import { installedApplication, tool } from './installed.ts'
 
 export const programs = join(import.meta.dirname, 'app')
 
-/** A directory for this test, with the programs, from which `klamm` resolves to the tarball's. */
+/**
+ * Creates a directory for this test that contains the programs, and in which `klamm` resolves to
+ * the installed tarball.
+ */
 export async function applicationDirectory(): Promise<string> {
   const directory = emptyDirectory(await installedApplication())
   cpSync(programs, directory, { recursive: true })
@@ -23,7 +26,7 @@ export function emptyDirectory(parent = tmpdir()): string {
   return directory
 }
 
-/** Only Linux has these versions in the registry. */
+/** The tests can install other Node versions from the registry only on Linux. */
 export const hasOtherNodes = process.platform === 'linux'
 
 /** The path of a Node binary. */
@@ -40,7 +43,9 @@ export interface Outcome {
   readonly stderr: string
 }
 
-/** Runs a command without the environment that npm and vitest have given this process. */
+/**
+ * Runs a command without the environment variables that npm and vitest have set for this process.
+ */
 export function run(cwd: string, command: string, ...args: readonly string[]): Promise<Outcome> {
   const isOurs = /^(?:VITEST|NODE_(?:PATH|ENV|OPTIONS)$|npm_(?:package|lifecycle)_)/
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !isOurs.test(name)))

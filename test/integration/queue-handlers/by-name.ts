@@ -1,4 +1,4 @@
-// A job handler that runs in a thread, and does what the job's name says.
+// A job handler that runs in a thread. The job's name selects its behaviour.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { threadId } from 'node:worker_threads'

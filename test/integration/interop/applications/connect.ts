@@ -1,5 +1,5 @@
-// Kafka Connect with an exactly-once source, while brokers and the worker are killed: the topic
-// must hold exactly 0, 1, 2 …
+// Runs Kafka Connect with an exactly-once source while brokers and the worker are killed. The topic
+// must contain exactly 0, 1, 2 …
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
@@ -38,7 +38,7 @@ export async function connect(trial: Trial): Promise<string> {
       'plugin.discovery': 'service_load',
       'scheduled.rebalance.max.delay.ms': 0,
     })
-  /** Each change restarts the task, and fences the producer of the previous one. */
+  /** Each config change restarts the task, and fences the producer of the previous task. */
   const countTo = (count: number): Promise<void> =>
     jvms.until('the connector being configured', async () => {
       const config = {

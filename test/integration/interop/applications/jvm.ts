@@ -8,13 +8,13 @@ import { eventually } from '../../eventually.ts'
 
 export type Properties = Readonly<Record<string, string | number | boolean>>
 
-/** A start, a rebalance or a failover takes this long at most, on a busy machine. */
+/** The maximum time that a start, a rebalance or a failover may take on a busy machine. */
 const progressLimitMs = 300_000
 
 export const javaFlags = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xmx384m']
 
 export class Jvms implements AsyncDisposable {
-  /** For properties, logs, compiled classes and state. */
+  /** The directory for properties files, log files, compiled classes and state. */
   readonly directory: string
   readonly #classPath: string
   readonly #running = new Map<string, ChildProcess>()
@@ -30,7 +30,10 @@ export class Jvms implements AsyncDisposable {
     await run('javac', [...javaFlags.map(flag => `-J${flag}`), '-cp', this.#classPath, ...output])
   }
 
-  /** `before` is the text of a properties file that `properties` add to or override. */
+  /**
+   * Starts a Java program. `before` is the text of a base properties file, which `properties`
+   * extend or override.
+   */
   start(name: string, mainClass: string, properties: Properties, before = ''): void {
     const file = join(this.directory, `${name}.properties`)
     const lines = Object.entries(properties).map(([key, value]) => `${key}=${value}\n`)
@@ -49,7 +52,7 @@ export class Jvms implements AsyncDisposable {
     closeSync(log)
   }
 
-  /** Ends the process with SIGKILL. */
+  /** Kills the process with SIGKILL. */
   async kill(name: string): Promise<void> {
     const child = this.#running.get(name)
     this.#running.delete(name)
@@ -58,7 +61,7 @@ export class Jvms implements AsyncDisposable {
     await once(child, 'exit')
   }
 
-  /** Polls twice a second until the condition holds. Rejects if a program exits by itself. */
+  /** Polls twice a second until the condition holds. Rejects if a program exits unexpectedly. */
   async until(what: string, condition: () => Promise<boolean>): Promise<void> {
     const attempt = async (): Promise<true | undefined> => {
       for (const [name, child] of this.#running) {
@@ -90,7 +93,7 @@ export async function fetchJars(withMirrorMaker = false): Promise<string> {
   return libs
 }
 
-/** Runs a command to its end. Rejects unless it succeeds. */
+/** Runs a command, and rejects unless it exits with code 0. */
 export async function run(command: string, args: readonly string[]): Promise<void> {
   const [code] = await once(spawn(command, args, { stdio: 'inherit' }), 'exit')
   if (code !== 0) throw new Error(`${command} ${args.join(' ')} exited with code ${code}`)

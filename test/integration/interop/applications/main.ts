@@ -1,5 +1,5 @@
-// npm run interop:apps: Kafka Streams, Kafka Connect and MirrorMaker 2 on three Klamm brokers,
-// while brokers and the applications are killed. Needs a JDK, and Maven for the jars.
+// `npm run interop:apps` runs Kafka Streams, Kafka Connect and MirrorMaker 2 on three Klamm brokers
+// while brokers and the applications are killed. It needs a JDK, and Maven to download the jars.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -36,7 +36,8 @@ if (options.app.includes('mirror') && options.source === undefined) {
   program.error('--app mirror needs --source, the bootstrap servers of the cluster to copy from')
 }
 
-// Exiting, unlike dying of the signal, also kills the JVMs.
+// Call process.exit(), because the default signal handling would skip the exit hooks that kill the
+// JVMs.
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
 
 const directory = mkdtempSync(join(tmpdir(), 'klamm-apps-'))

@@ -1,5 +1,5 @@
-// MirrorMaker 2 from another cluster, with the configuration of docs/migration.md, while brokers
-// and MirrorMaker are killed: records, topic configs and group offsets must all arrive.
+// Mirrors another cluster with MirrorMaker 2, configured as in docs/migration.md, while brokers and
+// MirrorMaker are killed. Records, topic configs and group offsets must all arrive.
 
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'

@@ -1,5 +1,5 @@
-// Kafka Streams with exactly_once_v2, while brokers and instances are killed: the updates of each
-// count must be exactly 1, 2, 3 … up to the number of its input records.
+// Runs Kafka Streams with exactly_once_v2 while brokers and instances are killed. The updates of
+// each word's count must be exactly 1, 2, 3 … up to the number of its input records.
 
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
@@ -39,7 +39,8 @@ export async function streams(trial: Trial): Promise<string> {
   for (const name of ['streams-a', 'streams-b']) {
     trial.log(`killing ${name}`)
     await jvms.kill(name)
-    // The other instance must restore the stores from their changelog and reach this input.
+    // The other instance must restore the stores from their changelog, and process all input sent
+    // so far.
     const reached = rounds * words.length
     await jvms.until('the takeover', async () => (await readStable(site, output)).length > reached)
     if (name === 'streams-a') start(name)

@@ -1,4 +1,5 @@
-// What the applications share: their cluster, their JVMs, and the faults that they must survive.
+// Shared by the application tests: their cluster, their JVMs, and the faults that the applications
+// must survive.
 
 import type { Cluster } from '@klamm/cluster'
 import type { Site } from '../site.ts'
@@ -12,7 +13,10 @@ export interface Trial {
   log(line: string): void
 }
 
-/** Resolves when the topic's last stable offsets have advanced, so a transaction has ended. */
+/**
+ * Resolves when the topic's last stable offsets have advanced, which means that a transaction has
+ * completed.
+ */
 export async function progress({ site, jvms }: Trial, topic: string): Promise<void> {
   const stable = async (): Promise<number> => {
     const offsets = await site.admin.fetchTopicOffsets(topic, { isolationLevel: 'read_committed' })
@@ -49,7 +53,7 @@ export function feed(write: (round: number) => Promise<unknown>) {
       await new Promise(resolve => setTimeout(resolve, 100))
     }
   })()
-  // Reported by `stop`.
+  // Avoid an unhandled rejection. `stop` reports the error.
   done.catch(() => {})
   const stop = (): Promise<void> => {
     isStopped = true

@@ -19,7 +19,7 @@ const worker = queue.worker(
       print('hold', data)
       await new Promise(() => {})
     }
-    // A kill should find jobs in progress.
+    // Delay, so that jobs are in progress when the worker is killed.
     await sleep(Math.random() * 20)
     const isFailure = kind === 'failing' || (kind === 'flaky' && attemptsMade === 0)
     print(kind === 'invalid' ? 'reject' : isFailure ? 'release' : 'accept', data, startMs)

@@ -1,5 +1,5 @@
-// A TypeScript service, which the tests compile with TypeScript 5 and then run. It uses the names
-// of the workspace too, which the alias packages provide.
+// A TypeScript service, which the tests compile with TypeScript 5 and then run. It also imports the
+// workspace package names, which the alias packages provide.
 
 import { KafkaError } from '@klamm/client'
 import { type ClusterSpec, startCluster } from '@klamm/cluster'
