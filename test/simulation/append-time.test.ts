@@ -1,4 +1,4 @@
-// Records without a timestamp are deleted by the time of their append, which each replica stores.
+// Retention deletes records without a timestamp by their append time, which each replica stores.
 
 import { Kafka } from '@klamm/client'
 import { Produce } from '@klamm/protocol'
@@ -11,7 +11,7 @@ import { RawClient } from './raw/raw-client.ts'
 const topic = 'orders'
 const retentionMs = 60_000
 
-test('the append time survives a restart of all brokers, and holds on a follower', async () => {
+test('retention still uses the append time after a failover and a restart of all brokers', async () => {
   const world = new SimWorld({ seed: 1 })
   const { scheduler } = world
   const config = new Map([['log.retention.check.interval.ms', '1000']])
@@ -36,7 +36,7 @@ test('the append time survives a restart of all brokers, and holds on a follower
   }
 
   await scheduler.runFor(retentionMs / 2)
-  // First the leader, so that a follower takes over; then the others, which come back.
+  // Crash the leader first, so that a follower takes over. Then crash and restart the others.
   cluster.crash(1, 'process')
   await scheduler.runFor(10_000)
   for (const id of [2, 3]) cluster.crash(id, 'process')

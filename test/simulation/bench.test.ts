@@ -64,9 +64,10 @@ function expectAbout(actual: number | undefined, expected: number): void {
 }
 
 test.each(['produce', 'latency'] as const)(
-  '%s: a stall counts against every record that was due during it',
+  '%s: a stall adds to the latency of every record that was due during it',
   async workload => {
-    // A fifth of the records wait between 0 and 2 s. Measured from its send, only one would.
+    // A fifth of the records wait between 0 and 2 s. If latency were measured from the actual send,
+    // only one record would show the stall.
     const { latencyMs, records, unsent, errors } = await bench({ workload }, { stall: [3e3, 5e3] })
     expect({ records, unsent, errors }).toEqual({ records: 200, unsent: 0, errors: [] })
     expect(latencyMs?.p50).toBeLessThan(20)
@@ -75,7 +76,7 @@ test.each(['produce', 'latency'] as const)(
   },
 )
 
-test('a stall that outlasts the run counts too, and the record in flight is an error', async () => {
+test('measures a stall that outlasts the run, and reports the in-flight record as an error', async () => {
   const { latencyMs, records, unsent, errors } = await bench({}, { stall: [5_990, 60_000] })
   expect({ records, unsent }).toEqual({ records: 120, unsent: 79 })
   expect(errors).toMatchObject([{ code: 'ERR_DELIVERY_TIMEOUT', count: 1 }])
@@ -93,7 +94,7 @@ test('a stall during the warm-up is in the timeline, but not in the result', asy
   expectAbout(timeline[1]?.latencyMs?.max, 1_000)
 })
 
-test('at a rate far beyond the cluster, only the records in flight are ever created', async () => {
+test('creates only the in-flight records when the rate far exceeds the cluster’s capacity', async () => {
   const settings = { rate: 100_000_000, maxInFlight: 50, durationMs: 60_000 }
   const { unsent, errors, latencyMs } = await bench(settings, { stall: [0, 100_000] })
   expect(errors).toMatchObject([{ count: 50 }])
@@ -101,7 +102,7 @@ test('at a rate far beyond the cluster, only the records in flight are ever crea
   expectAbout(latencyMs?.p50, 30_000)
 })
 
-test('consume fills its topic, and reads it again and again', async () => {
+test('the consume workload fills its topic and then reads it repeatedly', async () => {
   const settings = { workload: 'consume', fillRecords: 30, durationMs: 100 } as const
   const { records, mbPerSecond, errors } = await bench(settings)
   expect(errors).toEqual([])
@@ -109,7 +110,7 @@ test('consume fills its topic, and reads it again and again', async () => {
   expect(mbPerSecond).toBeCloseTo((records * 100) / 1e6 / 0.1)
 })
 
-test('an interrupted run has the result so far, even while the broker stalls', async () => {
+test('an interrupted run returns its partial result, even while the broker is stalled', async () => {
   const result = await bench({}, { stall: [1_990, 60_000], interruptAtMs: 2_500 })
   expect(result).toMatchObject({ seconds: 2.5, records: 40, errors: [] })
   expectAbout(result.latencyMs?.max, 1_000)

@@ -1,4 +1,4 @@
-// The proof that a broker stopped cleanly (KIP-966): when it is written, and when it is void.
+// The clean shutdown marker of a broker (KIP-966): when it is written, and when it is invalid.
 
 import { SimWorld } from '@klamm/sim'
 import { expect, test } from 'vitest'
@@ -19,7 +19,7 @@ function machine() {
   return {
     world,
     node,
-    /** A process opens the stores. */
+    /** Starts a new process on the machine and opens the stores in it. */
     open: () => {
       node.stop()
       return world.scheduler.settle(BrokerStores.open(node.start(), options, () => undefined))
@@ -28,12 +28,12 @@ function machine() {
   }
 }
 
-test('a new directory proves nothing', async () => {
+test('a new data directory has no clean shutdown marker', async () => {
   const { open } = machine()
   expect((await open()).cleanBrokerEpoch).toBe(-1)
 })
 
-test('a clean stop proves the epoch of the broker, to the next process and to no other', async () => {
+test('a clean shutdown records the broker epoch, and only the next process reads it', async () => {
   const { open, close } = machine()
   const first = await open()
   first.closeCleanly(7)
@@ -44,7 +44,7 @@ test('a clean stop proves the epoch of the broker, to the next process and to no
   expect((await open()).cleanBrokerEpoch).toBe(-1)
 })
 
-test('a crash leaves no proof, also when the stop had begun', async () => {
+test('a crash leaves no clean shutdown marker, even if the shutdown had started', async () => {
   const { open, node } = machine()
   const stores = await open()
   stores.closeCleanly(7)
@@ -52,7 +52,7 @@ test('a crash leaves no proof, also when the stop had begun', async () => {
   expect((await open()).cleanBrokerEpoch).toBe(-1)
 })
 
-test('after a failure, or without a registration, a stop proves nothing', async () => {
+test('a failed or unregistered broker writes no clean shutdown marker', async () => {
   const { open, close } = machine()
   const failed = await open()
   failed.markUnclean()

@@ -1,5 +1,5 @@
-// How a whole broker stops: what it holds is given back, and what it proves is believed. And what
-// the others do without it.
+// Shutdown of a whole broker: it releases its resources and can be restarted, and the other brokers
+// continue without it.
 
 import { SimWorld } from '@klamm/sim'
 import { expect, test } from 'vitest'
@@ -15,17 +15,17 @@ async function startedCluster(config: ReadonlyMap<string, string> = new Map()) {
   return { world, cluster }
 }
 
-test('when all brokers have stopped, no timer is set and nothing is under way', async () => {
+test('when all brokers have stopped, no timer or other event is pending', async () => {
   const { world, cluster } = await startedCluster()
   const { scheduler } = world
   for (const broker of cluster.running) await scheduler.settle(broker.stop(0), limitMs)
-  // What was on its way when they stopped may still arrive, at sockets that are closed.
+  // Data that was in flight when the brokers stopped may still arrive at closed sockets.
   await scheduler.runFor(limitMs)
   expect(scheduler.nextAtMs).toBeUndefined()
   expect(cluster.failures).toEqual([])
 })
 
-test('a disk that its broker has given back can be opened by the next process', async () => {
+test('a stopped broker releases its disk, so the next process can open it', async () => {
   const { world, cluster } = await startedCluster()
   expect(await world.scheduler.settle(cluster.stop(2, 5_000), limitMs)).toBe(true)
   cluster.start(2)
@@ -33,7 +33,7 @@ test('a disk that its broker has given back can be opened by the next process', 
   expect(cluster.failures).toEqual([])
 })
 
-test('a broker that is stopped twice stops once, and a second time waits for it', async () => {
+test('a second call of stop() waits for the shutdown that is in progress', async () => {
   const { world, cluster } = await startedCluster()
   const broker = cluster.broker(1)
   const both = Promise.all([broker?.stop(0), broker?.stop(0)])
@@ -41,7 +41,7 @@ test('a broker that is stopped twice stops once, and a second time waits for it'
   expect(cluster.failures).toEqual([])
 })
 
-test('the last brokers to stop do not wait for somebody to take over', async () => {
+test('the last brokers to stop do not wait for another broker to take over', async () => {
   const { world, cluster } = await startedCluster()
   const startedMs = world.scheduler.nowMs
   for (const id of [1, 2, 3]) {
@@ -50,7 +50,7 @@ test('the last brokers to stop do not wait for somebody to take over', async () 
   expect(world.scheduler.nowMs - startedMs).toBeLessThan(15_000)
 })
 
-test('a broker that has failed ends at once: the others take over when it is gone', async () => {
+test('a failed broker stops immediately, without a controlled shutdown', async () => {
   const { world, cluster } = await startedCluster()
   const { scheduler } = world
   const broker = cluster.running.find(({ quorum }) => quorum.controller.isActive)
@@ -60,7 +60,7 @@ test('a broker that has failed ends at once: the others take over when it is gon
   expect(scheduler.nowMs - startedMs).toBeLessThan(100)
 })
 
-test('when the controller stands still, its successor hears of the others in time', async () => {
+test('when the controller hangs, the new controller does not fence the other brokers', async () => {
   const sessions = { 'broker.session.timeout.ms': '3000', 'broker.heartbeat.interval.ms': '500' }
   const { world, cluster } = await startedCluster(new Map(Object.entries(sessions)))
   const controller = cluster.running.find(({ quorum }) => quorum.controller.isActive)?.brokerId ?? 0

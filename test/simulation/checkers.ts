@@ -1,12 +1,12 @@
-// The invariants of replication, of idempotent producers and of metadata, looked at after every
-// event of a simulation. Work is done only where something has changed since the last look.
+// Checks the invariants of replication, idempotent producers and metadata after every event of a
+// simulation. Only state that has changed since the previous check is examined.
 //
-// REP-1 no acknowledged record is lost            REP-4 what clients are told never goes back
-// REP-2 replicas agree below the high watermark   REP-5 epochs, one leader per epoch
-// REP-3 what was visible never changes            REP-6 a leader of the past acknowledges nothing
-// IDEM-1 sequences without gap or repetition      IDEM-2 a retry is answered with the first offset
-// IDEM-4 records of one producer keep their order STO-4 what is derived from a log is right
-// REP-12 logs do not begin earlier again          REP-16 only what is needless goes
+// REP-1 no acknowledged record is lost            REP-4 the high watermark never decreases
+// REP-2 replicas agree below the high watermark   REP-5 epochs never decrease, and have one leader
+// REP-3 a visible record never changes            REP-6 a stale leader acknowledges nothing
+// IDEM-1 sequences have no gaps or duplicates     IDEM-2 a retry gets the original offset
+// IDEM-4 a producer's records stay in order       STO-4 state derived from a log is correct
+// REP-12 the log start offset never decreases     REP-16 only obsolete records are deleted
 
 import { StorageError } from '@klamm/base/env'
 import type { Broker } from '@klamm/broker'
@@ -25,33 +25,36 @@ import { isQueueTopic } from './share/job-ghost.ts'
 import { CoordinatorChecker } from './transactions/coordinator-checker.ts'
 import { demand } from './violation.ts'
 
-/** A broker that runs, and what was seen of it. */
+/** A running broker, and its state at the previous check. */
 interface Watched {
   readonly broker: Broker
   readonly node: SimNode
-  /** What had entered its machine when it was looked at last. */
+  /** The `entryCount` of the broker's machine at the previous check. It reveals new activity. */
   entryCount: number
   partitions: readonly Replica[]
   seen: readonly Seen[]
 }
 
-/** Seen of one replica in one incarnation of its broker. */
+/** The last observed state of one replica in one incarnation of its broker. */
 interface Seen {
   readonly replica: Replica
   readonly checker: PartitionChecker
   highWatermark: number
   lastStableOffset: number
   leaderEpoch: number
-  /** While it led. */
+  /** The size of the ISR if the replica was the leader, otherwise 0. */
   isrSize: number
   partitionEpoch: number
-  /** Members of the ISR, and those that are proposed. */
+  /** The members of the ISR, plus the replicas that the leader has proposed to add. */
   maximalIsr: readonly number[]
   logStartOffset: number
   cleanEndOffset: number
 }
 
-/** A missed change stays missed, so the scan of all fetch sessions need not follow every event. */
+/**
+ * A change that a fetch session has missed stays missed, so the scan of all fetch sessions finds it
+ * later and need not run after every event.
+ */
 const idleCheckEvery = 4
 
 const noMembers: readonly number[] = []
@@ -61,11 +64,11 @@ export interface CheckersOptions {
   readonly ghost: Ghost
   /** min.insync.replicas of all topics. */
   readonly minIsr: number
-  /** Else nothing can be said of how long the marks of deleted keys stay. */
+  /** Whether broker clocks are accurate. If not, the retention of tombstones cannot be checked. */
   readonly clocksAreRight: boolean
-  /** Whether topics may be cleaned up by a policy that they had before. */
+  /** Whether cleanup policies change, so that a topic may be cleaned under its previous policy. */
   readonly policiesChange: boolean
-  /** Whether one of the copies may be damaged. */
+  /** Whether bit flips may corrupt one of the replicas. */
   readonly bitsFlip: boolean
 }
 
@@ -83,9 +86,9 @@ export class Checkers {
   #oldProducerIdsEnd = 0
   #checkedAcks = 0
   #lookCount = 0
-  /** Told of every replica that begins to lead. */
+  /** Called whenever a replica becomes the leader. */
   onElected: ((brokerId: number) => void) | undefined
-  /** Told of every broker that a leader proposes to take into the ISR. */
+  /** Called whenever a leader proposes to add a broker to the ISR. */
   onProposed: ((brokerId: number, leaderId: number) => void) | undefined
   #checkedRefusals = 0
 
@@ -103,7 +106,7 @@ export class Checkers {
     })
   }
 
-  /** Looks at every broker that something has happened to. Throws Violation. */
+  /** Checks every broker that has been active since the previous check. Throws `Violation`. */
   check(): void {
     const { running } = this.#options.cluster
     if (running !== this.#running) this.#watch(running)
@@ -138,7 +141,7 @@ export class Checkers {
         const { nextProducerId } = broker.quorum.image.producerIds
         this.#oldProducerIdsEnd = Math.max(this.#oldProducerIdsEnd, nextProducerId)
       }
-      // What moved to other brokers in this event may have been acknowledged in the same.
+      // A replica that was moved away in this event may have acknowledged records just before.
       for (const seen of watched.seen) if (!all.includes(seen.replica)) this.#lookAtUnreadable(seen)
       watched.partitions = all
       watched.seen = all.map(replica => this.#seenOf(replica))
@@ -149,7 +152,7 @@ export class Checkers {
       } catch (error) {
         if (!this.#isUnreadable(broker, error)) throw error
         this.#lookAtUnreadable(seen)
-        // A leader with a corrupt batch still applies retention, and its followers follow it.
+        // A leader with a corrupt batch still applies retention, and its followers do the same.
         const { replica, checker } = seen
         const isKnown = replica.log.logStartOffset <= checker.committedEnd
         if (isKnown && replica.leader !== undefined) this.#lookAtLogStart(broker, seen)
@@ -159,7 +162,7 @@ export class Checkers {
     if (this.#lookCount++ % idleCheckEvery === 0) checkIdlePartitions(broker)
   }
 
-  /** A broker that is about to have stopped has closed its logs; bits of others have flipped. */
+  /** Whether a read error is expected: a stopping broker has closed its logs, or bits flipped. */
   #isUnreadable(broker: Broker, error: unknown): boolean {
     if (!(error instanceof StorageError)) return false
     const { cluster, bitsFlip } = this.#options
@@ -188,14 +191,14 @@ export class Checkers {
     return seen
   }
 
-  /** A consumer was given a record. */
+  /** Checks a record that was delivered to a consumer. */
   consumed(topicId: string, partitionIndex: number, offset: number, value: string): void {
     const checker = this.#partitions.get(`${topicId}-${partitionIndex}`)
     demand('REP-15', checker !== undefined, () => `${value} comes from a topic nobody has`)
     checker?.consumed(offset, value)
   }
 
-  /** Of the first topic with this name. */
+  /** The committed batches of a partition of the first topic that was created with this name. */
   committedBatches(
     topicName: string,
     partitionIndex: number,
@@ -204,7 +207,10 @@ export class Checkers {
     return this.#partitions.get(`${topicId}-${partitionIndex}`)?.committedBatches ?? []
   }
 
-  /** A read_committed reader went from `from` to `to`, and delivered the records at `offsets`. */
+  /**
+   * Checks a read_committed reader that advanced from `from` to `to` and delivered the records at
+   * `offsets`.
+   */
   readCommitted(
     topicId: string,
     partitionIndex: number,
@@ -229,17 +235,17 @@ export class Checkers {
     return [...this.#partitions.values()].some(({ transactions }) => transactions.hasOpen)
   }
 
-  /** Exclusive end of what is known to be committed. */
+  /** The end offset (exclusive) of the records that are known to be committed. */
   committedEnd(topicId: string, partitionIndex: number): number {
     return this.#partitions.get(`${topicId}-${partitionIndex}`)?.committedEnd ?? 0
   }
 
-  /** Exclusive end of what clients may have been told of. */
+  /** The highest high watermark that a leader may have reported to clients. */
   toldEnd(topicId: string, partitionIndex: number): number {
     return this.#partitions.get(`${topicId}-${partitionIndex}`)?.toldEnd ?? 0
   }
 
-  /** Whether a reader may be given nothing of [from, to). */
+  /** Whether all records in [from, to) are obsolete, so that a reader may receive none of them. */
   isNeedless(topicId: string, partitionIndex: number, from: number, to: number): boolean {
     return this.#partitions.get(`${topicId}-${partitionIndex}`)?.isNeedless(from, to) ?? false
   }
@@ -286,7 +292,7 @@ export class Checkers {
     if (told !== undefined) checker.told(broker.brokerId, told, lastStableOffset)
   }
 
-  /** What the log got last may have been acknowledged before. */
+  /** Handles a replica whose log cannot be read. Its last records may already be acknowledged. */
   #lookAtUnreadable({ replica, checker, isrSize }: Seen): void {
     const isrSizeNow = replica.leader?.partition.isr.length ?? 0
     const mayCommit = Math.max(isrSize, isrSizeNow) >= checker.minIsr
@@ -375,7 +381,10 @@ export class Checkers {
     return checker
   }
 
-  /** After everything has healed: all replicas are equal up to the end, and hold what they must. */
+  /**
+   * Checks, after all faults have healed, that all replicas are identical up to the log end and
+   * contain every committed record.
+   */
   checkConverged(): void {
     this.check()
     for (const broker of this.#options.cluster.running) {
@@ -402,7 +411,7 @@ export class Checkers {
   }
 }
 
-/** As this broker knows it. */
+/** The partition's eligible leader replicas (ELR), according to this broker's metadata. */
 function elrOf({ quorum }: Broker, { topicId, partitionIndex }: Replica): readonly number[] {
   return quorum.image.topics.byId(topicId)?.partitions[partitionIndex]?.elr ?? []
 }

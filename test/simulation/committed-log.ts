@@ -1,6 +1,6 @@
-// What is known to be committed of one partition, and what of it a replica may be without: what was
-// deleted at the start, and the records that later ones make needless (REP-16). Compaction may take
-// records out of a batch; it changes none and moves none.
+// The known committed batches of one partition, and which of their records are obsolete, so that a
+// replica may lack them: those below the log start offset, and those superseded by later records
+// (REP-16). Compaction may remove records from a batch, but never changes or moves one.
 
 import { type BatchHeader, isTransactionalBatch } from '@klamm/protocol'
 import type { StoredBatches } from './durable-batches.ts'
@@ -14,18 +14,18 @@ export interface CommittedBatch extends ReadBatch {
 
 export interface CommittedLogOptions {
   readonly isCompacted: boolean
-  /** Whether the mark of a deleted key may be gone that was committed at this time. */
+  /** Whether a tombstone that was committed at this time may have been removed by now. */
   readonly mayTombstoneGo: (committedAtMs: number) => boolean
 }
 
 /**
- * Always true: batches follow each other without a gap. What is needless once is so for ever, so a
- * version of a batch that was right once is right for ever.
+ * Invariant: the batches are contiguous. An obsolete record stays obsolete, so a version of a batch
+ * that was valid once is valid forever.
  */
 export class CommittedLog {
   readonly #options: CommittedLogOptions
   readonly #batches: CommittedBatch[] = []
-  /** Of compacted batches that were found to be right. */
+  /** The fingerprints of the compacted batches that have already been verified. */
   readonly #rightVersions = new Set<number>()
   /** Offset of the last record of each key. */
   readonly #latest = new Map<string, number>()
@@ -38,12 +38,12 @@ export class CommittedLog {
     this.#options = options
   }
 
-  /** Leaders were right to delete everything before it. */
+  /** The offset below which leaders have legitimately deleted all records. */
   get start(): number {
     return this.#start
   }
 
-  /** Exclusive. */
+  /** The committed end offset (exclusive). */
   get end(): number {
     return this.#end
   }
@@ -61,7 +61,10 @@ export class CommittedLog {
     return committed
   }
 
-  /** A committed marker has decided these batches. Until then they supersede no record. */
+  /**
+   * Called when a transaction marker has committed or aborted these batches. Until then, their
+   * records do not supersede earlier ones.
+   */
   decided(batches: readonly CommittedBatch[], isCommit: boolean): void {
     for (const batch of batches) {
       if (isCommit) this.#indexKeys(batch)
@@ -80,7 +83,7 @@ export class CommittedLog {
     this.#start = Math.max(this.#start, offset)
   }
 
-  /** Whether a reader may be given nothing of [from, to). */
+  /** Whether all records in [from, to) are obsolete, so that a reader may receive none of them. */
   isNeedless(from: number, to: number): boolean {
     if (to > this.#end) return false
     for (let i = this.#indexOf(from); i < this.#batches.length; i++) {
@@ -94,7 +97,7 @@ export class CommittedLog {
     return true
   }
 
-  /** Whether everything before an offset that is needed still is of a time before this one. */
+  /** Whether all non-obsolete records before `offset` are older than `timestampMs`. */
   isOlder(offset: number, timestampMs: number): boolean {
     for (const batch of this.#batches.slice(this.#indexOf(this.#start))) {
       if (batch.baseOffset >= offset) break
@@ -105,7 +108,7 @@ export class CommittedLog {
     return true
   }
 
-  /** Demands that these batches are [from, to), all of it but for what is needless. */
+  /** Asserts that `found` matches the committed range [from, to), except for obsolete records. */
   mustBe(rule: string, who: string, found: Iterable<ReadBatch>, from: number, to: number): void {
     let index = this.#indexOf(from)
     for (const batch of found) {
@@ -120,7 +123,7 @@ export class CommittedLog {
     this.#mustBeNeedless(who, index, to)
   }
 
-  /** Whether a disk has all that is needed of a batch. */
+  /** Whether a disk has all non-obsolete records of a batch. */
   isHeld(batch: CommittedBatch, durable: StoredBatches): boolean {
     if (durable.has(batch.fingerprint)) return true
     const { baseOffset, endOffset, header } = batch
@@ -150,7 +153,7 @@ export class CommittedLog {
     demand(rule, difference === undefined, () => `${who}, compacted: ${difference}`)
   }
 
-  /** What is wrong with a compacted batch. */
+  /** Describes how a compacted batch is invalid. Returns undefined if it is valid. */
   #difference(original: CommittedBatch, batch: ReadBatch): string | undefined {
     if (this.#rightVersions.has(batch.fingerprint)) return undefined
     if (!isSameHeader(original.header, batch.header)) {
@@ -180,7 +183,7 @@ export class CommittedLog {
     return value === null && this.#options.mayTombstoneGo(committedAtMs)
   }
 
-  /** Of the first batch that ends after `offset`. */
+  /** The index of the first batch that ends after `offset`. */
   #indexOf(offset: number): number {
     let [low, high] = [0, this.#batches.length]
     while (low < high) {
@@ -192,7 +195,7 @@ export class CommittedLog {
   }
 }
 
-/** What producers and epochs are known by stays with a batch, even without records. */
+/** A batch retains its producer fields and leader epoch even if compaction removes all records. */
 function isSameHeader(a: BatchHeader, b: BatchHeader): boolean {
   return (
     a.lastOffsetDelta === b.lastOffsetDelta &&

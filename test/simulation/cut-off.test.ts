@@ -1,5 +1,6 @@
-// A leader that only clients can reach while others are given what it led: its session is not over,
-// and it knows of nothing. Worst is one that was the controller too, and asks itself.
+// A leader that only clients can reach, while its partition moves to other brokers. Its session has
+// not expired, so it is unaware of the move. The worst case is a leader that was also the
+// controller, because it asks itself whether it is fenced.
 
 import { Kafka } from '@klamm/client'
 import { SimWorld } from '@klamm/sim'
@@ -19,7 +20,7 @@ interface Case {
   readonly seed?: number
 }
 
-/** What a client without leader epochs finds wrong with what it is told, see raw-reader.ts. */
+/** Returns the violations detected by a client without leader epochs; see raw-reader.ts. */
 async function found({ how, wasController, seed = 1 }: Case): Promise<readonly unknown[]> {
   const world = new SimWorld({ seed })
   const { network, scheduler } = world
@@ -45,7 +46,7 @@ async function found({ how, wasController, seed = 1 }: Case): Promise<readonly u
   expect(await scheduler.runUntilTrue(() => others.some(isActive), limitMs)).toBe(true)
   if (how === 'unregistered') await settle(admin.unregisterBroker(leader))
   else await settle(admin.alterPartitionReassignments([{ topic, partition: 0, replicas: others }]))
-  // Who has written before would go on trying the leader of before.
+  // Use a new producer: the first one would keep retrying with the old leader.
   await settle(client('another producer').producer().send(message))
   const reader = new RawReader({
     env: world.node('reader').start(),
@@ -64,11 +65,11 @@ test.each<Case>([
   { how: 'reassigned', wasController: false },
   { how: 'unregistered', wasController: false },
   ...[1, 2, 3, 4, 5, 6].map(seed => ({ how: 'reassigned', wasController: true, seed }) as const),
-])('what was $how calls nothing lost (controller: $wasController, $seed)', async each => {
+])('a stale $how leader does not report records as lost (controller: $wasController, $seed)', async each => {
   expect(await found(each)).toEqual([])
 })
 
-test('and if it did, this would be noticed', async () => {
+test('the reader detects a stale leader that does report records as lost', async () => {
   const undo = method(Registration.prototype, 'confirmNotFenced', () => async () => true)
   try {
     const failures = await found({ how: 'reassigned', wasController: false })

@@ -1,6 +1,6 @@
-// STO-4, IDEM-2: what a broker keeps in memory about a log is what the log says: where its leader
-// epochs begin, what each producer may send next, and what groups have committed. Of deleted
-// batches the headers may be kept.
+// STO-4, IDEM-2: the state that a broker derives from a log and holds in memory must match the log:
+// the start offsets of leader epochs, each producer's next sequence, and the committed offsets of
+// groups. The log may retain the headers of deleted batches.
 
 import type { Broker } from '@klamm/broker'
 import { isControlBatch, isTransactionalBatch, readBatchHeader, readMarker } from '@klamm/protocol'
@@ -23,7 +23,7 @@ export function checkDerivedState(
   const where = `${who}, ${topicName}-${partitionIndex}`
   const batches = [...log.batches(log.logStartOffset, log.logEndOffset)]
   const epochs = epochCacheOf(batches, log.logStartOffset)
-  // An epoch may have had no other records left than those that were deleted at the start.
+  // Ignore cached epochs whose records have all been deleted from the start of the log.
   const known = log.epochs.entries.filter(({ epoch }) => epoch >= (epochs.entries[0]?.epoch ?? 0))
   demand('STO-4', new EpochCache(known).equals(epochs), () => {
     const found = `live ${describe(log.epochs)}, log ${describe(epochs)}`
@@ -104,7 +104,7 @@ function describe({ entries }: EpochCache): string {
   return entries.map(({ epoch, startOffset }) => `${epoch}@${startOffset}`).join(' ')
 }
 
-/** Without times: compaction takes away the newest record of a batch like any other. */
+/** Omits timestamps, because compaction may remove the newest record of a batch like any other. */
 function textOf(producers: readonly ProducerEntry[]): string {
   const entries = producers.map(({ producerId, producerEpoch, batches }) => {
     const sequences = batches.map(batch => {

@@ -1,5 +1,5 @@
-// Which record batches each machine would still have after a power cut now, read from its simulated
-// disk. Brokers are asked nothing: what they believe to be durable is what is being checked.
+// Tracks which record batches would survive a power cut on each machine, by observing its simulated
+// disk. Brokers are not queried, because their view of what is durable is what is being checked.
 
 import { readBatches } from '@klamm/protocol'
 import type { SimNode, StoredPut } from '@klamm/sim'
@@ -13,13 +13,16 @@ interface StoredVersion {
 }
 
 export class DurableBatches {
-  /** On any disk that the machine has had: who leads may not know yet that it is another one. */
+  /**
+   * The batches on any disk that the machine has ever had. A leader may not know yet that the disk
+   * was replaced.
+   */
   readonly ever = new StoredBatches()
   /** The highest index of a Raft entry on any disk that the machine has had. */
   lastRaftIndex = 0
   #present = this.ever
 
-  /** Notes from now on what becomes durable on the machine. */
+  /** Starts recording every write that becomes durable on the machine. */
   constructor({ disk }: SimNode) {
     disk.onDurable = (name, puts) => {
       if (name.startsWith(raftPrefix)) {
@@ -36,7 +39,7 @@ export class DurableBatches {
     }
   }
 
-  /** On the disk that the machine has now. */
+  /** The batches on the machine's current disk. */
   get present(): StoredBatches {
     return this.#present
   }
@@ -48,24 +51,26 @@ function raftIndexOf({ key, value }: StoredPut): number {
   return Number(new DataView(key.buffer, key.byteOffset).getBigUint64(1))
 }
 
-/** Nothing is ever taken off: what a log has cut off stays on the disk. */
+/** Batches are never removed from this set: those that a log truncates stay on the disk. */
 export class StoredBatches {
   readonly #fingerprints = new Set<number>()
-  /** By base offset, of all logs: compaction stores a batch again, smaller. */
+  /** The versions of the batches of all logs, by base offset. Compaction writes smaller ones. */
   readonly #versions = new Map<number, StoredVersion[]>()
 
   has(fingerprint: number): boolean {
     return this.#fingerprints.has(fingerprint)
   }
 
-  /** Batches of any log that begin there in this epoch. */
+  /** The batches of any log that have this base offset and leader epoch. */
   versions(baseOffset: number, leaderEpoch: number): readonly Uint8Array[] {
     const versions = this.#versions.get(baseOffset) ?? []
     return versions.filter(each => each.leaderEpoch === leaderEpoch).map(({ bytes }) => bytes)
   }
 
-  /** A value of a segment is an index record, which begins with a magic number, or whole batches,
-   * whose base offsets begin with a zero byte. */
+  /**
+   * A value in a segment is either an index record, which starts with a magic number, or a series
+   * of whole batches, which starts with a zero byte (the first byte of a base offset).
+   */
   note({ value }: StoredPut): void {
     if (value === null || value[0] !== 0) return
     let at = 0
@@ -83,8 +88,8 @@ export class StoredBatches {
 }
 
 /**
- * Tells a batch from every other one of a run: the checksum covers the values of its records, which
- * are unique, but neither base offset nor leader epoch. Their lowest bits are enough.
+ * Uniquely identifies a batch within a run. The checksum covers the record values, which are
+ * unique, but not the base offset or the leader epoch, so the low bits of those two are added.
  */
 export function fingerprintOf(header: {
   readonly baseOffset: number

@@ -217,7 +217,7 @@ describe('a consumer group', () => {
   )
 })
 
-describe('a consumer group that is held up', () => {
+describe('a consumer group that is blocked', () => {
   scenario(
     'waits for an open transaction',
     'held',

@@ -1,4 +1,4 @@
-// One of three brokers has a full disk: the others do its work until it has room again.
+// One of three brokers has a full disk. The others take over until it has free space again.
 
 import type { Env } from '@klamm/base/env'
 import { Kafka } from '@klamm/client'
@@ -24,7 +24,7 @@ async function startedCluster() {
   return { world, cluster, kafka, admin }
 }
 
-test('others lead what it led and commit without it, and it catches up when there is room', async () => {
+test('a broker with a full disk leaves leadership and ISR, and catches up once space is free', async () => {
   const { world, cluster, kafka, admin } = await startedCluster()
   const { scheduler } = world
   const replicas = () => {

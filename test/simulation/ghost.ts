@@ -1,19 +1,19 @@
-// What the world outside knows: which records were sent, which were acknowledged and where, which
-// were refused. Kept by the clients of a simulation, never by brokers; the checkers compare brokers
-// with it.
+// Ghost state, which exists only for verification: which records were sent, which were acknowledged
+// and at what offset, and which were rejected. Only the clients of a simulation update it, never
+// the brokers. The checkers compare the brokers' state with it.
 
 import { assert } from '@klamm/base'
 import { TransactionGhost } from './transactions/transaction-ghost.ts'
 import { demand } from './violation.ts'
 
-/** A record is told apart by its value, which is unique in a run. */
+/** A record is identified by its value, which is unique within a run. */
 export interface SentRecord {
   readonly value: string
   readonly topicId: string
-  /** Undefined where the producer chooses. */
+  /** Undefined if the producer chooses the partition. */
   readonly partitionIndex: number | undefined
   readonly producer: string
-  /** Order within its producer. */
+  /** The position of the record in its producer's send order. */
   readonly order: number
 }
 
@@ -21,15 +21,15 @@ export interface AckedRecord {
   readonly value: string
   readonly topicId: string
   readonly partitionIndex: number
-  /** -1: nobody could say any more. */
+  /** -1 if the acknowledgement did not include the offset. */
   readonly offset: number
 }
 
-/** What clients wanted deleted of one partition; nothing at first. */
+/** The DeleteRecords offsets of one partition. Both start at 0. */
 export interface Deletion {
-  /** Somebody has asked for it, and may yet be heard. */
+  /** The highest offset that a client has requested. The request may still take effect. */
   readonly askedBefore: number
-  /** Somebody was told that it is done. */
+  /** The highest offset for which a client has received a successful response. */
   readonly deletedBefore: number
 }
 
@@ -47,15 +47,15 @@ export class Ghost {
   readonly #deletions = new Map<string, Deletion>()
   /** Producers whose state the brokers have expired once. */
   readonly expiredProducerIds = new Set<number>()
-  /** Told of every promise of a broker, in the moment it reaches the client. */
+  /** Called when the acknowledgement of a record or of a deletion reaches a client. */
   onPromise: ((moment: 'ack' | 'deletion') => void) | undefined
 
-  /** In the order of their acknowledgement. */
+  /** The acknowledged records, in order of acknowledgement. */
   get acks(): readonly AckedRecord[] {
     return this.#acks
   }
 
-  /** Records of which the client said that they were not stored. */
+  /** The records that the client reported as not stored. */
   get refusals(): readonly SentRecord[] {
     return this.#refusals
   }
@@ -64,7 +64,7 @@ export class Ghost {
     this.#sent.set(record.value, record)
   }
 
-  /** Partition and offset are what the client was told. */
+  /** Records an acknowledgement, with the partition and offset that the client received. */
   acked({ value, topicId, partitionIndex: asked }: SentRecord, partition: number, offset: number) {
     demand('REP-13', asked === undefined || asked === partition, () => {
       return `${value} was sent to partition ${asked}, acknowledged in ${partition}`
@@ -75,7 +75,7 @@ export class Ghost {
     this.onPromise?.('ack')
   }
 
-  /** The client said that it was not stored and will not be. */
+  /** The client has reported that the record was not stored and never will be. */
   refused(record: SentRecord): void {
     this.#refusedValues.add(record.value)
     this.#refusals.push(record)
@@ -85,7 +85,7 @@ export class Ghost {
     return this.#refusedValues.has(value)
   }
 
-  /** IDEM-5: never before to anybody. */
+  /** IDEM-5: checks that this producer id has never been issued before. */
   producerIdGiven(producerId: number): void {
     demand('IDEM-5', !this.#producerIds.has(producerId), () => `${producerId} was given twice`)
     this.#producerIds.add(producerId)

@@ -78,7 +78,7 @@ export class GroupBench {
     return found?.partitions[0]?.offset
   }
 
-  /** A member of the group `g` on a machine of its own, unless the options say otherwise. */
+  /** Creates a consumer on its own machine. By default it is a member of the group `g`. */
   consumer(options: TextOptions = {}, client: Partial<KafkaOptions> = {}): TextConsumer {
     this.#machineCount += 1
     const env = this.#world.node(`consumer-${this.#machineCount}`).start()

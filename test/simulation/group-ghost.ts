@@ -1,10 +1,10 @@
-// What the members of one group know together, and the rules that they see kept or broken. Messages
-// of a partition are told apart by offset; between them are only those that are needless.
+// Ghost state of one group: the combined observations of its members, and the invariants checked
+// against them. Messages are identified by offset, and only obsolete records may be skipped.
 //
-// GRP-1 one owner per partition and generation   GRP-4 who was left behind commits nothing
-// GRP-3, GRP-7 what was committed is found again
-// GRP-8 at least once: nobody is given a message, and nothing is committed, before all messages
-//       before it were dealt with by somebody
+// GRP-1 one owner per partition and generation   GRP-4 a stale member cannot commit
+// GRP-3, GRP-7 a committed offset is never lost
+// GRP-8 at least once: no message is delivered, and no offset is committed, until every earlier
+//       message has been processed by some member
 
 import type { GroupOwnership } from './group-ownership.ts'
 import { demand } from './violation.ts'
@@ -12,7 +12,7 @@ import { demand } from './violation.ts'
 /** A member in one generation. */
 export interface MemberIdentity {
   readonly memberId: string
-  /** The same for all processes that are one static member. */
+  /** Shared by all successive processes of one static member. */
   readonly groupInstanceId: string | undefined
   readonly generation: number
 }
@@ -23,17 +23,17 @@ interface Commit {
   readonly offset: number
 }
 
-/** How far one partition was dealt with, and what the coordinator may have for it. */
+/** How far one partition has been processed, and which offsets the coordinator may have stored. */
 interface Progress {
-  /** Exclusive end of what was dealt with. */
+  /** The offset after the highest processed message. */
   handledEnd: number
-  /** The last that was acknowledged, or found. */
+  /** The last commit that was acknowledged, or inferred from a member's start offset. */
   committed: Commit
-  /** What may replace it without anybody being told. */
+  /** Commits with an unknown result, and seeks, which may replace `committed` unnoticed. */
   doubtful: Commit[]
 }
 
-/** Whether nobody has to be given any message of [from, to). */
+/** Whether all messages in [from, to) are obsolete, so that none has to be delivered. */
 export type IsNeedless = (partition: number, from: number, to: number) => boolean
 
 export class GroupGhost {
@@ -43,10 +43,10 @@ export class GroupGhost {
   readonly #owners = new Map<string, string>()
   readonly #progress = new Map<number, Progress>()
   #newestGeneration = -1
-  /** Somebody in each generation that was left behind, oldest first. */
+  /** One member of each superseded generation, oldest first. */
   readonly #past: MemberIdentity[] = []
   #present: MemberIdentity | undefined
-  /** By member id: the identity with which it last had partition 0, which zombies commit. */
+  /** By member id: the identity with which it last owned partition 0, which zombies commit to. */
   readonly #withFirstPartition = new Map<string, MemberIdentity>()
 
   constructor(isNeedless: IsNeedless, ownership?: GroupOwnership) {
@@ -77,23 +77,23 @@ export class GroupGhost {
     this.#past.push(member)
   }
 
-  /** Members that may not commit any more in the generation that they were in. */
+  /** Stale identities: these members may no longer commit with the generation that they had. */
   get past(): readonly MemberIdentity[] {
     return this.#past
   }
 
-  /** Exclusive end of what members have dealt with. */
+  /** The offset after the highest message that any member has processed. */
   handledEnd(partition: number): number {
     return this.#of(partition).handledEnd
   }
 
-  /** Whether all messages before an offset were dealt with, or need not be. */
+  /** Whether all messages before `offset` have been processed or are obsolete. */
   isHandled(partition: number, offset: number): boolean {
     const { handledEnd } = this.#of(partition)
     return offset <= handledEnd || this.#isNeedless(partition, handledEnd, offset)
   }
 
-  /** A member is given a message. */
+  /** Checks that no unprocessed message was skipped when a member receives this offset. */
   given(member: string, partition: number, offset: number): void {
     const { handledEnd } = this.#of(partition)
     demand('GRP-8', this.isHandled(partition, offset), () => {
@@ -101,34 +101,36 @@ export class GroupGhost {
     })
   }
 
-  /** Nobody is told of less, from now on. */
+  /** The lowest committed offset that the coordinator may return from now on. */
   committedLeast(partition: number): number {
     const { committed, doubtful } = this.#of(partition)
     return Math.min(committed.offset, ...doubtful.map(each => each.offset))
   }
 
-  /** Somebody is told of an offset, who asked when at least `least` was committed. */
+  /** Checks a fetched offset. At least `least` was committed when the request was sent. */
   told(partition: number, offset: number, least: number): void {
-    // A member may have gone back in the meantime.
+    // A member may have rewound its position since the request was sent.
     const known = Math.min(least, this.committedLeast(partition))
-    // What was found may be behind records that are gone.
+    // An offset inferred by found() may lie past deleted records that follow the real commit.
     const isKnown = offset >= known || this.#isNeedless(partition, offset, known)
     demand('GRP-3', isKnown, () => {
       return `${offset} of partition ${partition} is told, and ${known} was committed`
     })
   }
 
-  /** The first message after an assignment tells what the group had committed. */
+  /** Infers the group's committed offset from the first message after an assignment. */
   found(member: string, generation: number, partition: number, offset: number): void {
     const progress = this.#of(partition)
     const { committed, doubtful } = progress
-    // It has stood still since it asked, and has a successor that it does not know of yet.
+    // The member was paused after it fetched the offset, and does not know yet that it has been
+    // replaced.
     if (generation < committed.generation) return
     const least = this.committedLeast(partition)
     demand('GRP-3', offset >= least, () => {
       return `${member} begins at ${offset} of partition ${partition}, ${least} was committed`
     })
-    // What lies between may be gone on the leader of now, and there again on the next one.
+    // The records between a commit and `offset` may be deleted on the current leader but still
+    // exist on the next one.
     const possible = [committed, ...doubtful]
       .map(each => each.offset)
       .filter(from => from <= offset && this.#isNeedless(partition, from, offset))
@@ -140,7 +142,7 @@ export class GroupGhost {
     progress.handledEnd = Math.max(progress.handledEnd, offset + 1)
   }
 
-  /** The coordinator has answered, or has not, that it has an offset. */
+  /** Records an offset commit. `isStored` is false if the coordinator did not acknowledge it. */
   committed(generation: number, partition: number, offset: number, isStored: boolean): void {
     const progress = this.#of(partition)
     demand('GRP-8', this.isHandled(partition, offset), () => {
@@ -152,7 +154,7 @@ export class GroupGhost {
     }
   }
 
-  /** A member goes back: what it commits from now on may be less than what is committed. */
+  /** Records a seek. The member's later commits may be lower than the current committed offset. */
   sought(generation: number, partition: number, offset: number): void {
     this.#of(partition).doubtful.push({ generation, offset })
   }
@@ -170,7 +172,7 @@ export class GroupGhost {
     }
   }
 
-  /** Nothing of an older generation can be stored after it. */
+  /** Records a stored commit. No commit of an older generation can be stored after it. */
   #stored(progress: Progress, commit: Commit): void {
     progress.committed = commit
     progress.doubtful = progress.doubtful.filter(({ generation }) => {

@@ -1,7 +1,7 @@
 // GRP-2 across members: no two current members of a group hold a partition at the same time, under
-// either group protocol and during a migration. What a member holds comes from its consumer's
-// events; who is a member comes from the committed records of __consumer_offsets. A consumer that
-// was removed from the group may hold partitions until it finds out.
+// either group protocol and during a migration. Ownership is taken from each consumer's events, and
+// membership from the committed records of __consumer_offsets. A consumer that was removed from the
+// group may hold partitions until it detects the removal.
 
 import { staticLeaveEpoch } from '../../packages/broker/src/coordinator/group/core/consumer/types.ts'
 import { groupCodec } from '../../packages/broker/src/coordinator/group/group-codec.ts'
@@ -48,7 +48,7 @@ export class GroupOwnership {
     }
   }
 
-  /** A conversion is one batch, so its members stay members throughout. */
+  /** A protocol conversion is written as one batch, so no member appears to leave during it. */
   #read({ bytes }: CommittedBatch): void {
     for (const record of groupCodec.decodeBatch(bytes)) {
       if (!('groupId' in record) || record.groupId !== this.#groupId) continue

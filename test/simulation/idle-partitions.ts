@@ -1,6 +1,6 @@
 // REP-17: a fetch session skips a partition only if reading it would return nothing new, and if a
 // follower's fetch of it would change nothing on the leader. Lag checks and checkpoints skip a
-// replica only if they would do nothing. These are the full scans that the broker avoids.
+// replica only if they would do nothing. This file runs the full scans that the broker avoids.
 
 import type { Broker } from '@klamm/broker'
 import type { CachedPartition } from '../../packages/broker/src/fetch/core/fetch-session.ts'
@@ -46,7 +46,7 @@ function checkFetchSessions(broker: Broker): void {
   }
 }
 
-/** What a fetch of the partition would find; undefined if nothing. */
+/** Describes the change that a fetch of the partition would find, or undefined if there is none. */
 function change(cached: CachedPartition, replica: Replica): string | undefined {
   const { request, sent, session } = cached
   const log = replica.readable()

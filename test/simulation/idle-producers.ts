@@ -46,7 +46,7 @@ export class IdleProducer {
     this.#producer = options.kafka.producer({ deliveryTimeoutMs })
   }
 
-  /** Twice, so that each partition has an earlier and a last batch. */
+  /** Sends twice, so that each partition has an older batch in addition to the last one. */
   async sendThenIdle(): Promise<void> {
     await this.#sendToAll()
     await this.#sendToAll()

@@ -1,6 +1,6 @@
-// Who uses the cluster in one run: programs on the real client, each on a machine of its own, and a
-// few raw clients that misbehave. Begins when a topic is there; ends writers first, then readers,
-// and asks for what they must have left behind.
+// The workload of one run: programs that use the real client, each on its own machine, and a few
+// raw clients that misbehave. It starts once the topic exists. At the end it stops the writers,
+// then the readers, and checks the committed offsets.
 
 import type { Env } from '@klamm/base/env'
 import { type Admin, Kafka } from '@klamm/client'
@@ -46,13 +46,13 @@ interface Client {
 
 const usualTopic = 'orders'
 const usualGroup = 'readers'
-/** More than a timer can count, in ms. */
+/** A timeout above the maximum delay of a Node timer, in ms. */
 const monthsMs = 2 ** 33
-/** Of a partition that is moved: with fewer nothing could be acknowledged. */
+/** The minimum replica count in a reassignment. With fewer, no record could be acknowledged. */
 const minReplicas = 2
-/** Longer than a consumer goes without asking whether there is more, in ms. */
+/** Longer than the longest interval between two fetches of a consumer, in ms. */
 const calmMs = 1_000
-/** Per run: the cluster needs time for the other faults too. */
+/** The limit per run, so that the cluster also has time for the other faults. */
 const maxCoordinatorKills = 2
 const maxAbsenceMs = 4_000
 
@@ -62,7 +62,7 @@ export class Load implements Disposable {
   readonly #writers: Client[] = []
   readonly #members: ClientMachine[] = []
   readonly #machines: ClientMachine[] = []
-  /** Whoever is asked by this class itself. */
+  /** The environment of the clients that this class itself uses for setup and verification. */
   readonly #auditor: Env
   readonly #topic: string
   readonly #groupId: string
@@ -91,7 +91,7 @@ export class Load implements Disposable {
     return this.#machines
   }
 
-  /** Throws the first thing that any client has found out. */
+  /** Throws the first failure that any client has detected. */
   check(): void {
     for (const { failures } of this.#writers) if (failures.length > 0) throw failures[0]
     for (const { failures } of this.#machines) if (failures.length > 0) throw failures[0]
@@ -118,7 +118,7 @@ export class Load implements Disposable {
     }
     const created = await admin.createTopics({ topics: [topic] })
     this.#topicId = created[0]?.topicId ?? ''
-    // The producer of old partitions must stay known.
+    // Skip idle producers if partitions are aged: the aged producer's state must not expire.
     if (hasIdleProducers && !rarities?.isOld) await this.#addIdleProducers(admin)
     this.#addRawClients(rarities?.isOld === true ? await this.#age() : undefined)
     this.#addPrograms()
@@ -175,7 +175,7 @@ export class Load implements Disposable {
     await Promise.all(this.#transactions?.copiers.map(copier => copier.stop()) ?? [])
   }
 
-  /** Who has sent to each partition long before. */
+  /** Ages the partitions. Returns, by partition, the producer that has already written to it. */
   #age(): Promise<ReadonlyMap<number, KnownProducer>> {
     const { cluster, swarm, ghost } = this.#options
     return agePartitions({
@@ -188,18 +188,21 @@ export class Load implements Disposable {
     })
   }
 
-  /** Brokers and network are whole: programs are to do only what must succeed. */
+  /** Called once brokers and network have healed: programs now do only what must succeed. */
   calm(): void {
     this.#killsLeft = 0
     for (const machine of this.#machines) machine.calm()
   }
 
-  /** Resolves when the fate of everything that was sent is known. */
+  /** Resolves when the result of every send is known. */
   async stopWriters(): Promise<void> {
     await Promise.all(this.#writers.map(writer => writer.stop()))
   }
 
-  /** GRP-6: every partition has one owner, which has dealt with everything; and so it stays. */
+  /**
+   * GRP-6: every partition has exactly one owner and is fully processed, and this has been true for
+   * `calmMs`.
+   */
   isConsumed(): boolean {
     const { nowMs } = this.#options.cluster.world.scheduler
     if (!this.#isConsumedNow()) this.#notConsumedMs = nowMs
@@ -217,20 +220,20 @@ export class Load implements Disposable {
     return owned.every(partition => this.#group.isHandled(partition, this.#end(partition)))
   }
 
-  /** Resolves when the group has committed all that there is. */
+  /** Resolves when the group has committed the end offset of every partition. */
   async whenCommitted(): Promise<void> {
     const { clock } = this.#auditor
     while ((await this.#uncommitted()).length > 0) await clock.sleep(500)
   }
 
-  /** Members leave, which changes nothing about what is committed. */
+  /** Stops the members, and checks that the committed offsets are still at the end. */
   async stopMembers(): Promise<void> {
     await Promise.all(this.#members.map(member => member.stop()))
     const uncommitted = await this.#uncommitted()
     demand('GRP-8', uncommitted.length === 0, () => uncommitted.join())
   }
 
-  /** Where the group would begin before the end, as it is told. */
+  /** Describes the partitions whose committed offset, as fetched now, is before their end. */
   async #uncommitted(): Promise<readonly string[]> {
     if (this.#members.length === 0) return []
     await using admin = this.#kafka(this.#auditor).admin()
@@ -248,7 +251,7 @@ export class Load implements Disposable {
     return this.#options.checkers.committedEnd(this.#topicId, partition)
   }
 
-  /** Resolves when they have written and their state has expired. */
+  /** Adds the idle producers. Resolves when they have written and their state has expired. */
   async #addIdleProducers(admin: Admin): Promise<void> {
     const { cluster, swarm, ghost } = this.#options
     const { env, random, topic } = this.#raw('idle-producer')
@@ -276,7 +279,7 @@ export class Load implements Disposable {
     return new RawProducer({ ...this.#raw(name), ...sending, name, known, ghost })
   }
 
-  /** The first producer is who is `known` already. */
+  /** The first raw producer continues with the producer state in `known`, if any. */
   #addRawClients(known: ReadonlyMap<number, KnownProducer> | undefined): void {
     const { swarm } = this.#options
     const raw = (name: string) => this.#raw(name)
@@ -342,7 +345,7 @@ export class Load implements Disposable {
     }
   }
 
-  /** By kind; `i` is another one for each machine. */
+  /** The program factories, by kind. `i` is the index of the machine. */
   #programs(): Record<ProgramSpec['kind'], (process: ClientProcess, i: number) => Program> {
     const { swarm, ghost, checkers } = this.#options
     const [topic, groupId, topicId] = [this.#topic, this.#groupId, this.#topicId]

@@ -1,5 +1,5 @@
-// Reads the log of a replica for the checkers: batches with their records, or only what tells one
-// batch from another.
+// Reads the log of a replica for the checkers: batches with their records, or only the fingerprints
+// that identify the batches.
 
 import { Buffer } from 'node:buffer'
 import type { Broker } from '@klamm/broker'
@@ -22,20 +22,20 @@ export interface ReadBatch {
   readonly fingerprint: number
 }
 
-/** Texts have a character for each byte. */
+/** Strings are decoded as Latin-1, with one character per byte. */
 export interface ReadRecord {
   readonly offset: number
   readonly timestamp: number
   readonly key: string | null
   readonly value: string | null
-  /** What tells it from all records that were sent: its value, or a header where it has none. */
+  /** Identifies the record among all sent records: its value or, for a tombstone, its id header. */
   readonly id: string
 }
 
-/** The header of a record without a value that tells it from others. */
+/** The name of the header that identifies a record without a value. */
 export const idHeader = 'id'
 
-/** The batches from the one that holds `from` on that end at or before `to`. */
+/** Yields the batches that end at or before `to`, starting with the one that contains `from`. */
 export function* batchesOf(partition: Replica, from: number, to: number): Generator<ReadBatch> {
   let offset = Math.max(from, partition.log.logStartOffset)
   while (offset < to) {
@@ -48,7 +48,7 @@ export function* batchesOf(partition: Replica, from: number, to: number): Genera
   }
 }
 
-/** A transaction marker has none. */
+/** The records of a batch. Returns none for a transaction marker. */
 export function recordsOf({ bytes, header }: ReadBatch): ReadRecord[] {
   if (isControlBatch(header)) return []
   return [...readRecords(bytes, header)].map(({ offset, timestamp, key, value, headers }) => {

@@ -1,4 +1,5 @@
-// Logins in virtual time: the same seed logs in with the same bytes, renewals included.
+// SASL authentication in virtual time: the same seed produces the same bytes, including those of
+// re-authentication.
 
 import { newUsers, openBroker } from '@klamm/broker'
 import { Kafka } from '@klamm/client'
@@ -7,7 +8,7 @@ import { expect, test } from 'vitest'
 
 const directoryId = 'c2ltLWRpcmVjdG9yeS0wMQ'
 
-/** What has happened in a minute of a client that logs in, as a hash. */
+/** Runs an authenticating client for one minute, and returns the hash of the trace. */
 async function minute(seed: number): Promise<string> {
   const world = new SimWorld({ seed })
   const { scheduler } = world
@@ -53,12 +54,12 @@ async function minute(seed: number): Promise<string> {
   const { client } = broker.report().requests
   const logins = client.find(({ api }) => api === 'SaslHandshake')?.count ?? 0
   expect(logins).toBeGreaterThan(6)
-  // One connection for all of it: a login that was not renewed in time would have ended it.
+  // The client used one connection throughout: a late re-authentication would have closed it.
   expect(client.find(({ api }) => api === 'ApiVersions')?.count).toBeLessThan(4)
   await scheduler.settle(Promise.all([admin.close(), refused.close()]))
   return world.trace.hash
 }
 
-test('a client logs in and goes on for as long as it likes, the same by the same seed', async () => {
+test('a client authenticates and re-authenticates in time, identically for the same seed', async () => {
   expect(await minute(7)).toBe(await minute(7))
 })

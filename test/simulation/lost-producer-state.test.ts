@@ -41,7 +41,7 @@ async function start(configs: Record<string, string> = {}) {
   const client = new RawClient({ env, random: world.random('client'), bootstrap: [] })
   const replicas = () => cluster.running.flatMap(broker => [...broker.partitions])
   const leader = () => replicas().find(replica => replica.leader !== undefined)
-  /** One record; resolves with the error name and the offset. */
+  /** Sends one record. Resolves with its offset, or with the name of the error. */
   const send = async (baseSequence: number, sent: Sent = {}): Promise<string> => {
     const { producerId = 7, producerEpoch = 0, timestamp = Math.floor(env.clock.wallMs()) } = sent
     const builder = new BatchBuilder()
@@ -54,7 +54,7 @@ async function start(configs: Record<string, string> = {}) {
     const address = { host: `broker-${leader()?.brokerId}`, port: 9092 }
     const ask = () =>
       scheduler.settle(client.ask(address, each => each.request(Produce, 9, request)))
-    // The first attempt may meet a connection that a restart has closed.
+    // The first attempt may use a connection that a restart has closed.
     const response = (await ask()) ?? (await ask())
     const { errorCode = -1, baseOffset } = response?.responses[0]?.partitionResponses[0] ?? {}
     return errorCode === 0 ? `offset ${baseOffset}` : errorNameOf(errorCode)
@@ -144,7 +144,7 @@ test('a new leader accepts an idle producer when all its records are deleted', a
 test.each([
   ['deleteTopic', 'createTopic', 'restart'],
   ['deleteTopic', 'restart', 'createTopic'],
-] as const)('only an earlier producer continues after %s, %s and %s', async (...steps) => {
+] as const)('only a pre-existing producer may continue its sequence after %s, %s and %s', async (...steps) => {
   const cluster = await start()
   const { send, newProducerId } = cluster
   const producerId = await newProducerId()

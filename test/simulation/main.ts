@@ -1,5 +1,6 @@
-// npm run sim: many seeds, or one with its trace. A failure prints the seed, what was violated and
-// the last events, and how to run it again; with --shrink it becomes a small scenario in a file.
+// npm run sim: runs many seeds, or one seed with its trace. A failure prints the seed, the violated
+// invariant, the last events and the command to reproduce it. With --shrink, the failing scenario
+// is minimized and saved to a file.
 
 import { existsSync, writeFileSync } from 'node:fs'
 import { Command, Option } from 'commander'
@@ -50,10 +51,10 @@ if (options.scenario !== undefined && !existsSync(regressionPath(options.scenari
 }
 const firstSeed = options.first ?? (options.minutes === undefined ? 1 : randomSeed())
 
-/** One in so many runs is done twice: it must be the same, event by event. */
+/** Every Nth run is repeated to check determinism: both runs must have the same events. */
 const twiceEvery = 25
 const maxShrinkRuns = 300
-/** Between progress lines when the output is not a terminal. */
+/** The time between progress lines when the output is not a terminal. */
 const progressIntervalMs = 60_000
 
 const startedMs = performance.now()
@@ -161,7 +162,7 @@ async function keepSmall(scenario: Scenario, failure: Error): Promise<void> {
   )
 }
 
-/** What is violated; other errors are told apart by their text, but for numbers. */
+/** Classifies a failure by the violated invariant, or else by its message without numbers. */
 function kindOf(failure: Error): string {
   if (failure instanceof Violation) return failure.invariant
   return failure.message.replaceAll(/\d+/g, '').slice(0, 40)

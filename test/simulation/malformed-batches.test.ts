@@ -1,4 +1,4 @@
-// Everything stored is readable and in order, and the checker notices when it is not.
+// All stored batches are readable and in order, and the checker detects it when they are not.
 
 import { expect, test } from 'vitest'
 import { RecordWork } from '../../packages/broker/src/records/record-work.ts'

@@ -24,7 +24,7 @@ const rounds = 12
 /** More than the broker decompresses on its event loop. */
 const largeValue = new Uint8Array(4.5 * 2 ** 20)
 
-/** Rejects with a Violation. */
+/** Runs the scenario. Rejects with a `Violation` if an invariant is broken. */
 export async function produceMalformed(seed: number): Promise<Tally> {
   const world = new SimWorld({ seed })
   const { scheduler } = world
@@ -63,7 +63,7 @@ function replicaOf(cluster: SimCluster, brokerId: number): Replica | undefined {
   return [...(cluster.broker(brokerId)?.partitions ?? [])].find(each => each.topicName === topic)
 }
 
-/** Each round sends a few batches at once on one connection, and never retries them. */
+/** Each round sends a few batches concurrently on one connection, and never retries them. */
 async function produce(client: RawClient, name: string, tally: Tally): Promise<void> {
   const { random, env } = client
   for (let round = 0, attempt = 0; round < rounds; await client.pause()) {

@@ -1,13 +1,13 @@
-// The rules of metadata, looked at whenever a broker has applied more of it.
+// The metadata invariants, checked whenever a broker has applied more of the metadata log.
 //
-// META-1 one image at one position of the log, on every broker and in every incarnation
-// RAFT-8 no broker applies an entry that is on no disk
-// REP-5 leader epochs in the metadata never fall, partition epochs rise by the change
-// REP-7 whoever the controller counts as in sync or eligible holds the leader's high watermark back
-// REP-8, REP-9, REP-10 who is in sync or eligible holds everything committed, and has proved it
+// META-1 all brokers and incarnations have the same image at the same log offset
+// RAFT-8 a broker applies an entry only after it has been flushed to some disk
+// REP-5 leader epochs never decrease, and every change increases the partition epoch
+// REP-7 the leader's high watermark waits for every replica in the controller's ISR and ELR
+// REP-8, REP-9, REP-10 members of the ISR and ELR hold all committed records, and have proved it
 
 import type { Broker } from '@klamm/broker'
-// Not part of what the broker offers to others.
+// Not exported by the broker package.
 import { imageHash } from '../../packages/broker/src/metadata/image/image-hash.ts'
 import type { PartitionChecker } from './partition-checker.ts'
 import { demand } from './violation.ts'
@@ -20,15 +20,15 @@ interface PartitionEpochs {
   readonly leaderEpoch: number
   readonly partitionEpoch: number
   readonly isr: readonly number[]
-  /** The broker epochs of the ELR. */
+  /** The broker epochs of the members of the ELR. */
   readonly eligible: readonly number[]
 }
 
 export interface MetadataCheckerOptions {
   readonly partition: (topicId: string, index: number) => PartitionChecker | undefined
-  /** The broker, while it runs. */
+  /** Returns the broker, or undefined if it is not running. */
   readonly broker: (brokerId: number) => Broker | undefined
-  /** Whether the broker may have proved that it stopped cleanly before it came back. */
+  /** Whether the broker may have restarted with a valid clean shutdown marker. */
   readonly mayBeClean: (brokerId: number) => boolean
   /** The highest offset of the metadata log that any broker has flushed. */
   readonly durableOffset: () => number
@@ -71,23 +71,25 @@ export class MetadataChecker {
     this.#newest = image
     this.#lookAtPartitions(image)
     for (const { id, epoch } of image.cluster.brokers.values()) {
-      // The epoch of a broker is where its registration is in the log.
+      // A broker's epoch is the offset of its registration in the metadata log.
       if (epoch === offset) this.#registered(id, image)
     }
   }
 
   /**
-   * Who joins the ISR has fetched from the leader in the very incarnation that joins. The leader is
-   * the one before the change: the last who joins for a move may make another broker the leader.
+   * A replica that joins the ISR must have fetched from the leader in its current incarnation. This
+   * checks the leader from before the change, because the last replica to join during a
+   * reassignment may cause a leader change.
    */
   #joined(topicId: string, index: number, before: PartitionEpochs, image: Image): void {
     const partition = image.topics.partition(topicId, index)
     const leader = this.#options.broker(before.leader)?.partitions.get(topicId, index)?.leader
     if (leader?.leaderEpoch !== before.leaderEpoch) return
     for (const id of partition?.isr ?? []) {
-      // Elected from the ELR, a leader is the ISR.
+      // A leader that is elected from the ELR forms the ISR on its own, without having fetched.
       if (before.isr.includes(id) || id === partition?.leader) continue
-      // Else it forgets its proposal when it hears of what came between, and does not wait for it.
+      // The leader must know the previous partition epoch. Otherwise it would drop its ISR proposal
+      // on learning of the change in between, and would not wait for the new member.
       const knownEpoch = leader.partition.partitionEpoch
       demand('REP-7', knownEpoch >= before.partitionEpoch, () => {
         return `broker ${id} joins after ${before.partitionEpoch}, the leader knows ${knownEpoch}`
@@ -100,7 +102,7 @@ export class MetadataChecker {
     }
   }
 
-  /** A leader that may acknowledge counts on everybody who may be made leader after it. */
+  /** A leader that can acknowledge writes must wait for every replica that could succeed it. */
   #mustBeCounted(
     topicId: string,
     index: number,
@@ -116,7 +118,7 @@ export class MetadataChecker {
     }
   }
 
-  /** Who comes back is in no ISR, and eligible only with the proof of a clean stop. */
+  /** A broker that registers again is in no ISR, and in an ELR only after a clean shutdown. */
   #registered(brokerId: number, image: Image): void {
     const mayBeEligible = this.#options.mayBeClean(brokerId)
     for (const { name, partitions } of image.topics.values()) {

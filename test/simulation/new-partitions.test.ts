@@ -5,7 +5,7 @@ import { Kafka as KafkaJs, logLevel } from '@klamm/client/kafkajs'
 import { expect, test } from 'vitest'
 import { GroupBench, type TextOptions } from './group-bench.ts'
 
-/** Without it a client notices added partitions after five minutes. */
+/** Without this option, a client takes five minutes to notice added partitions. */
 const attentive = { metadataMaxAgeMs: 1_000 }
 
 test.each<TextOptions>([
@@ -34,7 +34,7 @@ test.each([['later'], [/^(t|later)$/]])('a topic created after subscribing to %s
   }),
 )
 
-test('an existing topic that is added to the subscription starts at its end', () =>
+test('an existing topic that is added to the subscription is read from its end', () =>
   GroupBench.run(2, async bench => {
     const consumer = await bench.consume({ topics: [/^other/] }, attentive)
     await consumer.subscribe({ topics: [/^other/, /^t$/] })
@@ -121,7 +121,7 @@ test('a rebalance before the first manual commit skips nothing', () =>
     expect(await bench.committed(0)).toBe(-1)
   }))
 
-test.each([0, 2, 5, 10, 20])('members of a new group, %i ms apart, read no old record', apartMs =>
+test.each([0, 2, 5, 10, 20])('members that join a new group %i ms apart read no old record', apartMs =>
   GroupBench.run(6, async bench => {
     const joining = [0, 1, 2].map(i => bench.sleep(i * apartMs).then(() => bench.consume()))
     await Promise.all(joining)
@@ -131,7 +131,7 @@ test.each([0, 2, 5, 10, 20])('members of a new group, %i ms apart, read no old r
   }),
 )
 
-test('an offset that an administrator set for one partition makes no other one new', () =>
+test('an offset set by an admin for one partition does not make the others count as new', () =>
   GroupBench.run(2, async bench => {
     const partitions = [{ partition: 0, offset: 0 }]
     await bench.admin.setOffsets({ groupId: 'g', topic: 't', partitions })
@@ -139,7 +139,7 @@ test('an offset that an administrator set for one partition makes no other one n
     expect(await bench.settled()).toEqual(['old'])
   }))
 
-test('the KafkaJS entry reads an added partition from its beginning', () =>
+test('the KafkaJS-compatible API reads an added partition from its beginning', () =>
   GroupBench.run(1, async bench => {
     const { brokers, env } = bench
     const kafka = new KafkaJs({ brokers, env, logLevel: logLevel.NOTHING })
@@ -153,7 +153,7 @@ test('the KafkaJS entry reads an added partition from its beginning', () =>
     expect(await bench.settled()).toEqual(['new'])
   }))
 
-/** The error, if any, that ends a consumer with `fromBeginning: 'none'` when `t` grows. */
+/** The error, if any, that stops a consumer with `fromBeginning: 'none'` when `t` grows. */
 async function growUnderStrictConsumer(bench: GroupBench, options: TextOptions): Promise<unknown> {
   const partitions = [{ partition: 0, offset: 1 }]
   await bench.admin.setOffsets({ groupId: 'g', topic: 't', partitions })
@@ -180,7 +180,7 @@ test("with fromBeginning: 'none' a consumer of all partitions reads an added par
     expect(bench.seen).toEqual(['new'])
   }))
 
-test('a new topic that leaves the subscription and returns later starts at its end', () =>
+test('a new topic that is unsubscribed and later resubscribed is read from its end', () =>
   GroupBench.run(1, async bench => {
     const consumer = await bench.consume({ topics: ['t', 'later'], autoCommit: false })
     await bench.create(1, 'later')

@@ -1,6 +1,6 @@
-// Partitions in which one producer has sent two billion records before a run begins, of which
-// compaction has left the first: offsets beyond 2^31 come soon, and so does the end of its
-// sequences, which begin again at 0 then.
+// Partitions to which one producer has sent two billion records before the run starts, with only
+// the first record left after compaction. Offsets soon exceed 2^31, and the producer's sequence
+// numbers soon wrap around to 0.
 
 import type { Random } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
@@ -18,18 +18,21 @@ export interface OldPartitionsOptions {
   readonly partitionCount: number
 }
 
-/** Where a producer is in one partition. */
+/** A producer's id and next sequence number in one partition. */
 export interface KnownProducer {
   readonly producerId: number
   readonly nextSequence: number
 }
 
 const sequenceCount = 2 ** 31
-/** Of sequences that are left. */
+/** The maximum number of sequence numbers that remain before the wraparound. */
 const mostLeft = 20
 const lookMs = 50
 
-/** Resolves when it is committed, lest a fault lose it, with the producer of each partition. */
+/**
+ * Appends the old batch to each partition and waits for it to be committed, so that no fault can
+ * lose it. Resolves with the producer of each partition.
+ */
 export async function agePartitions(
   options: OldPartitionsOptions,
 ): Promise<ReadonlyMap<number, KnownProducer>> {
@@ -37,7 +40,7 @@ export async function agePartitions(
   const producers = new Map<number, KnownProducer>()
   for (let partitionIndex = 0; partitionIndex < partitionCount; partitionIndex++) {
     const leftCount = 1 + random.below(mostLeft)
-    // No controller gives such an id to anybody else.
+    // The controller never allocates such a high id to another producer.
     const producerId = Number.MAX_SAFE_INTEGER - partitionIndex
     const nextSequence = sequenceCount - leftCount
     const { replica, leader } = await leaderOf(options, partitionIndex)
@@ -63,7 +66,7 @@ async function leaderOf(
   }
 }
 
-/** A batch up to the offset before `nextSequence`, with the first of its records alone. */
+/** Builds a batch that spans all offsets below `nextSequence` but holds only its first record. */
 function firstOf(
   { ghost, clock, topicId }: OldPartitionsOptions,
   { producerId, nextSequence }: KnownProducer,

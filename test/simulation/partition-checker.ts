@@ -1,5 +1,5 @@
-// What must hold for all replicas of one partition for ever: the ghost of what was committed, and
-// the rules of replication and of idempotent producers that are looked at when something changes.
+// The invariants that must always hold across the replicas of one partition. Records the committed
+// batches, and checks the rules of replication and of idempotent producers after every change.
 
 import { addToSequence, isControlBatch } from '@klamm/protocol'
 import { type CommittedBatch, CommittedLog, type CommittedLogOptions } from './committed-log.ts'
@@ -11,7 +11,7 @@ import { PartitionTransactions } from './transactions/partition-transactions.ts'
 import { demand } from './violation.ts'
 
 export interface PartitionCheckerOptions extends CommittedLogOptions {
-  /** For messages: topic and index. */
+  /** The topic name and partition index, for violation messages. */
   readonly name: string
   readonly topicId: string
   readonly partitionIndex: number
@@ -19,7 +19,7 @@ export interface PartitionCheckerOptions extends CommittedLogOptions {
   readonly mayContinue: (producerId: number) => boolean
   readonly ghost: Ghost
   readonly coordinators: CoordinatorChecker
-  /** Whether its records are those of the ghost, not of a coordinator. */
+  /** Whether the partition's records are tracked by the `Ghost`, unlike those of a coordinator. */
   readonly hasSentRecords: boolean
   /** Whether its leader deletes finished jobs. QUE-1 finds a job that was deleted too early. */
   readonly isQueue: boolean
@@ -27,23 +27,23 @@ export interface PartitionCheckerOptions extends CommittedLogOptions {
   readonly minIsr: number
   readonly durable: ReadonlyMap<number, DurableBatches>
   readonly nowMs: () => number
-  /** Whether what is deleted may have been decided by a policy that it has no more. */
+  /** Whether records may have been deleted under a cleanup policy that the topic no longer has. */
   readonly policiesChange: boolean
 }
 
-/** What was seen of a replica when it was looked at last. */
+/** The state of a replica at the previous check. */
 interface Before {
   readonly highWatermark: number
   readonly isrSize: number
-  /** -1 where it did not lead. */
+  /** -1 if the replica was not the leader. */
   readonly partitionEpoch: number
 }
 
 interface LastSequence {
   readonly producerEpoch: number
-  /** What the next batch begins with. */
+  /** The expected base sequence of the next batch. */
   readonly next: number
-  /** Of its last batch. */
+  /** The end offset of the producer's last batch. */
   readonly endOffset: number
 }
 
@@ -60,11 +60,11 @@ export class PartitionChecker {
   readonly #leaders = new Map<number, string>()
   #newestLeaderEpoch = -1
   #clientHighWatermark = 0
-  /** A leader that stopped at the same moment has said that all before it is committed. */
+  /** The high watermark of a leader that stopped before the checker could read up to it. */
   #unseenEnd = 0
-  /** Checks of what that leader acknowledged or served. They run once the records can be read. */
+  /** Deferred checks of the records below `#unseenEnd`. They run once the records can be read. */
   #deferred: (() => void)[] = []
-  /** How many of the committed batches disks were seen to hold. */
+  /** For each disk, the number of committed batches that it is already known to hold. */
   readonly #heldOnDisk = new Map<StoredBatches, number>()
 
   constructor(options: PartitionCheckerOptions) {
@@ -97,12 +97,12 @@ export class PartitionChecker {
     return this.#committed.end
   }
 
-  /** Exclusive end of what clients may have been told of. */
+  /** The highest high watermark that a leader may have reported to clients. */
   get toldEnd(): number {
     return this.#clientHighWatermark
   }
 
-  /** Whether a reader may be given nothing of [from, to). */
+  /** Whether all records in [from, to) are obsolete, so that a reader may receive none of them. */
   isNeedless(from: number, to: number): boolean {
     return this.#committed.isNeedless(from, to)
   }
@@ -111,7 +111,7 @@ export class PartitionChecker {
     return this.#newestLeaderEpoch
   }
 
-  /** A new leader: it must be the only one of its epoch and hold all that was committed. */
+  /** Checks that a new leader is the only one of its epoch and holds all committed records. */
   elected(identity: string, replica: Replica): void {
     const epoch = replica.leader?.leaderEpoch ?? -1
     const before = this.#leaders.get(epoch)
@@ -129,7 +129,10 @@ export class PartitionChecker {
     })
   }
 
-  /** A log begins later than before: only with a reason, and only a leader may have one. */
+  /**
+   * Checks an increase of the log start offset. Only a leader may be the first to delete records,
+   * and only because of retention, a DeleteRecords request or finished queue jobs.
+   */
   startMoved(broker: number, replica: Replica, wallMs: number): void {
     const { log, highWatermark, config, leader } = replica
     const { logStartOffset: start, sizeBytes } = log
@@ -159,7 +162,9 @@ export class PartitionChecker {
     this.transactions.checkReplica(`${who}, ${this.#options.name}`, replica)
   }
 
-  /** What a replica knows to be committed is what all others have, also after its compaction. */
+  /**
+   * Checks that a replica matches the committed log below its high watermark, even if compacted.
+   */
   mustAgree(broker: number, replica: Replica): void {
     this.#mustAgree('REP-2', `broker ${broker}`, replica, 0, replica.highWatermark)
     this.transactions.checkReplica(this.#where(broker), replica)
@@ -170,7 +175,7 @@ export class PartitionChecker {
     this.transactions.checkStableOffset(this.#where(broker), replica)
   }
 
-  /** The high watermark of a replica has risen: all below it is what all others have. */
+  /** Checks an increase of a replica's high watermark: all replicas must agree below it. */
   committedUpTo(broker: number, replica: Replica, before: Before, elr: readonly number[]): void {
     const { highWatermark, log, leader } = replica
     const { end } = this.#committed
@@ -187,11 +192,12 @@ export class PartitionChecker {
     }
     if (leader === undefined) return
     const { isr } = leader.partition
-    // What was known to be committed may become known again at any time.
+    // An offset that an earlier leader already committed may be reported again with any ISR size.
     const wasSaid = highWatermark <= this.#unseenEnd
     if (isNews && !wasSaid && Math.max(isr.length, before.isrSize) < this.#options.minIsr) {
-      // One event may bring news of a larger ISR, then of a smaller one. Who has left in between is
-      // eligible for what it has (KIP-966), or comes back and is not, but has had it.
+      // Within one event, the leader may see the ISR grow and then shrink. A replica that left in
+      // between is either in the ELR (KIP-966), or has restarted and is not; in both cases it has
+      // had the records on its disk.
       const changes = leader.partition.partitionEpoch - before.partitionEpoch
       const known = changes > 1 ? this.#holders(highWatermark) : [...isr, ...elr]
       demand('REP-4', known.length >= this.#options.minIsr, () => {
@@ -199,17 +205,17 @@ export class PartitionChecker {
       })
       for (const id of elr) this.mustHoldOnDisk('REP-4', id, highWatermark)
     }
-    // A leader of the past may know less than is committed by now.
+    // Check only up to this high watermark: a stale leader may not know of later commits.
     for (const id of leader.maximalIsr) this.mustHoldOnDisk('REP-4', id, highWatermark)
   }
 
-  /** Everything committed below `upTo` would survive a power cut of this broker now. */
+  /** Asserts that all committed records below `upTo` would survive a power cut of this broker. */
   mustHoldOnDisk(rule: string, broker: number, upTo = this.#committed.end): void {
     const durable = this.#options.durable.get(broker)
     if (durable !== undefined) this.#mustBeHeld(rule, broker, durable.ever, upTo)
   }
 
-  /** The same when nothing counts that was on a disk which the broker has no more. */
+  /** Like `mustHoldOnDisk`, but ignores the disks that the broker had before its current one. */
   mustHoldAnew(rule: string, broker: number): void {
     const durable = this.#options.durable.get(broker)
     if (durable !== undefined) this.#mustBeHeld(rule, broker, durable.present, this.#committed.end)
@@ -222,13 +228,13 @@ export class PartitionChecker {
     })
   }
 
-  /** Brokers that have, or had, all of it on their disks. */
+  /** The brokers that have, or once had, all committed records below `upTo` on disk. */
   #holders(upTo: number): number[] {
     const all = [...this.#options.durable]
     return all.filter(([, { ever }]) => this.#missing(ever, upTo) === undefined).map(([id]) => id)
   }
 
-  /** Where the first committed batch begins that was never on the disk. */
+  /** The base offset of the first committed batch that was never on the disk, if any. */
   #missing(durable: StoredBatches, upTo: number): number | undefined {
     const { batches } = this.#committed
     let held = this.#heldOnDisk.get(durable) ?? 0
@@ -244,7 +250,7 @@ export class PartitionChecker {
     return missing
   }
 
-  /** What the newest leader tells clients. */
+  /** Checks that the offsets that the newest leader reports to clients never decrease. */
   told(broker: number, highWatermark: number, lastStableOffset: number): void {
     // The next leader may still have the deleted records of an open transaction.
     const isComparable =
@@ -256,18 +262,18 @@ export class PartitionChecker {
     this.#clientHighWatermark = highWatermark
   }
 
-  /** What a leader that stopped has committed last, which nobody could read. */
+  /** Records the high watermark of a leader that stopped before its log could be read. */
   committedUnseen(end: number): void {
     this.#unseenEnd = Math.max(this.#unseenEnd, end)
   }
 
-  /** Whatever was acknowledged must be committed by now. */
+  /** Runs the deferred checks: every acknowledged record must be committed by now. */
   mustHaveSeenAll(): void {
     this.#unseenEnd = 0
     for (const check of this.#deferred.splice(0)) check()
   }
 
-  /** An acknowledgement names the offset at which the record is committed. */
+  /** Checks that an acknowledged record is committed at the acknowledged offset. */
   acked(record: AckedRecord): void {
     const { value, offset } = record
     const committedAt = this.#offsetOf.get(value)
@@ -281,13 +287,13 @@ export class PartitionChecker {
     })
   }
 
-  /** The sender was told that nothing of it is stored. */
+  /** Checks that a record whose send was reported as not stored is not in the log. */
   refused(value: string): void {
     const offset = this.#offsetOf.get(value)
     demand('REP-13', offset === undefined, () => `${value} was refused, and is at ${offset}`)
   }
 
-  /** What a consumer was given at an offset. */
+  /** Checks that a record delivered to a consumer is committed at that offset. */
   consumed(offset: number, value: string): void {
     if (offset >= this.#committed.end && offset < this.#unseenEnd) {
       this.#deferred.push(() => this.consumed(offset, value))
@@ -333,9 +339,10 @@ export class PartitionChecker {
   }
 
   /**
-   * Sequences have no gaps and start at 0 in each new epoch. The exceptions (decision 8): a
-   * producer's first batch, unless it is surely new to an empty partition; and a producer whose
-   * records are all deleted, which a replica that started after them cannot know.
+   * Sequences have no gaps and start at 0 in each new epoch. There are two exceptions (decision 8).
+   * A producer's first batch may have any sequence, unless the partition is empty and the producer
+   * is known to be new. So may the batch of a producer whose records have all been deleted, because
+   * a replica whose log starts after them has no state for that producer.
    */
   #checkSequence({ header, baseOffset, endOffset }: ReadBatch): void {
     const { producerId, producerEpoch, baseSequence, lastOffsetDelta } = header
@@ -371,7 +378,8 @@ export class PartitionChecker {
       })
       demand('REP-13', !ghost.isRefused(value), () => `${value} was refused, and is at ${offset}`)
       const last = this.#lastOrder.get(sent.producer) ?? 0
-      // What is stored again after it was deleted, and its producer forgotten, comes late.
+      // A retry that is stored again, after the original was deleted along with its producer's
+      // state, may be out of order.
       const isInOrder = sent.order > last || twice !== undefined
       demand('IDEM-4', isInOrder, () => `${value} comes after a later record`)
       this.#lastOrder.set(sent.producer, sent.order)

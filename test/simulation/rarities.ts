@@ -1,20 +1,22 @@
-// What few clusters ever see, and much code does not survive: names that every plain object of
-// JavaScript knows, numbers that do not fit into 32 bits, waits that no timer can count.
+// Rare conditions that break a lot of code: names inherited from Object.prototype, numbers that do
+// not fit in 32 bits, and delays that overflow a timer.
 
 import type { Random } from '@klamm/base'
 
 export interface Rarities {
-  /** What the topic, the group and every client are called, instead of their usual names. */
+  /** The name of the topic, the group and every client, instead of their usual names. */
   readonly name?: string
-  /** Each partition has had more than two billion records, all of one producer that goes on. */
+  /**
+   * Each partition has had over two billion records, all from one producer that is still active.
+   */
   readonly isOld?: boolean
-  /** Whoever creates the topic, and looks at the group in the end, would wait for months. */
+  /** The clients that create the topic and check the group at the end have timeouts of months. */
   readonly isPatient?: boolean
 }
 
 const names = ['__proto__', 'constructor', 'toString', 'hasOwnProperty', 'valueOf'] as const
 
-/** One in three runs has something of it. */
+/** About one in three runs has at least one rarity. */
 export function rarities(random: Random): Rarities {
   return {
     ...(random.chance(0.15) ? { name: random.pick(names) } : {}),

@@ -11,7 +11,7 @@ import { method } from './mutations/mutation.ts'
 const fresh = ['new0', 'new1', 'new2']
 const fromBeginning = true
 
-/** As with Apache Kafka before 4.2, which has no topic ids in these requests. */
+/** Makes offset requests use topic names, as with Apache Kafka before 4.2, which has no ids. */
 function useTopicNames(): void {
   const undo = method(Versions.prototype, 'highest', original => {
     return function (schema, limit) {
@@ -37,7 +37,7 @@ describe.each(['ids', 'names'])('with offset requests by topic %s', by => {
     return GroupBench.run(partitions, body)
   }
 
-  test.each(Object.entries(consumers))('%s reads all of each new topic', (_, options) =>
+  test.each(Object.entries(consumers))('%s reads all records of each re-created topic', (_, options) =>
     run(1, async bench => {
       await bench.consume(options)
       await bench.sleep(100)
@@ -53,7 +53,7 @@ describe.each(['ids', 'names'])('with offset requests by topic %s', by => {
     }),
   )
 
-  test.each([500, 1_000, 2_000])('an uncommitted offset skips nothing after %i ms', gapMs =>
+  test.each([500, 1_000, 2_000])('skips no record of a topic re-created after %i ms', gapMs =>
     run(1, async bench => {
       await (await bench.consume({ fromBeginning })).caughtUp()
       await bench.recreate(1, gapMs)
@@ -62,7 +62,7 @@ describe.each(['ids', 'names'])('with offset requests by topic %s', by => {
     }),
   )
 
-  test.each([0, 1_000])('a handler that outlives its topic by %i ms moves no offset', gapMs =>
+  test.each([0, 1_000])('ignores a stale handler’s commit and seek (gap %i ms)', gapMs =>
     run(1, async bench => {
       const consumer = bench.consumer({ fromBeginning, autoCommit: false })
       void consumer.run({
@@ -114,7 +114,7 @@ test.each([1, 4])('two members read all %i partitions of the new topic once', co
   }),
 )
 
-test('a seek that waits for a partition of the old topic is dropped', () =>
+test('a pending seek in an unassigned partition of the old topic is dropped', () =>
   GroupBench.run(2, async bench => {
     const first = await bench.consume()
     const second = await bench.consume()
@@ -129,7 +129,7 @@ test('a seek that waits for a partition of the old topic is dropped', () =>
     expect(await bench.settled()).toEqual(fresh)
   }))
 
-test('the KafkaJS entry commits no offset of the old topic', () =>
+test('the KafkaJS-compatible API commits no offset of the old topic', () =>
   GroupBench.run(1, async bench => {
     const { brokers, env } = bench
     const kafka = new KafkaJs({ brokers, env, logLevel: logLevel.NOTHING })

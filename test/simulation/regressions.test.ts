@@ -1,4 +1,4 @@
-// What has failed once does not fail again.
+// Replays the saved scenarios that once failed, and checks that they pass.
 
 import { expect, test } from 'vitest'
 import { readRegression, regressionNames } from './regressions.ts'

@@ -1,5 +1,5 @@
-// Scenarios that have failed once, made small by --shrink and kept beside the other tests. `what`
-// says what was wrong, in a sentence that is the name of the test.
+// Scenarios that once failed, minimized by --shrink and saved in test/regressions. `what` describes
+// the failure in one sentence, which is used as the test name.
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'

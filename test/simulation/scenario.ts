@@ -1,5 +1,5 @@
-// All that a run is made of, besides the code: who uses the cluster and how, and what harm is done
-// when. A seed stands for one; a failing one can be made smaller and kept (see shrink.ts).
+// A scenario is the complete input of a run: the workload and the fault schedule. Each seed
+// generates one scenario. A failing scenario can be minimized and saved (see shrink.ts).
 
 import { seededRandom } from '@klamm/base'
 import {
@@ -12,7 +12,7 @@ import { programsOf, type SwarmOptions, swarmOptions } from './swarm.ts'
 import { transactionFaults, transactionMachines } from './transactions/transaction-options.ts'
 
 export interface Scenario extends FaultSchedule {
-  /** Of everything that is drawn while it runs. */
+  /** The seed for all random choices during the run. */
   readonly seed: number
   /** Simulated time with faults. */
   readonly durationMs: number
@@ -39,7 +39,7 @@ export function swarmOf(seed: number, { mayShare = true } = {}): SwarmOptions {
   return share === undefined ? swarm : withShareLoad(swarm, share)
 }
 
-/** Without `mayShare`, it is the run that the seed would give if it had drawn no share group. */
+/** The scenario of a seed. If `mayShare` is false, it is built as if no share group were drawn. */
 export function scenarioOf(seed: number, durationMs: number, { mayShare = true } = {}): Scenario {
   const random = seededRandom(`${seed}`)
   const swarm = swarmOf(seed, { mayShare })

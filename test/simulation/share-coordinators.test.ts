@@ -1,5 +1,6 @@
-// Share groups on three simulated brokers. The test plays the members over the wire, and the
-// partition leader through a persister of its own, so that it sees the stored state directly.
+// Share groups on three simulated brokers. The test acts as the members by sending raw requests,
+// and as the partition leader by using its own persister, so that it sees the stored state
+// directly.
 
 import { present, shardPartition } from '@klamm/base'
 import { type Admin, Kafka } from '@klamm/client'

@@ -1,4 +1,4 @@
-// What is left of a scenario when it was made smaller.
+// Tests of the minimization of failing scenarios.
 
 import { expect, test } from 'vitest'
 import { type Scenario, scenarioOf } from './scenario.ts'
@@ -6,7 +6,7 @@ import { shrink } from './shrink.ts'
 
 const scenario = scenarioOf(7, 60_000, { mayShare: false })
 
-test('only what the failure needs is left', async () => {
+test('keeps only the faults and clients that the failure needs', async () => {
   const [first, second] = [scenario.faults[3], scenario.faults[9]]
   expect(first).toBeDefined()
   expect(second).toBeDefined()
@@ -23,7 +23,7 @@ test('only what the failure needs is left', async () => {
   expect(small.swarm).toMatchObject(nobody)
 })
 
-test('it ends after so many runs, with what fails for sure', async () => {
+test('stops after maxRuns, and returns the smallest scenario that is known to fail', async () => {
   let runs = 0
   const stillFails = async (): Promise<boolean> => {
     runs += 1

@@ -1,21 +1,21 @@
-// Makes a failing scenario smaller for as long as it fails in the same way: first whole halves of
-// what harms the cluster, then single faults (delta debugging), then who uses it and how.
+// Minimizes a failing scenario for as long as it fails in the same way. It removes half of the
+// faults at a time, down to single faults (delta debugging), and then simplifies the workload.
 
 import type { Scenario } from './scenario.ts'
 import type { SwarmOptions } from './swarm.ts'
 
-/** Whether a scenario still shows what it is to show. */
+/** Whether a scenario still reproduces the failure. */
 export type StillFails = (scenario: Scenario) => Promise<boolean>
 
 export interface ShrinkOptions {
   readonly stillFails: StillFails
-  /** Runs at most. */
+  /** The maximum number of simulation runs. */
   readonly maxRuns: number
 }
 
 const lists = ['faults', 'cuts', 'clientFaults'] as const
 
-/** Each leaves something out; undefined when it is out already. */
+/** Each returns a change that simplifies the workload, or undefined if it no longer applies. */
 const simplifications: readonly ((swarm: SwarmOptions) => Partial<SwarmOptions> | undefined)[] = [
   ({ memberCount }) => (memberCount > 0 ? { memberCount: 0 } : undefined),
   ({ memberCount }) => (memberCount > 0 ? { memberCount: memberCount - 1 } : undefined),
@@ -57,7 +57,7 @@ const simplifications: readonly ((swarm: SwarmOptions) => Partial<SwarmOptions> 
   ({ meanPauseMs }) => (meanPauseMs < 1_000 ? { meanPauseMs: meanPauseMs * 2 } : undefined),
 ]
 
-/** The scenario given must fail. */
+/** Returns the smallest variant of `scenario` that still fails. `scenario` itself must fail. */
 export async function shrink(scenario: Scenario, options: ShrinkOptions): Promise<Scenario> {
   const shrinking = new Shrinking(scenario, options)
   for (;;) {
@@ -89,7 +89,7 @@ class Shrinking {
     }
   }
 
-  /** Leaves out parts of a list, smaller and smaller ones. */
+  /** Tries to remove chunks from a list of faults, halving the chunk size in each pass. */
   async thin(list: (typeof lists)[number]): Promise<void> {
     let size = Math.ceil(this.smallest[list].length / 2)
     while (size > 0) {
@@ -111,7 +111,9 @@ class Shrinking {
     }
   }
 
-  /** Whether it fails with that change, too: then it is the smallest. */
+  /**
+   * Whether the scenario still fails with `change`. If so, the result becomes the new `smallest`.
+   */
   async #try(change: Partial<Scenario>): Promise<boolean> {
     if (this.#runs === this.#options.maxRuns) return false
     this.#runs += 1

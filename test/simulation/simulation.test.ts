@@ -4,7 +4,7 @@ import { shortRunFaultsMs, shortRunSeeds } from './short-run.ts'
 import { explain, simulate } from './simulation.ts'
 
 for (const seed of shortRunSeeds) {
-  test(`nothing acknowledged is lost, whatever happens to brokers and network (SEED=${seed})`, async () => {
+  test(`no acknowledged record is lost under broker and network faults (SEED=${seed})`, async () => {
     const { failure, acked, shared, trace } = await explain(scenarioOf(seed, shortRunFaultsMs))
     if (failure !== undefined) failure.message += `\n${trace.slice(-40).join('\n')}`
     expect(failure).toBeUndefined()

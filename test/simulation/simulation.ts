@@ -1,5 +1,6 @@
-// One scenario: a cluster of real brokers is started, produced to and hurt; then it heals and must
-// converge. The invariants are checked after every event.
+// Runs one scenario: starts a cluster of real brokers, applies the workload and injects faults.
+// Then the faults are healed and the cluster must converge. Invariants are checked after every
+// event.
 
 import { SimWorld } from '@klamm/sim'
 import { ClientNemesis } from '../../packages/cluster/src/simulation/client-nemesis.ts'
@@ -20,16 +21,16 @@ export interface SimulationResult {
   readonly events: number
   readonly simulatedMs: number
   readonly acked: number
-  /** Deliveries to members of a share group. */
+  /** The number of deliveries to members of a share group. */
   readonly shared: number
   readonly failure: Error | undefined
   readonly trace: readonly string[]
 }
 
-/** Simulated time in which a healed cluster must be whole again. */
+/** Simulated time in which a healed cluster must have fully recovered. */
 const healLimitMs = 120_000
 
-/** A broker that has started has read all its logs by then, and found what is damaged. */
+/** The time within which a started broker has scrubbed all its logs and found any corruption. */
 const scrubMs = 5_000
 
 /** After its timeout, a transaction in a healed cluster is aborted within this time. */
@@ -52,7 +53,7 @@ const config: ReadonlyMap<string, string> = new Map([
   ['log.dir.min.free.bytes', '64000000'],
 ])
 
-/** Simulates, and once more with text if it fails: whoever has to understand it needs that. */
+/** Runs a scenario. If it fails, runs it again with a text trace for debugging. */
 export async function explain(scenario: Scenario): Promise<SimulationResult> {
   const result = await simulate(scenario)
   if (result.failure === undefined) return result
@@ -64,8 +65,8 @@ export async function explain(scenario: Scenario): Promise<SimulationResult> {
 }
 
 /**
- * `withText`: the trace is kept as text and errors have stack traces, which costs a tenth of the
- * speed. The run itself is the same.
+ * With `withText`, the trace is stored as text and errors have stack traces, which makes the run
+ * about 10% slower. The events of the run are the same.
  */
 export async function simulate(scenario: Scenario, withText = false): Promise<SimulationResult> {
   const world = new SimWorld({
@@ -175,7 +176,7 @@ class Run {
     this.#checkers.checkConverged()
   }
 
-  /** The producers have stopped, some in the middle of a transaction. */
+  /** Waits for all transactions to end. Some producers have stopped in the middle of one. */
   async #settleTransactions(): Promise<void> {
     const { transactions } = this.#scenario.swarm
     if (transactions === undefined) return
@@ -187,7 +188,7 @@ class Run {
     await this.#until('TXN-3 no transaction stays open', isSettled, limitMs)
   }
 
-  /** Runs until it has succeeded. */
+  /** Runs the simulation until `work` has settled, and throws if it was rejected. */
   async #done(name: string, work: Promise<void>): Promise<void> {
     let outcome: PromiseSettledResult<void> | undefined
     void Promise.allSettled([work]).then(([settled]) => {
@@ -197,7 +198,10 @@ class Run {
     if (outcome?.status === 'rejected') throw outcome.reason
   }
 
-  /** Runs until `isDone`, with all checks after every event. An empty name may run out of time. */
+  /**
+   * Runs until `isDone`, with all checks after every event. Exceeding `limitMs` is a violation,
+   * unless `name` is empty.
+   */
   async #until(name: string, isDone: () => boolean, limitMs: number): Promise<void> {
     const isReached = await this.#world.scheduler.runUntilTrue(() => {
       this.#checkers.check()
@@ -212,7 +216,9 @@ class Run {
     throw new Violation(name, `not within ${limitMs} ms\n${this.#describe()}`)
   }
 
-  /** All brokers know the same metadata; every partition has all its replicas in sync, equal. */
+  /**
+   * Whether all brokers have the same metadata, and all replicas are in sync and fully committed.
+   */
   #isWhole(): boolean {
     const [first, ...others] = this.#cluster.running
     if (first === undefined) return false
@@ -234,7 +240,7 @@ class Run {
     return true
   }
 
-  /** What every replica believes, for whoever has to understand why it does not converge. */
+  /** Describes the state of every replica, for debugging a cluster that does not converge. */
   #describe(): string {
     const lines: string[] = []
     for (const broker of this.#cluster.running) {

@@ -8,7 +8,10 @@ import type { ClientFault } from '../../packages/cluster/src/simulation/faults.t
 /** Above the clients' request timeout, so that a stall makes them reconnect. */
 export const stalledDeliveryTimeoutMs = 3_500
 
-/** Between two sends: several batches of a partition are in flight when a stall starts. */
+/**
+ * The mean pause between sends, short enough that several batches of a partition are in flight when
+ * a stall starts.
+ */
 export const stalledPauseMs = 150
 
 const maxExcessMs = 1_000

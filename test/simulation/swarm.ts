@@ -1,5 +1,6 @@
-// From a seed to a way of using and hurting the cluster: each seed leaves some faults out and gives
-// the others weights of their own, so that rare combinations happen often enough over many seeds.
+// Swarm testing: derives the workload and fault mix from a seed. Each seed omits some kinds of
+// faults and weights the others randomly, so that rare combinations occur often enough over many
+// seeds.
 
 import type { Random } from '@klamm/base'
 import type { AssignorName } from '@klamm/client'
@@ -16,31 +17,33 @@ import { type TransactionOptions, transactionOptions } from './transactions/tran
 
 export interface SwarmOptions extends FaultSettings, Conditions {
   readonly partitionCount: number
-  /** Machines with programs that send. */
+  /** The number of machines that run a producer program. */
   readonly producerCount: number
-  /** Producers that go to the limits of the protocol, where the client never is. */
+  /**
+   * The number of raw producers, which use edge cases of the protocol that the client never does.
+   */
   readonly rawProducerCount: number
-  /** Of one producer, between two calls, in ms. */
+  /** The mean pause between two calls of one producer, in ms. */
   readonly meanPauseMs: number
   readonly maxRecordsPerBatch: number
   readonly maxInFlight: number
-  /** Machines with programs that consume as one group. */
+  /** The number of machines that run a member of the consumer group. */
   readonly memberCount: number
-  /** What each member has, in turns. */
+  /** The assignor lists, which are given to the members round-robin. */
   readonly assignors: readonly (readonly AssignorName[])[]
   /** Classic if absent. */
   readonly groupProtocols?: GroupProtocols
   readonly hasStaticMembers: boolean
-  /** Whether somebody commits in the name of members that are no more. */
+  /** Whether a raw client commits offsets on behalf of stale members. */
   readonly hasZombie: boolean
-  /** Whether somebody reads who knows nothing of leader epochs. */
+  /** Whether a raw client reads without using leader epochs. */
   readonly hasPlainReader?: boolean
   /** How long client programs live on average, in ms. */
   readonly meanLifeMs: number
   readonly cleanup: CleanupOptions
   /** Whether a topic is created, used and deleted, again and again. */
   readonly hasTopicChurn: boolean
-  /** Whether somebody goes on moving partitions and electing leaders. */
+  /** Whether an operator program keeps reassigning partitions and electing leaders. */
   readonly hasOperator?: boolean
   /** Whether a topic gets more partitions and is re-created under a running group. */
   readonly hasChangingTopic?: boolean
@@ -50,30 +53,30 @@ export interface SwarmOptions extends FaultSettings, Conditions {
   readonly hasStalledLinks?: boolean
   /** Whether producers continue after their state has expired. */
   readonly hasIdleProducers?: boolean
-  /** The defaults if absent: a run then fills neither a segment nor a cache. */
+  /** If absent, the default sizes apply, and a run fills neither a segment nor a cache. */
   readonly storeSizes?: StoreSizes | undefined
   readonly rarities?: Rarities
   readonly transactions?: TransactionOptions | undefined
   readonly share?: ShareOptions | undefined
 }
 
-/** What becomes of old records, of the topic that programs use and of what coordinators store. */
+/** The cleanup of old records, in the programs' topic and in the coordinators' internal topics. */
 export interface CleanupOptions {
-  /** Every record has a key then, and some delete theirs. */
+  /** If true, every record has a key, and some records are tombstones. */
   readonly isCompacted: boolean
-  /** By age or size, or because somebody asks for it. */
+  /** Whether records are deleted, by retention time or size or by DeleteRecords. */
   readonly isDeleted: boolean
-  /** Whether somebody goes on changing the policy. */
+  /** Whether a program keeps changing the cleanup policy. */
   readonly isChanged?: boolean
-  /** Whether somebody asks for the deletion of records. */
+  /** Whether a program calls DeleteRecords. */
   readonly hasDeleter: boolean
   readonly topicConfigs: Readonly<Record<string, string>>
   readonly brokerConfigs: Readonly<Record<string, string>>
 }
 
 /**
- * Groups whose members agree on something. Who has an eager assignor beside the cooperative one is
- * on the way from one to the other.
+ * Possible groups, each with assignor lists that have an assignor in common. A member that lists
+ * both an eager and the cooperative assignor is migrating from one to the other.
  */
 const groups: readonly (readonly (readonly AssignorName[])[])[] = [
   [['cooperative-sticky']],
@@ -98,7 +101,7 @@ function anySwarm(random: Random, brokerCount: number): SwarmOptions {
     partitionCount,
     producerCount,
     rawProducerCount,
-    // Together they send as much as one would: more of the same finds no more.
+    // Keep the total rate independent of the producer count: more traffic finds no more bugs.
     meanPauseMs: (producerCount + rawProducerCount) * (40 + random.below(260)),
     maxRecordsPerBatch: 1 + random.below(8),
     maxInFlight: 1 + random.below(5),
@@ -166,13 +169,16 @@ function storeSizes(random: Random): StoreSizes | undefined {
   }
 }
 
-/** So little that brokers begin with snapshots, and get them of the controller; or none at all. */
+/**
+ * The bytes between metadata snapshots: either so few that brokers start from snapshots and fetch
+ * them from the controller, or so many that no snapshot is taken.
+ */
 function metadataSnapshotBytes(random: Random): number {
   const own = random.fork('metadata snapshots')
   return own.chance(0.5) ? 1_000_000 : 500 + own.below(20_000)
 }
 
-/** After what happens a few times in a run. */
+/** The probability of a power cut after an event that occurs only a few times per run. */
 function cutProbability(random: Random): number {
   return random.chance(0.6) ? 0 : random.float() * 0.2
 }
@@ -182,7 +188,7 @@ export interface ProgramSpec {
   readonly kind: 'producer' | 'deleter' | 'tuner' | 'churn' | 'member' | 'operator' | 'watcher'
 }
 
-/** What runs on machines of its own. */
+/** The programs of a run, each of which gets its own machine. */
 export function programsOf(swarm: SwarmOptions): ProgramSpec[] {
   const { producerCount, memberCount, hasTopicChurn, hasOperator = false, cleanup } = swarm
   const several = (kind: ProgramSpec['kind'], count: number): ProgramSpec[] => {
@@ -199,7 +205,7 @@ export function programsOf(swarm: SwarmOptions): ProgramSpec[] {
   ]
 }
 
-/** Everything happens within seconds that takes days with the defaults. */
+/** Random cleanup settings, under which cleanup takes seconds instead of the default days. */
 function cleanupOptions(random: Random): CleanupOptions {
   const policy = random.pick(['none', 'none', 'delete', 'compact', 'compact,delete'])
   const isCompacted = policy.includes('compact')
@@ -226,7 +232,7 @@ function cleanupOptions(random: Random): CleanupOptions {
       'log.cleaner.min.cleanable.ratio': `${random.pick([0, 0.1, 0.5])}`,
       'log.cleaner.dedupe.buffer.size': `${random.pick([1_000, 10_000, 1_000_000])}`,
       'log.cleaner.delete.retention.ms': `${random.below(5_000)}`,
-      // Only what is older is compacted.
+      // Only records older than this are compacted.
       'log.roll.ms': `${100 + random.below(3_000)}`,
       'metadata.log.max.record.bytes.between.snapshots': `${metadataSnapshotBytes(random)}`,
     },

@@ -8,11 +8,11 @@ import { demand } from './violation.ts'
 
 export class TopicProgress {
   readonly topicId: string
-  /** As far as known. */
+  /** The highest partition count seen so far. */
   partitionCount: number
   hasDelivered = false
   readonly #rule: 'REP-15' | 'GRP-9'
-  /** Exclusive ends, by partition. */
+  /** The offset after the last acknowledged record, by partition. */
   readonly #acked = new Map<number, number>()
   #old: ReadonlyMap<number, number> = new Map()
   readonly #delivered = new Map<number, number>()

@@ -14,17 +14,17 @@ import { method } from './mutations/mutation.ts'
 const topic = 'orders'
 const partitions = [0, 1, 2]
 const limitMs = 120_000
-/** The delay of a flush, and time for the flush itself. */
+/** The longest time that a record stays unflushed: the flush delay plus the flush itself. */
 const tailMs = 1_100
 
 interface Case {
   readonly brokerCount: number
-  /** How many of them lose power together. */
+  /** How many brokers lose power together. */
   readonly truncationCount: number
   readonly seed: number
 }
 
-/** For each acknowledged record that was lost, how long before the power cut that was, in ms. */
+/** For each lost record, the time from its acknowledgement to the power cut, in ms. */
 async function agesOfLost({ brokerCount, truncationCount, seed }: Case): Promise<number[]> {
   const world = new SimWorld({ seed, disk: { durability: 'os' } })
   const { scheduler } = world
@@ -37,7 +37,8 @@ async function agesOfLost({ brokerCount, truncationCount, seed }: Case): Promise
   const kafka = new Kafka({ brokers, env: world.node('client').start() })
   const topics = [{ topic, numPartitions: partitions.length, replicationFactor: brokerCount }]
   await scheduler.settle(kafka.admin().createTopics({ topics }), limitMs)
-  // The same one throughout: brokers forget its newest sequence numbers with the tail.
+  // Use one producer throughout, because brokers lose its latest sequence numbers along with the
+  // unflushed tail.
   const producer = kafka.producer()
   const ages: number[] = []
   for (let round = 0; round < 3; round++) {
@@ -92,7 +93,7 @@ function contentOf(cluster: SimCluster, brokerId: number): string {
 const seeds = Array.from({ length: Number(process.env.POWER_CUT_SEEDS ?? 2) }, (_, i) => i + 1)
 
 test.each([1, 3])(
-  'when all of %i brokers lose power, only the last second is lost',
+  'when all %i brokers lose power, only the last second of records is lost',
   async count => {
     const ages: number[] = []
     for (const seed of seeds)
@@ -107,7 +108,7 @@ test.each([1, 2])('when %i of 3 brokers lose power, nothing is lost', async trun
     expect(await agesOfLost({ brokerCount: 3, truncationCount, seed })).toEqual([])
 })
 
-test('a store that does not flush by time is caught', async () => {
+test('detects a store that does not flush on a timer', async () => {
   const undo = method(SegmentFlusher.prototype, 'committed', () => () => {})
   try {
     const ages = await agesOfLost({ brokerCount: 1, truncationCount: 1, seed: 1 })

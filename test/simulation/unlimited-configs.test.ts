@@ -22,7 +22,7 @@ const eager = {
 const yearMs = 365 * 86_400_000
 
 test.each(['9007199254740991', '9223372036854775807'])(
-  'with %s in any long config of a topic, the latest record of each key stays',
+  'with %s in any long config of a topic, the latest record of each key is retained',
   async never => {
     const world = new SimWorld({ seed: 1 })
     const { scheduler } = world

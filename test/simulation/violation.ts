@@ -1,4 +1,4 @@
-// A rule that was broken in a simulation, by its id.
+// The error for an invariant that was violated in a simulation, with the invariant's id.
 
 export class Violation extends Error {
   override readonly name = 'Violation'

@@ -20,7 +20,7 @@ import { type GroupProtocols, protocolOptions } from './group-protocols.ts'
 export interface ChangingTopicOptions extends RawClientOptions {
   readonly ghost: Ghost
   readonly protocols: GroupProtocols
-  /** A client on a new machine. */
+  /** Creates a client on a new machine. */
   readonly kafka: (machine: string) => Kafka
 }
 
@@ -28,7 +28,7 @@ const topic = 'changing'
 const groupId = 'changing-readers'
 const maxPartitions = 4
 const maxPauseMs = 600
-/** In which a healthy cluster and group deliver every acknowledged record, in ms. */
+/** The time within which a healthy cluster and group must deliver every acknowledged record. */
 const catchUpMs = 60_000
 
 export class ChangingTopic {
@@ -40,7 +40,7 @@ export class ChangingTopic {
   readonly #admin: Admin
   readonly #members: Consumer<unknown, string>[] = []
   readonly #usedTopicIds = new Set<string>()
-  /** Undefined from the request to delete a topic until its successor exists. */
+  /** Undefined from the request to delete the topic until the topic has been re-created. */
   #current: TopicProgress | undefined
   #memberCount = 0
   #recordCount = 0
@@ -55,7 +55,7 @@ export class ChangingTopic {
     this.#admin = options.kafka('changing-admin').admin()
   }
 
-  /** Before faults start: a topic with one old record, and the first member. */
+  /** Creates the topic with one old record, and starts the first member. Runs before any fault. */
   async prepare(): Promise<void> {
     const first = await this.#create(1)
     while (first.ackedEnd(0) === 0) await this.#send(first)
@@ -106,7 +106,8 @@ export class ChangingTopic {
     const query = { groupId, topics: [{ topic, partitions }] }
     const found = await attempt(this.#admin.fetchOffsets(query, { timeoutMs: requestTimeoutMs }))
     const offsets = found?.[0]?.partitions ?? []
-    // By name the coordinator may still answer for the deleted topic; a delivery rules that out.
+    // Offsets are fetched by topic name, so the coordinator may still return those of the deleted
+    // topic. That is no longer possible once a record of the new topic has been delivered.
     const isKnown = this.#current?.hasDelivered === true
     return isKnown && offsets.length > 0 && offsets.every(({ offset }) => offset >= 0)
   }
@@ -119,7 +120,7 @@ export class ChangingTopic {
       groupId,
       topics: [random.chance(0.5) ? topic : /^changing$/],
       value: string(),
-      // User data about new partitions would prevent a migration.
+      // Never migrate between protocols: the members' user data about new partitions prevents it.
       ...protocolOptions(
         protocols === 'consumer' ? protocols : 'classic',
         [this.#assignor],
@@ -149,7 +150,7 @@ export class ChangingTopic {
     const request = { topics: [{ topic, numPartitions, replicationFactor: 3 }], ifNotExists: true }
     for (;;) {
       const topicId = (await attempt(this.#admin.createTopics(request)))?.[0]?.topicId
-      // A broker with stale metadata describes a deleted topic.
+      // A broker with stale metadata may return the id of a deleted topic.
       if (topicId !== undefined && !this.#usedTopicIds.has(topicId)) {
         this.#current = new TopicProgress(topicId, this.#usedTopicIds.size > 0, numPartitions)
         this.#usedTopicIds.add(topicId)
@@ -159,7 +160,7 @@ export class ChangingTopic {
     }
   }
 
-  /** Deletes by id, so that a late copy of the request cannot delete the next topic. */
+  /** Deletes by id, so that a delayed duplicate of the request cannot delete the next topic. */
   async #recreate({ topicId }: TopicProgress): Promise<void> {
     const { random } = this.#options
     this.#current = undefined
@@ -200,7 +201,7 @@ export class ChangingTopic {
     const found = await this.#raw.topic(topic)
     if (progress === undefined || found?.topicId !== progress.topicId) return this.#raw.pause()
     const { topicId } = progress
-    // A late copy of an earlier request may have created or added partitions.
+    // A delayed duplicate of an earlier request may have created or added partitions.
     progress.partitionCount = Math.max(progress.partitionCount, found.partitionCount)
     const index = random.chance(0.5) ? found.partitionCount - 1 : random.below(found.partitionCount)
     const leader = found.leaders.get(index)
@@ -226,7 +227,7 @@ export class ChangingTopic {
   }
 }
 
-/** Undefined when the cluster fails the request. */
+/** Resolves with undefined if the request fails with a `KafkaError`. */
 async function attempt<T>(request: Promise<T>): Promise<T | undefined> {
   try {
     return await request

@@ -1,6 +1,6 @@
-// A program that consumes as a member of a group, on the real consumer, in every way that there is:
-// by handler, by iteration, message by message or in batches. It takes its time, throws, pauses,
-// seeks, commits by hand, breaks off. What it sees goes through its recorder.
+// A program that runs the real consumer as a group member, in every supported way: with a handler
+// or an iterator, per message or in batches. It is slow at times, throws, pauses, seeks, commits
+// manually and breaks out of loops. It reports every delivery to its `MemberRecorder`.
 
 import { type AssignorName, type Consumer, KafkaError, type Message, string } from '@klamm/client'
 import type { Checkers } from '../checkers.ts'
@@ -16,9 +16,9 @@ export interface ConsumingOptions {
   readonly topicId: string
   readonly groupId: string
   readonly protocols: GroupProtocols
-  /** Of a classic member. */
+  /** The assignors to use if the member uses the classic protocol. */
   readonly assignors: readonly AssignorName[]
-  /** Whether its partitions wait for its next process (KIP-345). */
+  /** Whether it is a static member (KIP-345), whose partitions stay assigned across a restart. */
   readonly isStatic: boolean
 }
 
@@ -26,17 +26,17 @@ type TextMessage = Message<unknown, string>
 
 const ways = ['eachMessage', 'eachBatch', 'messages', 'batches', 'partitions'] as const
 
-/** Of one message, while there is trouble. */
+/** Probabilities per message, until `calm()` is called. */
 const chances = { pause: 0.3, longPause: 0.003, throws: 0.01, commit: 0.2 }
 const maxPauseMs = 50
-/** Beyond what a rebalance waits for. */
+/** Longer than the rebalance timeout. */
 const maxLongPauseMs = 15_000
 const meanMeddleMs = 2_000
 
-/** What the program throws at its consumer. */
+/** The error that the program throws on purpose while it processes a message. */
 class Trouble extends Error {}
 
-/** What a commit by hand may end with: the partition or the consumer is gone. */
+/** Expected errors of a manual commit: the partition was lost, or the consumer was closed. */
 const tooLate: ReadonlySet<string> = new Set([
   'ILLEGAL_GENERATION',
   'UNKNOWN_MEMBER_ID',
@@ -50,7 +50,7 @@ export class Consuming implements Program {
   readonly #process: ClientProcess
   readonly #options: ConsumingOptions
   readonly #commitsByItself: boolean
-  /** Another one after it was taken for its own successor. */
+  /** Replaced with a new consumer after a FENCED_INSTANCE_ID error. */
   #consumer: Consumer<unknown, string>
   #recorder: MemberRecorder
   #stopped: Promise<void> | undefined
@@ -66,12 +66,12 @@ export class Consuming implements Program {
     this.#recorder = this.#newRecorder()
   }
 
-  /** The partitions that it has now. */
+  /** The currently assigned partitions. */
   get partitions(): readonly number[] {
     return this.#consumer.assignment().map(({ partition }) => partition)
   }
 
-  /** As far as it knows. */
+  /** Whether the consumer reports a lag of 0. */
   get isAtEnd(): boolean {
     return this.#consumer.health().lag === 0
   }
@@ -84,7 +84,7 @@ export class Consuming implements Program {
         await this.#consume(random.pick(ways))
       } catch (error) {
         const code = KafkaError.is(error) ? error.code : undefined
-        // Its handler threw too often.
+        // ERR_HANDLER means that the handler threw too often.
         if (code === 'ERR_HANDLER') await this.#consumer.stop()
         else if (code === 'FENCED_INSTANCE_ID' && this.#options.isStatic) await this.#beginAnew()
         else throw error
@@ -97,7 +97,7 @@ export class Consuming implements Program {
     this.#isCalm = true
     if (this.#isClosed) return
     this.#resume()
-    // There may come no other message with which to commit what is done already.
+    // Commit the processed messages now: no further message may arrive to trigger a commit.
     if (this.#commitsByItself || this.partitions.length === 0) return
     this.#process.spawn(() => this.#commit(() => this.#consumer.commit()))
   }
@@ -110,8 +110,9 @@ export class Consuming implements Program {
   }
 
   /**
-   * A late request of an earlier process, or a coordinator that knows no later one, has made that
-   * the member: all that a program can do is to join anew.
+   * Rejoins with a new consumer after this static member was fenced. That happens when the
+   * coordinator treats an earlier process as the member, because a request of that process arrived
+   * late or because the coordinator does not know the later one.
    */
   async #beginAnew(): Promise<void> {
     await this.#consumer.close({ timeoutMs: 0 })
@@ -155,7 +156,7 @@ export class Consuming implements Program {
     return this.#options.isStatic ? this.#process.machine : undefined
   }
 
-  /** Until it is stopped, or breaks off. */
+  /** Consumes until the consumer is stopped or the program breaks out of its loop. */
   async #consume(way: (typeof ways)[number]): Promise<void> {
     const consumer = this.#consumer
     const concurrency = 1 + this.#process.random.below(3)
@@ -185,7 +186,9 @@ export class Consuming implements Program {
     }
   }
 
-  /** False when the program is to break off, which leaves the messages undone. */
+  /**
+   * Returns false if the program should break out of its loop and leave the messages unfinished.
+   */
   async #mayGoOnAfter(messages: readonly TextMessage[]): Promise<boolean> {
     try {
       await this.#dealWith(messages)
@@ -196,7 +199,7 @@ export class Consuming implements Program {
     }
   }
 
-  /** Throws Trouble now and then, also when everything is done. */
+  /** Processes the messages. Sometimes throws `Trouble`, even after the last one was processed. */
   async #dealWith(messages: readonly TextMessage[]): Promise<void> {
     const recorder = this.#recorder
     const work = recorder.given(messages)
@@ -241,7 +244,7 @@ export class Consuming implements Program {
     }
   }
 
-  /** What else a program does with its consumer while it consumes. */
+  /** Calls other methods of the consumer at random while it runs: pause, seek, commit and so on. */
   async #meddle(): Promise<void> {
     const { clock, random } = this.#process
     for (;;) {
@@ -283,7 +286,7 @@ export class Consuming implements Program {
     this.#consumer.resume([{ topic: this.#options.topic }])
   }
 
-  /** Never to where nobody has been: what it passed over would be lost by its own will. */
+  /** Never seeks past the last processed offset, because the skipped records would look lost. */
   #seek(): void {
     const { topic, ghost } = this.#options
     const partition = this.#somePartition()

@@ -1,5 +1,5 @@
-// A program that has records deleted, as one does that has dealt with them: on the real admin. What
-// it asked for and what it was told goes to the ghost (REP-16).
+// A program that deletes records through the real admin client, as an application does after
+// processing them. It records its requests and their results in the `Ghost` (REP-16).
 
 import { type Admin, KafkaError } from '@klamm/client'
 import type { Checkers } from '../checkers.ts'
@@ -16,7 +16,7 @@ export interface DeletingOptions {
 }
 
 const meanPauseMs = 500
-/** Of asking for everything there is, whatever that is when the request arrives. */
+/** The probability of requesting offset -1, which deletes up to the high watermark. */
 const allChance = 0.02
 const timeoutMs = 10_000
 
@@ -42,7 +42,7 @@ export class Deleting implements Program {
 
   calm(): void {}
 
-  /** With everybody there it can be done. */
+  /** Checks that a deletion succeeds once all brokers are up. */
   async finish(): Promise<void> {
     this.#isClosed = true
     const error = await this.#deleteSome()
@@ -54,7 +54,7 @@ export class Deleting implements Program {
     await this.#admin.close({ timeoutMs })
   }
 
-  /** Resolves with the error, if it is one that may happen. */
+  /** Resolves with the error if it is a `KafkaError`, which faults can cause. */
   async #deleteSome(): Promise<KafkaError | undefined> {
     const { ghost, checkers, topic, topicId, partitionCount } = this.#options
     const { random, name } = this.#process

@@ -1,6 +1,6 @@
-// A machine that client programs run on, one process after the other: each works for a while, then
-// it is closed or killed, and the next one begins. Whatever state the brokers are in, a client that
-// is closed comes to an end in its time and leaves nothing behind (RES-2).
+// A machine that runs a client program in one process after another: each process works for a while
+// and is then closed or killed. Whatever state the brokers are in, a client must close within its
+// timeout and leak no timers or connections (RES-2).
 
 import type { Random } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
@@ -9,36 +9,36 @@ import type { SimNode, SimWorld } from '@klamm/sim'
 import { CountingEnv } from '../../../packages/client/src/testing/counting-env.ts'
 import { demand, Violation } from '../violation.ts'
 
-/** What a program is given of the world. */
+/** The environment in which a program runs. */
 export interface ClientProcess {
-  /** Of this process alone. */
+  /** Unique to this process: the machine name and the incarnation. */
   readonly name: string
   readonly machine: string
   readonly kafka: Kafka
-  /** For the program itself; clients have one that is watched. */
+  /** The program's own clock. Its clients use a separate one that counts their timers. */
   readonly clock: Clock
   readonly random: Random
-  /** Where work goes that nobody waits for: what it rejects with has been found out. */
+  /** Runs `work` in the background. A rejection is recorded as a failure of the simulation. */
   readonly spawn: (work: () => Promise<void>) => void
 }
 
 export interface Program {
   /** How much longer than their timeout its clients may take to close, in ms. */
   readonly extraCloseMs?: number
-  /** Works until it is closed. */
+  /** Runs until the program is closed. */
   run(): Promise<void>
-  /** From now on it does nothing odd: everybody is well, or soon will be. */
+  /** Stops the program's disruptive behavior, because all faults have healed or soon will. */
   calm(): void
-  /** Ends its work, and shows that with everybody there it can be done. */
+  /** Ends the program's work, and checks that it can succeed once all brokers are up. */
   finish(): Promise<void>
-  /** Closes its clients, each within the time. */
+  /** Closes the program's clients, each within `timeoutMs`. */
   close(timeoutMs: number): Promise<void>
 }
 
 export interface ClientMachineOptions {
   readonly world: SimWorld
   readonly name: string
-  /** How its clients name themselves; as the machine when left out. */
+  /** The client id of its clients. Defaults to the machine name. */
   readonly clientId: string | undefined
   readonly bootstrap: readonly string[]
   /** How long a process lives on average, in ms. */
@@ -46,12 +46,12 @@ export interface ClientMachineOptions {
   readonly open: (process: ClientProcess) => Program
 }
 
-/** Beyond the time that a client was given to close, in ms: nothing more is waited for. */
+/** How long a client may exceed its close timeout before that is a violation, in ms. */
 const closeGraceMs = 100
 
-/** How long the answer to a first packet may be under way, in ms. */
+/** The longest time that a connection attempt may wait for its response, in ms. */
 const slowestConnectMs = 10_000
-/** How long the last processes have to close, in ms: everybody they need is there. */
+/** The close timeout of the final process, which closes while all brokers are up, in ms. */
 const lastCloseMs = 30_000
 const closeTimeouts = [0, 500, 5_000] as const
 const crashShare = 0.5
@@ -60,13 +60,13 @@ const maxAbsenceMs = 4_000
 interface Running {
   readonly program: Program
   readonly clock: Clock
-  /** The world of its clients. */
+  /** The `Env` of the program's clients, which counts their pending timers. */
   readonly env: CountingEnv
 }
 
 export class ClientMachine {
   readonly name: string
-  /** What programs and this machine have found out. */
+  /** The violations and errors detected by the programs and by this machine. */
   readonly failures: unknown[] = []
   readonly #options: ClientMachineOptions
   readonly #node: SimNode
@@ -95,14 +95,14 @@ export class ClientMachine {
     this.#life.catch(error => this.failures.push(error))
   }
 
-  /** The present process, or the next one, goes on until `stop`. */
+  /** Stops the restarts: the current process, or else the next one, runs until `stop()`. */
   calm(): void {
     this.#isCalm = true
     this.#running?.program.calm()
     this.#wake?.()
   }
 
-  /** Resolves when the last process has ended in order. */
+  /** Resolves when the last process has shut down gracefully. */
   async stop(): Promise<void> {
     await this.#life
     if (this.#running === undefined) return
@@ -110,14 +110,14 @@ export class ClientMachine {
     await this.#close(this.#running, lastCloseMs)
   }
 
-  /** Nothing moves on it for a while. */
+  /** Pauses the machine for `durationMs`. */
   freeze(durationMs: number): void {
     const { scheduler } = this.#options.world
     this.#frozenUntilMs = Math.max(this.#frozenUntilMs, scheduler.nowMs + durationMs)
     this.#node.freeze(durationMs)
   }
 
-  /** It moves again, if it did not. */
+  /** Resumes the machine if it is frozen. */
   wake(): void {
     const { scheduler } = this.#options.world
     this.#frozenUntilMs = Math.min(this.#frozenUntilMs, scheduler.nowMs)
@@ -168,14 +168,14 @@ export class ClientMachine {
 
   async #close({ program, clock, env }: Running, timeoutMs: number): Promise<void> {
     const { scheduler, network } = this.#options.world
-    // When it stands still it does nothing, not even that.
+    // Wait until the machine is running: a frozen process cannot even start to close.
     await clock.sleep(0)
     const limitMs = timeoutMs + (program.extraCloseMs ?? 0) + closeGraceMs
     const dueMs = scheduler.nowMs + limitMs
     let isClosed = false
     const check = (): void => {
       if (isClosed) return
-      // Nobody can do anything in time on a machine that stands still.
+      // A frozen machine cannot meet the deadline, so extend it.
       const excusedUntilMs = this.#frozenUntilMs + limitMs
       if (excusedUntilMs > scheduler.nowMs) scheduler.at(excusedUntilMs, check)
       else this.failures.push(new Violation('RES-2', `${this.name} did not close: ${timeoutMs} ms`))
@@ -183,12 +183,12 @@ export class ClientMachine {
     scheduler.at(dueMs, check)
     await program.close(timeoutMs)
     isClosed = true
-    // What is refused because all is closed is refused within the instant, and who let others run
-    // finds out right afterwards.
+    // Yield a few times: calls on a closed client are rejected without delay, and a task that had
+    // yielded notices the close as soon as it resumes.
     for (let turn = 0; turn < 3; turn++) await clock.sleep(0)
     const { pendingTimers } = env
     demand('RES-2', pendingTimers === 0, () => `${this.name} left ${pendingTimers} timers`)
-    // A connection that was being made may still come about over a slow link, and is closed then.
+    // A pending connection may still be established over a slow link, and is closed only then.
     const goneByMs = scheduler.nowMs + slowestConnectMs
     while (network.openStreamsOf(this.name) > 0 && scheduler.nowMs < goneByMs) {
       await clock.sleep(closeGraceMs)
@@ -199,7 +199,7 @@ export class ClientMachine {
     this.#node.stop()
   }
 
-  /** Ends early when all is to be calm. */
+  /** Sleeps for `delayMs`, or until `calm()` is called. */
   async #wait(delayMs: number): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
     const timer = this.#options.world.scheduler.after(delayMs, resolve)

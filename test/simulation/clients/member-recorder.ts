@@ -1,8 +1,8 @@
-// Stands between a consumer and the program that consumes: sees what the program sees, holds the
-// consumer to its promises and tells the ghost of the group.
+// Sits between a consumer and the program that uses it. It observes the messages and events that
+// the program receives, checks the consumer's guarantees, and updates the `GroupGhost`.
 //
-// GRP-2 a member is given messages of the partitions that it has, one at a time, none while paused
-// REP-12 all that are needed, in order; again only what was not done
+// GRP-2 a member receives only its assigned partitions, one delivery at a time, none while paused
+// REP-12 all non-obsolete records are delivered in order; only unprocessed ones are redelivered
 
 import type { Consumer, ConsumerEvents, Message } from '@klamm/client'
 import type { Checkers } from '../checkers.ts'
@@ -14,33 +14,36 @@ export interface MemberRecorderOptions {
   readonly ghost: GroupGhost
   readonly checkers: Checkers
   readonly topicId: string
-  /** For messages. */
+  /** The name to use in violation messages. */
   readonly name: string
-  /** Of a static member. */
+  /** Set only for a static member. */
   readonly groupInstanceId: string | undefined
   readonly isKip848: boolean
-  /** Neither listeners nor handlers may throw: a consumer takes that for the program's trouble. */
+  /**
+   * Reports a violation. Throwing it from a listener or handler is not enough, because the consumer
+   * would treat it as an application error.
+   */
   readonly report: (violation: unknown) => void
 }
 
-/** One partition for as long as the member has it. */
+/** The state of one partition while it is assigned to the member. */
 interface Reading {
-  /** The next offset to be given; undefined: wherever the group was. */
+  /** The next offset to be delivered. Undefined means the group's committed offset. */
   next: number | undefined
-  /** What the program is at work on. */
+  /** The messages that the program is processing. */
   work: Work | undefined
 }
 
-/** Messages of one partition that were given together. */
+/** Messages of one partition that were delivered together. */
 export interface Work {
   readonly reading: Reading
-  /** The program has sent the consumer elsewhere since. */
+  /** Whether the program has called seek() on the partition since the delivery. */
   isOld: boolean
 }
 
 type TextMessage = Message<unknown, string>
 
-/** What tells a message from all others. */
+/** The unique id of a message: its value or, for a tombstone, its id header. */
 function idOf({ value, headers }: TextMessage): string {
   return value ?? headers.get(idHeader)?.toString() ?? ''
 }
@@ -48,14 +51,17 @@ function idOf({ value, headers }: TextMessage): string {
 export class MemberRecorder {
   readonly #options: MemberRecorderOptions
   readonly #readings = new Map<number, Reading>()
-  /** In which generation the member last had partitions that it has not any more. */
+  /** For each partition that the member no longer owns, the last generation in which it did. */
   readonly #lastGenerations = new Map<number, number>()
   readonly #paused = new Set<number>()
   #generation = -1
   #memberId = ''
-  /** As of the last heartbeat. */
+  /** The member epoch as of the last heartbeat. */
   #epoch = -1
-  /** The member epoch in which partition 0 was revoked, until a higher one confirms that. */
+  /**
+   * The member epoch in which partition 0 was revoked. Cleared once a higher epoch confirms the
+   * revocation.
+   */
   #revokedEpoch: number | undefined
   /** The partitions that the current assignment has added. */
   #added: readonly number[] = []
@@ -70,7 +76,7 @@ export class MemberRecorder {
     consumer.on('commit', event => this.#check(() => this.#committed(event)))
   }
 
-  /** The program was given messages. */
+  /** Records and checks a delivery of messages to the program. */
   given(messages: readonly TextMessage[]): Work {
     return this.#check(() => {
       const { name, ghost, checkers, topicId } = this.#options
@@ -99,22 +105,24 @@ export class MemberRecorder {
     })
   }
 
-  /** The program has dealt with a message. */
+  /** Records that the program has processed a message. */
   handled({ partition, offset }: TextMessage): void {
     this.#options.ghost.handled(partition, offset)
   }
 
-  /** The consumer knows that the program has, so it goes on behind it. */
+  /**
+   * The consumer knows that the message was processed, so it must continue with the next offset.
+   */
   passed({ reading, isOld }: Work, { offset }: TextMessage): void {
     if (!isOld) reading.next = offset + 1
   }
 
-  /** The program is free for the next. */
+  /** Records that the program has finished with a delivery and can accept the next one. */
   ended({ reading }: Work): void {
     reading.work = undefined
   }
 
-  /** The program has the consumer go on somewhere else. */
+  /** Records that the program has called seek(). */
   sought(partition: number, offset: number): void {
     const reading = this.#readings.get(partition)
     if (reading === undefined) return
@@ -152,7 +160,7 @@ export class MemberRecorder {
     this.#forgetRevocation()
   }
 
-  /** A consumer that runs again has another member id. */
+  /** A restarted consumer has a new member id, so the pending revocation no longer applies. */
   #forgetRevocation(): void {
     this.#revokedEpoch = undefined
   }

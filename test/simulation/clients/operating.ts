@@ -1,5 +1,5 @@
-// What an operator may do at any time: partitions go from brokers to others, moves end half-way,
-// and preferred brokers get the lead. On the real admin.
+// A program that uses the real admin client as an operator might at any time: it reassigns
+// partitions, cancels reassignments in progress, and elects preferred leaders.
 
 import { type Admin, KafkaError } from '@klamm/client'
 import { demand } from '../violation.ts'
@@ -9,15 +9,15 @@ export interface OperatingOptions {
   readonly topic: string
   readonly partitionCount: number
   readonly brokerIds: readonly number[]
-  /** Fewer could not acknowledge anything. */
+  /** The minimum number of replicas. With fewer, a partition could acknowledge no records. */
   readonly minReplicas: number
 }
 
 const meanPauseMs = 2_000
 const timeoutMs = 10_000
-/** Within which everything is where it is to be in the end, with everybody there, in ms. */
+/** The time within which the final reassignments must complete, with all brokers up, in ms. */
 const lastMovesMs = 60_000
-/** Where groups keep their offsets. */
+/** The internal topic that stores the committed offsets of groups. */
 const offsetsTopic = '__consumer_offsets'
 
 export class Operating implements Program {
@@ -51,7 +51,7 @@ export class Operating implements Program {
     this.#isCalm = true
   }
 
-  /** With everybody there, everything can be everywhere. */
+  /** Checks that, once all brokers are up, every partition can be assigned to all of them. */
   async finish(): Promise<void> {
     this.#isClosed = true
     const { clock } = this.#process
@@ -60,7 +60,7 @@ export class Operating implements Program {
     const partitions = Array.from({ length: partitionCount }, (_, partition) => {
       return { topic, partition, replicas: brokerIds }
     })
-    // A broker may yet have to notice that a connection leads nowhere.
+    // Use a long timeout: a broker may not have noticed yet that one of its connections is dead.
     const patiently = { timeoutMs: lastMovesMs }
     await this.#admin.alterPartitionReassignments(partitions, patiently)
     while ((await this.#admin.listPartitionReassignments(undefined, patiently)).length > 0) {
@@ -99,7 +99,7 @@ export class Operating implements Program {
   #anyPartition(): { readonly topic: string; readonly partition: number } {
     const { random } = this.#process
     const { topic, partitionCount } = this.#options
-    // There are two of them, see the configuration of the simulation.
+    // The simulation configures two partitions for the offsets topic.
     if (random.chance(0.3)) return { topic: offsetsTopic, partition: random.below(2) }
     return { topic, partition: random.below(partitionCount) }
   }

@@ -1,6 +1,6 @@
-// A program that sends, on the real producer: single records and many, with keys, without and to
-// partitions of its choice, without waiting for one call before the next. What it sent and what
-// became of it goes to the ghost.
+// A program that runs the real producer. It sends single records and batches, with or without a key
+// or an explicit partition, and does not wait for one call before making the next. It records the
+// sent records and their results in the `Ghost`.
 
 import { KafkaError, type Producer } from '@klamm/client'
 import type { Ghost, SentRecord } from '../ghost.ts'
@@ -16,12 +16,12 @@ export interface ProducingOptions {
   readonly partitionCount: number
   readonly meanPauseMs: number
   readonly maxRecordsPerCall: number
-  /** Every record has a key, and some only tell that theirs is deleted. */
+  /** If true, every record has a key, and some records are tombstones. */
   readonly isCompacted: boolean
   readonly hasStalledLinks: boolean
 }
 
-/** What a program has to live with while brokers come and go. Anything else is somebody's bug. */
+/** The errors that are expected while brokers fail and restart. Any other error is a bug. */
 const expectedErrors: ReadonlySet<string> = new Set([
   'ERR_ABORTED',
   'ERR_BUFFER_FULL',
@@ -29,7 +29,7 @@ const expectedErrors: ReadonlySet<string> = new Set([
   'ERR_DELIVERY_TIMEOUT',
 ])
 
-/** Calls that are not over yet; beyond it the program waits. */
+/** The maximum number of pending send() calls. At this limit the program waits. */
 const maxOpenCalls = 50
 const maxHealMs = 10_000
 const retryMs = 100
@@ -82,7 +82,7 @@ export class Producing implements Program {
     await Promise.all(this.#open)
   }
 
-  /** LIV-P1: with everybody there, each partition takes a record within 10 seconds. */
+  /** LIV-P1: once all brokers are up, each partition accepts a record within 10 seconds. */
   async finish(): Promise<void> {
     this.#isClosed = true
     const { clock, name } = this.#process
@@ -94,7 +94,7 @@ export class Producing implements Program {
         if (error === undefined) break
         const isInTime = clock.monotonicMs() - startMs < maxHealMs
         demand('LIV-P1', isInTime, () => `${name}: ${error.message}`)
-        // What is refused at once would be so for ever in no time.
+        // Without a pause, immediate rejections would loop forever and virtual time would not pass.
         await clock.sleep(retryMs)
       }
     }
@@ -115,7 +115,9 @@ export class Producing implements Program {
     spawn(() => call)
   }
 
-  /** Of a caller who may lose interest. */
+  /**
+   * Sometimes returns a signal that aborts after a random delay, as if the caller had cancelled.
+   */
   #abortSignal(): AbortSignal | undefined {
     const { random, clock, spawn } = this.#process
     if (this.#isCalm || !random.chance(chances.abort)) return undefined
@@ -127,7 +129,7 @@ export class Producing implements Program {
     return abort.signal
   }
 
-  /** `partitionIndex` undefined: the producer chooses. */
+  /** If `partitionIndex` is undefined, the producer chooses the partition. */
   #newRecord(partitionIndex: number | undefined): SentRecord {
     const { name } = this.#process
     const { topicId, ghost } = this.#options
@@ -138,7 +140,7 @@ export class Producing implements Program {
     return record
   }
 
-  /** Resolves with the error, if it is one that may happen. */
+  /** Resolves with the error if it is one of `expectedErrors`. */
   async #send(records: readonly SentRecord[], signal: AbortSignal | undefined) {
     const { topic, ghost, isCompacted } = this.#options
     const { random } = this.#process
@@ -164,7 +166,10 @@ export class Producing implements Program {
   }
 }
 
-/** Of several records some may be stored, and nobody waited for what was aborted. */
+/**
+ * Whether the error guarantees that nothing was stored. A failed call with several records may have
+ * stored some of them, and the result of an aborted call is unknown.
+ */
 function saysNotStored({ code, message }: KafkaError, count: number): boolean {
   if (code === 'ERR_BUFFER_FULL') return true
   return count === 1 && code !== 'ERR_ABORTED' && !message.includes('it is unknown whether')

@@ -1,6 +1,6 @@
-// A program that creates a topic, writes to it, reads it, notes how far it came, deletes it and
-// begins anew under the same name: nothing of one topic may show in the next (REP-15). On the real
-// admin, producer and consumer.
+// A program that creates a topic, produces to it, consumes it, commits its offset, deletes the
+// topic and starts again under the same name. No record or offset of one topic may appear in the
+// next (REP-15). It uses the real admin client, producer and consumer.
 
 import { Deadline } from '@klamm/base/env'
 import { type Admin, type Consumer, KafkaError, type Producer, string } from '@klamm/client'
@@ -12,18 +12,18 @@ import type { ClientProcess, Program } from './machine.ts'
 export interface TopicChurnOptions {
   readonly ghost: Ghost
   readonly checkers: Checkers
-  /** By any process of the program. */
+  /** The topic ids that any process of this program has used. */
   readonly usedTopicIds: Set<string>
 }
 
 const topic = 'churn'
 const groupId = 'churn-readers'
 const maxRecords = 30
-/** A broker or the topic was gone; the next round begins after so long at most, in ms. */
+/** The longest pause after a round that failed because of a missing broker or topic, in ms. */
 const maxPauseMs = 500
-/** How long a group may know the offset of a topic that is gone, with everybody there, in ms. */
+/** How long offsets and records of a deleted topic may stay visible once faults end, in ms. */
 const maxForgetMs = 5_000
-/** How long reading may take: the topic may be gone. */
+/** The timeout for consuming, which is needed because the topic may have been deleted. */
 const maxReadMs = 20_000
 const maxTries = 5
 
@@ -32,7 +32,7 @@ export class TopicChurn implements Program {
   readonly #options: TopicChurnOptions
   readonly #admin: Admin
   readonly #producer: Producer
-  /** Of the present round. */
+  /** The consumer of the current round. */
   #consumer: Consumer<unknown, string> | undefined
   #count = 0
   #isCalm = false
@@ -46,7 +46,7 @@ export class TopicChurn implements Program {
     this.#admin = process.kafka.admin()
     this.#producer = process.kafka.producer({
       allowAutoTopicCreation: false,
-      // A late copy of a request to delete takes the topic from under the records.
+      // A delayed duplicate of DeleteTopics may delete the topic while records are being sent.
       deliveryTimeoutMs: 10_000,
     })
   }
@@ -74,13 +74,16 @@ export class TopicChurn implements Program {
 
   async close(timeoutMs: number): Promise<void> {
     this.#isClosed = true
-    // All may have become calm while this process, which was to end, stood still.
+    // calm() may have been called while this process was frozen and about to be closed.
     this.#isCalm = false
     const clients = [this.#admin, this.#producer, this.#consumer]
     await Promise.all(clients.map(client => client?.close({ timeoutMs })))
   }
 
-  /** False when something came between: a late copy of a request to delete takes any topic. */
+  /**
+   * Runs one round. Returns false if it failed, which can happen in any round: a delayed duplicate
+   * of DeleteTopics deletes whichever topic has the name.
+   */
   async #goRound(): Promise<boolean> {
     try {
       await this.#useTopic(await this.#create())
@@ -99,7 +102,7 @@ export class TopicChurn implements Program {
     await this.#delete()
   }
 
-  /** Coordinators hear of the end of a topic a little later than others. */
+  /** Waits until the old topic's offset is deleted. Coordinators see a deletion slightly later. */
   async #offsetGone(topicId: string): Promise<void> {
     const { clock } = this.#process
     const startMs = clock.monotonicMs()
@@ -108,7 +111,7 @@ export class TopicChurn implements Program {
       const [found] = await this.#admin.fetchOffsets(query)
       const offset = found?.partitions[0]?.offset ?? -1
       if (offset === -1) return
-      // Rejects when the new topic is gone, too.
+      // Rejects if the new topic has also been deleted.
       const [described] = await this.#admin.describeTopics([topic])
       const mayLag = !this.#isCalm || clock.monotonicMs() - startMs < maxForgetMs
       demand('REP-15', mayLag || described?.topicId !== topicId, () => {
@@ -118,13 +121,14 @@ export class TopicChurn implements Program {
     }
   }
 
-  /** Its topic id. */
+  /** Creates the topic and returns its id. */
   async #create(): Promise<string> {
     const left = await this.#admin.listTopics()
     if (left.includes(topic)) await this.#delete()
     const request = { topics: [{ topic, numPartitions: 1, replicationFactor: 3 }] }
     for (;;) {
-      // It may be there as an answer was lost, or still be there for a broker that lags behind.
+      // The topic may already exist because a response was lost, or a lagging broker may still know
+      // the deleted one.
       const [created] = await this.#admin.createTopics({ ...request, ifNotExists: true })
       const topicId = created?.topicId ?? ''
       if (!this.#options.usedTopicIds.has(topicId)) {
@@ -132,7 +136,7 @@ export class TopicChurn implements Program {
         return topicId
       }
       await this.#process.clock.sleep(100)
-      // Of an earlier round, and no broker had told of it.
+      // The topic is from an earlier round, although listTopics() did not return it.
       await this.#delete()
     }
   }
@@ -141,7 +145,7 @@ export class TopicChurn implements Program {
     const request = { topics: [topic] }
     const [deleted] = await this.#admin.deleteTopics(request, { failures: 'return' })
     const { error } = deleted ?? {}
-    // An answer may have been lost.
+    // The topic may already be deleted if the response to an earlier attempt was lost.
     if (error !== undefined && error.code !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error
   }
 
@@ -162,7 +166,7 @@ export class TopicChurn implements Program {
     }
   }
 
-  /** What it has read is committed when the consumer closes. */
+  /** Consumes the records. The consumer commits its offset when it closes. */
   async #consume(topicId: string, count: number): Promise<void> {
     if (this.#isClosed && !this.#isCalm) return
     await using consumer = this.#process.kafka.consumer<unknown, string>({
@@ -176,7 +180,7 @@ export class TopicChurn implements Program {
     let next = 0
     for await (const { offset, value } of consumer.messages({ signal: deadline.signal })) {
       const id = value ?? ''
-      // A broker that was cut off still has the topic of an earlier round, until it has caught up.
+      // A broker that was isolated still has the topic of an earlier round until it catches up.
       const isOld = this.#options.ghost.sentRecord(id)?.topicId !== topicId
       const calmMs = this.#process.clock.monotonicMs() - this.#calmAtMs
       const mayLag = !this.#isCalm || calmMs < maxForgetMs

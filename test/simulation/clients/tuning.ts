@@ -1,5 +1,5 @@
-// A program that goes on changing how a topic is cleaned up: by compaction, by age and size, or by
-// both. On the real admin.
+// A program that keeps switching a topic's cleanup.policy between compact, delete and both, through
+// the real admin client.
 
 import { type Admin, KafkaError } from '@klamm/client'
 import { demand } from '../violation.ts'
@@ -7,7 +7,7 @@ import type { ClientProcess, Program } from './machine.ts'
 
 export interface TuningOptions {
   readonly topic: string
-  /** Somebody has records deleted, which a policy of compaction alone forbids. */
+  /** Whether another program calls DeleteRecords, which a compact-only policy forbids. */
   readonly hasDeleter: boolean
 }
 
@@ -38,7 +38,7 @@ export class Tuning implements Program {
 
   calm(): void {}
 
-  /** With everybody there it can be done. */
+  /** Checks that a config change succeeds once all brokers are up. */
   async finish(): Promise<void> {
     this.#isClosed = true
     const error = await this.#change()
@@ -50,7 +50,7 @@ export class Tuning implements Program {
     await this.#admin.close({ timeoutMs: closeTimeoutMs })
   }
 
-  /** Resolves with the error, if it is one that may happen. */
+  /** Resolves with the error if it is a `KafkaError`, which faults can cause. */
   async #change(): Promise<KafkaError | undefined> {
     const configs = { 'cleanup.policy': this.#process.random.pick(this.#policies) }
     const resource = { type: 'topic', name: this.#topic, configs } as const

@@ -1,5 +1,5 @@
-// A program that watches a group from outside, as a monitor does that tells how far it is behind:
-// on the real admin. It is told no less than what was committed when it asked (GRP-3).
+// A program that polls a group's committed offsets through the real admin client, as a consumer lag
+// monitor does. No returned offset may be below the one committed before the request (GRP-3).
 
 import { type Admin, KafkaError } from '@klamm/client'
 import type { GroupGhost } from '../group-ghost.ts'
@@ -14,7 +14,7 @@ export interface WatchingOptions {
 }
 
 const meanPauseMs = 300
-/** How long it may be told in the end that the group is elsewhere, in ms. */
+/** How long the final request may keep failing while the coordinator is being located, in ms. */
 const lastAnswerMs = 20_000
 
 export class Watching implements Program {
@@ -39,7 +39,7 @@ export class Watching implements Program {
 
   calm(): void {}
 
-  /** With everybody there it is answered, as soon as all brokers have noticed that. */
+  /** Checks that the request succeeds once all brokers are up and have noticed the recovery. */
   async finish(): Promise<void> {
     this.#isClosed = true
     const { clock, name } = this.#process
@@ -57,7 +57,7 @@ export class Watching implements Program {
     await this.#admin.close({ timeoutMs })
   }
 
-  /** Resolves with the error, if it is one that may happen. */
+  /** Resolves with the error if it is a `KafkaError`, which faults can cause. */
   async #look(): Promise<KafkaError | undefined> {
     const { ghost, groupId, topic, partitionCount } = this.#options
     const least = Array.from({ length: partitionCount }, (_, i) => ghost.committedLeast(i))

@@ -1,4 +1,4 @@
-// Bugs by which clients get what they must not have. Clients that try to are sent to find them.
+// Bugs that give clients unauthorized access. They are found by clients that attempt it.
 
 import { AclsImage } from '../../../packages/broker/src/metadata/index.ts'
 import { Dispatch } from '../../../packages/broker/src/request/dispatch.ts'

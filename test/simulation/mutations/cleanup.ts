@@ -1,4 +1,4 @@
-// Bugs in what becomes of old records: deletion at the start of a log, and compaction.
+// Bugs in the cleanup of old records: deletion from the start of a log, and compaction.
 
 import { inlineCleaner } from '../../../packages/broker/src/compaction/cleaner.ts'
 import { KeyOffsets } from '../../../packages/broker/src/compaction/key-offsets.ts'

@@ -1,4 +1,4 @@
-// Bugs in the client: what it commits and when, what it hands out, how it sends again, how it ends.
+// Bugs in the client: in offset commits, message delivery, retries and shutdown.
 
 import { zeroUuid } from '@klamm/base'
 import { AutoCommit } from '../../../packages/client/src/consumer/commit/auto-commit.ts'

@@ -1,5 +1,5 @@
-// Bugs in consensus. What they break shows where votes, terms and flushes cross all the time, so
-// they are hunted in the simulation that Raft has of its own.
+// Bugs in consensus. They show only when votes, terms and flushes constantly race, so they are
+// searched for in the Raft package's own simulation.
 
 import { failureOf, mutants } from '../../../packages/raft/src/testing/mutants.ts'
 import { type Mutation, together } from './mutation.ts'
@@ -8,7 +8,7 @@ export const consensusMutations: readonly Mutation[] = Object.entries(mutants).m
   ([name, mutant]) => ({
     name,
     what: mutant.about,
-    // Each node of that simulation is given its rules: nothing is changed that others would see.
+    // Nothing to patch: that simulation passes the mutated rules directly to each node.
     apply: () => together(),
     hunt: async seed => failureOf(mutant, seed),
   }),

@@ -1,6 +1,6 @@
-// Bugs in what a broker does when its disk is not what it was. That the vote of one with an empty
-// disk does not count is for the simulation of consensus, where it takes few seeds to show the
-// opposite: `raft-corrupt-snapshot-empty-voter`.
+// Bugs in how a broker handles a replaced or corrupt disk. The rule that the vote of a broker with
+// an empty disk does not count is left to the Raft simulation, which finds a violation within a few
+// seeds: `raft-corrupt-snapshot-empty-voter`.
 
 import { StorageError } from '@klamm/base/env'
 import { Partition } from '../../../packages/broker/src/partition/partition.ts'

@@ -1,4 +1,4 @@
-// Bugs in the coordinators of groups, and in what is left of topics that are gone.
+// Bugs in the group coordinator, and in the cleanup after a topic is deleted.
 
 import { KafkaError } from '@klamm/protocol'
 import { Groups } from '../../../packages/broker/src/coordinator/group/core/groups.ts'
@@ -9,7 +9,7 @@ import { PartitionShardLog } from '../../../packages/broker/src/coordinator/runt
 import { Registration } from '../../../packages/broker/src/quorum/registration.ts'
 import { type Mutation, method, together } from './mutation.ts'
 
-/** What a member is told that does not belong to the group any more. */
+/** The errors returned to a member that no longer belongs to the group. */
 const ofThePast: ReadonlySet<string> = new Set([
   'UNKNOWN_MEMBER_ID',
   'ILLEGAL_GENERATION',

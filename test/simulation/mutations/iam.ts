@@ -1,4 +1,4 @@
-// Bugs in IAM authentication. Clients with wrong keys and clocks are sent to find them.
+// Bugs in IAM authentication. They are found by clients with wrong keys and clocks.
 
 import { IamAuthenticator, readSignature } from '@klamm/cluster/iam'
 import { SaslMachine } from '../../../packages/broker/src/security/authentication/sasl-machine.ts'

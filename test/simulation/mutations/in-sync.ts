@@ -1,4 +1,5 @@
-// Bugs in who counts as in sync: on the leader that proposes, and on the controller that decides.
+// Bugs in ISR membership: in the leader, which proposes changes, and in the controller, which
+// decides.
 
 import { Controller } from '../../../packages/broker/src/metadata/controller/controller.ts'
 import { BrokerHeartbeats } from '../../../packages/broker/src/metadata/controller/heartbeats.ts'

@@ -1,4 +1,4 @@
-// All known bugs that a simulation must find by itself.
+// All known bugs that the simulation must detect.
 
 import { accessMutations } from './access.ts'
 import { cleanupMutations } from './cleanup.ts'

@@ -1,5 +1,5 @@
-// Bugs that JavaScript invites: numbers that lose their upper bits, waits that no timer can count,
-// names that every plain object knows, results that nobody has filled in.
+// Bugs typical of JavaScript: numbers truncated to 32 bits, delays that overflow a timer, keys
+// inherited from Object.prototype, and results left at their default values.
 
 import { errorCodes } from '@klamm/protocol'
 import { produce } from '../../../packages/broker/src/apis/produce.ts'
@@ -10,7 +10,7 @@ import { noResponse } from '../../../packages/broker/src/request/handler.ts'
 import { SimClock } from '../../../packages/sim/src/clock.ts'
 import { getter, type Mutation, method } from './mutation.ts'
 
-/** What Node's timers count to, in ms; whoever waits for longer does not wait at all. */
+/** The maximum delay of a Node timer, in ms. A timer with a longer delay fires immediately. */
 const longestWaitMs = 2 ** 31 - 1
 
 export const javascriptMutations: readonly Mutation[] = [

@@ -1,5 +1,5 @@
-// npm run sim:bugs: how many seeds the simulation takes to find each known bug. A bug that it does
-// not find shows that it cannot be trusted with the bugs that nobody knows.
+// npm run sim:bugs: reports how many seeds the simulation needs to find each known bug. If it
+// misses a known bug, it cannot be trusted to find unknown ones.
 
 import { Command } from 'commander'
 import { parseCount, parseDuration, parseFirstSeed } from '../options.ts'

@@ -1,5 +1,5 @@
-// A known bug that can be switched on for the brokers of a simulation. It lives in tests alone: for
-// as long as it is applied, one method of one class of the broker does the wrong thing.
+// A known bug that can be switched on for the brokers of a simulation. It exists only in test code:
+// while it is applied, one method of a broker class is replaced with a faulty one.
 
 import { type LoadName, loadOf, scenarioOf, swarmOf, withoutTransactions } from '../scenario.ts'
 import { simulate } from '../simulation.ts'
@@ -8,16 +8,19 @@ import type { Undo } from './patching.ts'
 export { getter, method, together, type Undo } from './patching.ts'
 
 export interface Mutation {
-  /** As in the list of bugs that re-implementations make: area first. */
+  /** The name from the list of bugs that re-implementations make. It starts with the area. */
   readonly name: string
-  /** What is done wrong, and who did it before where that is known. */
+  /** Describes the bug, and names the system that had it, if one is known. */
   readonly what: string
   readonly apply: () => Undo
   /** Only seeds with transactions are tried. Other bugs are searched without that costly load. */
   readonly needsTransactions?: boolean
   /** Only seeds with this load are tried. Other bugs are searched without a share group. */
   readonly needsLoad?: Exclude<LoadName, 'transactions'>
-  /** What it breaks, by seed, when the simulation of whole clusters is not where it would show. */
+  /**
+   * Runs one seed in place of the cluster simulation, for a bug that would not show there. Resolves
+   * with the failure, if any.
+   */
   readonly hunt?: (seed: number) => Promise<Error | undefined>
 }
 
@@ -36,8 +39,8 @@ export interface Find {
 }
 
 /**
- * The first seed that fails with the bug switched on. Rejects when it does without the bug as well:
- * then it has found one that nobody knew, and says nothing about this one.
+ * Finds the first seed that fails with the bug switched on. Rejects if that seed also fails without
+ * the bug, because it has then found an unknown bug and proves nothing about this one.
  */
 export async function search(mutation: Mutation, options: Search): Promise<Find | undefined> {
   const find = await firstFind(mutation, options)

@@ -1,5 +1,5 @@
-// The simulation finds known bugs by itself: those that take few seeds, one of each kind of rule.
-// `npm run sim:bugs` tries all of them.
+// Checks that the simulation detects the known bugs that need few seeds, one for each kind of
+// invariant. `npm run sim:bugs` tries all known bugs.
 
 import { expect, test } from 'vitest'
 import { scenarioOf } from '../scenario.ts'
@@ -8,7 +8,7 @@ import { simulate } from '../simulation.ts'
 import { mutations } from './index.ts'
 import { search } from './mutation.ts'
 
-/** Most are found within 8 seeds; the rest is room for changes that shift the seeds. */
+/** Most are found within 8 seeds. The higher limit allows for changes that shift the seeds. */
 const quicklyFound: ReadonlySet<string> = new Set([
   'rep-truncate-to-hw-diverges',
   'rep-hw-regress-new-leader',
@@ -89,7 +89,7 @@ test.each(quick)('the bug $name is caught', async mutation => {
   expect(await search(mutation, { ...limits, firstSeed, passingRuns })).toBeDefined()
 })
 
-test('a seed that fails without the bug as well does not count for it', async () => {
+test('a seed that also fails without the bug does not count as finding it', async () => {
   const undo = quick.find(({ name }) => name === 'rep-ack-before-hw')?.apply()
   try {
     const harmless = { name: 'harmless', what: 'nothing', apply: () => () => {} }

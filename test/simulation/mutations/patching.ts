@@ -1,12 +1,12 @@
 // Replaces a method or getter of a class until the change is undone.
 
-/** Takes a change back. */
+/** Reverts a change. */
 export type Undo = () => void
 
-/** The type of a method whose body knows what `this` is. */
+/** The method type `F`, with `this` typed as `T`. */
 type Bound<T, F> = F extends (...args: infer A) => infer R ? (this: T, ...args: A) => R : never
 
-/** Puts another method in place of one, made from the original. */
+/** Replaces a method with the one that `make` builds from the original. */
 export function method<T extends object, K extends keyof T>(
   prototype: T,
   name: K,
@@ -17,7 +17,7 @@ export function method<T extends object, K extends keyof T>(
   return () => Object.defineProperty(prototype, name, before)
 }
 
-/** The same for a getter. */
+/** Replaces a getter with the one that `make` builds from the original. */
 export function getter<T extends object, K extends keyof T>(
   prototype: T,
   name: K,
@@ -30,7 +30,7 @@ export function getter<T extends object, K extends keyof T>(
   return () => Object.defineProperty(prototype, name, before)
 }
 
-/** Several changes that make one bug. */
+/** Combines the `Undo` functions of several changes that together form one bug. */
 export function together(...undos: readonly Undo[]): Undo {
   return () => {
     for (const undo of undos) undo()

@@ -1,4 +1,4 @@
-// Bugs in what brokers know of idempotent producers.
+// Bugs in the state that brokers store for idempotent producers.
 
 import { ProducerStates } from '../../../packages/broker/src/log/core/producer-state.ts'
 import { ReplicaLog } from '../../../packages/broker/src/log/replica-log.ts'

@@ -1,4 +1,4 @@
-// Bugs in what leaders and followers of partitions do.
+// Bugs in the leaders and followers of partitions.
 
 import { EpochCache } from '../../../packages/broker/src/log/core/epoch-cache.ts'
 import { ChangedReplicas } from '../../../packages/broker/src/partition/changed-replicas.ts'

@@ -1,4 +1,4 @@
-// Bugs in when a broker takes something for stored.
+// Bugs in when a broker considers data durable.
 
 import { DerivedProducers } from '../../../packages/broker/src/log/derived-producers.ts'
 import { MetadataImage } from '../../../packages/broker/src/metadata/index.ts'
@@ -91,7 +91,8 @@ export const storageMutations: readonly Mutation[] = [
   {
     name: 'boot-id-trust',
     what: 'LMDB is opened without safe restore, so it trusts a file until the next reboot',
-    // Simulated disks know no LMDB: the processes that write to a real one are told by themselves.
+    // Nothing to patch: simulated disks do not use LMDB. The bug is preloaded into the child
+    // processes that write to a real LMDB file.
     apply: () => together(),
     hunt: async seed => {
       const [finding] = (await explore({ seed, states: 50, preload: trustingLmdb })) ?? []

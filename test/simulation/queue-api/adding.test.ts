@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { eventsOf, expectCounts, inWorld } from './world.ts'
 
 test(
-  'a delayed job runs at its time, and other jobs pass it',
+  'a delayed job runs at its time, and other jobs overtake it',
   inWorld(async (kafka, world) => {
     const queue = await kafka.queue<number | undefined>('mail')
     const ranAt = new Map<string, number>()
@@ -59,7 +59,7 @@ test(
 )
 
 test(
-  'a job id is deduplicated for dedupFor, and with 0 a delayed job is replaced',
+  'a job id is deduplicated for dedupFor ms, and dedupFor: 0 replaces a delayed job',
   inWorld(async (kafka, world) => {
     const queue = await kafka.queue<number, number>('mail')
     const seen: number[] = []
@@ -74,7 +74,7 @@ test(
     expect(await jobs[2]?.waitUntilFinished()).toBe(1)
     expect(await queue.add('a', 3, opts)).toMatchObject({ id: 'welcome:1', duplicate: true })
     await world.clock.sleep(10_000)
-    // The result of the earlier job with this id is not this job's.
+    // This job must not get the result of the earlier job with the same id.
     expect(await (await queue.add('a', 4, opts)).waitUntilFinished()).toBe(4)
 
     const debounced = { jobId: 'index', dedupFor: 0, delay: 1_000 }

@@ -7,7 +7,7 @@ import { eventsOf, inWorld } from './world.ts'
 const topic = 'mail.job-control'
 
 test(
-  'a cancelled job does not run although its worker has forgotten the cancellation',
+  'a cancelled job does not run even if its worker has evicted the cancellation',
   inWorld(async (kafka, world) => {
     const queue = await kafka.queue('mail')
     const worker = queue.worker(() => {})
@@ -32,7 +32,7 @@ test(
 )
 
 test(
-  'the limit of cancellations counts those of other processes and concurrent ones',
+  'the cancellation limit includes concurrent cancellations and those of other processes',
   inWorld(async (kafka, world) => {
     const queue = await kafka.queue('mail')
     await queue.add('waiting', 0)

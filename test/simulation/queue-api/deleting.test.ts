@@ -1,4 +1,4 @@
-// Deleting a queue while it is created again, and a deletion that the cluster refuses.
+// Deleting a queue while it is created again, and a deletion that the cluster rejects.
 
 import { DeleteTopics } from '@klamm/protocol'
 import { expect, onTestFinished, test, vi } from 'vitest'

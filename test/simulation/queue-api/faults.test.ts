@@ -1,4 +1,4 @@
-// The calls of a queue while brokers and networks fail. The main simulation checks the jobs.
+// The queue API under broker and network faults. The main simulation checks the jobs.
 
 import { KafkaError } from '@klamm/client'
 import { type Simulation, simulate } from '@klamm/cluster/simulation'
@@ -20,7 +20,7 @@ async function persistently<T>(world: Simulation, call: () => Promise<T>): Promi
   }
 }
 
-test('under faults, waits get their results, and repeated redrives add each dead letter once', () =>
+test('under faults, waitUntilFinished settles, and repeated redrives add a dead letter once', () =>
   simulate({ seeds, config, limit: '1h' }, async world => {
     const open = (attempts?: number) =>
       persistently(world, () =>

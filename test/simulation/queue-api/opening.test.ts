@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { expectCounts, inWorld } from './world.ts'
 
 test(
-  'processes that create a queue at once all succeed, and an omitted option resets nothing',
+  'concurrent calls that create a queue all succeed, and an omitted option resets nothing',
   inWorld(async (kafka, world) => {
     const settings = {
       attempts: 7,
@@ -78,7 +78,7 @@ test(
 )
 
 test(
-  'the name of an ordinary topic or a consumer group is refused, and nothing is created',
+  'rejects a queue name that a topic or consumer group uses, and creates nothing',
   inWorld(async kafka => {
     const admin = kafka.admin()
     await admin.createTopics({ topics: [{ topic: 'orders' }, { topic: 'alerts.high' }] })

@@ -6,7 +6,7 @@ import { z } from 'zod'
 import { aborted, eventsOf, expectCounts, inWorld } from './world.ts'
 
 test(
-  'progress and results reach any process, also after the job has finished',
+  'progress and results reach any process, even after the job has finished',
   inWorld(async (kafka, world) => {
     const queue = await kafka.queue<number, number | undefined>('mail')
     const job = await queue.add('double', 21)
@@ -27,7 +27,7 @@ test(
 
     await world.clock.sleep(60_000)
     const other = await kafka.queue('mail')
-    // Starts to read at a later job, and then has to go back.
+    // This client starts to read events at a later job, and then has to read earlier ones.
     await (await other.add('double', 1)).waitUntilFinished()
     expect(await other.waitUntilFinished(job.id)).toBe(42)
     expect(await other.getJobStatus(job.id)).toEqual({
@@ -39,7 +39,7 @@ test(
 )
 
 test(
-  'a wait ends at its timeout, on its signal, and when the queue is closed',
+  'waitUntilFinished rejects on timeout, on abort, and when the queue is closed',
   inWorld(async kafka => {
     const queue = await kafka.queue('mail')
     const job = await queue.add('a', 1)
@@ -198,7 +198,7 @@ test(
 )
 
 test(
-  'dead letters that many concurrent calls redrive or remove are all gone',
+  'no dead letter remains after many concurrent calls redrive or remove them',
   inWorld(async (kafka, world) => {
     const queue = await kafka.queue<number>('mail', { attempts: 1 })
     const jobs = await queue.addBulk(Array.from({ length: 40 }, (_, data) => ({ name: 'a', data })))
@@ -215,7 +215,7 @@ test(
 )
 
 test(
-  'a redriven job is not affected by an earlier cancellation, but by a later one',
+  'a redriven job ignores a cancellation from before the redrive, but not a later one',
   inWorld(async (kafka, world) => {
     const queue = await kafka.queue<number, string>('mail', { attempts: 1 })
     const generated = await queue.add('a', 1)
@@ -237,7 +237,7 @@ test(
 )
 
 test(
-  'a jobId is not mistaken for a generated id, whose time says where its events start',
+  'a jobId is not mistaken for a generated id, whose timestamp locates the job’s events',
   inWorld(async (kafka, world) => {
     const queue = await kafka.queue<number, number>('mail')
     queue.worker(job => job.data)

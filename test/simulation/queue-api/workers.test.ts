@@ -7,7 +7,7 @@ const jobs = (count: number) =>
   Array.from({ length: count }, (_, data) => ({ name: `${data}`, data }))
 
 test(
-  'a worker runs as many jobs at a time as its concurrency, which can change, and none while paused',
+  'a worker follows changes of its concurrency, and starts no jobs while paused',
   inWorld(async (kafka, world) => {
     const queue = await kafka.queue<number>('mail')
     await queue.addBulk(jobs(20))
@@ -167,7 +167,7 @@ test(
 )
 
 test(
-  'close waits for running jobs; after its timeout they return without using an attempt',
+  'close waits for running jobs; on timeout it releases them without using an attempt',
   inWorld(async (kafka, world) => {
     const queue = await kafka.queue<number>('mail', { attempts: 1 })
     await queue.addBulk(jobs(3))
@@ -207,7 +207,7 @@ test(
 )
 
 test(
-  'a share consumer refuses a concurrency while it is iterated, which would strand messages',
+  'a share consumer rejects setConcurrency() during iteration, as it would strand messages',
   inWorld(async kafka => {
     await (await kafka.queue('mail')).add('a', 1)
     const consumer = kafka.shareConsumer({ groupId: 'mail', topics: ['mail'] })

@@ -1,5 +1,5 @@
-// What clients of the raw kind need: connections to brokers, questions with a time limit, and the
-// metadata of topics. They do what a well-behaved client never would.
+// The base of the raw clients: connections to brokers, requests with a timeout, and topic metadata.
+// Raw clients use the protocol directly, to do things that a well-behaved client never would.
 
 import { type Random, zeroUuid } from '@klamm/base'
 import type { Address, Env } from '@klamm/base/env'
@@ -11,7 +11,7 @@ export interface RawClientOptions {
   readonly env: Env
   readonly random: Random
   readonly bootstrap: readonly BrokerAddress[]
-  /** It knows nothing of leader epochs, and believes whatever it is told last. */
+  /** If true, the client ignores leader epochs and trusts the most recent metadata response. */
   readonly isForgetful?: boolean
 }
 
@@ -27,12 +27,12 @@ export interface LeaderAddress extends BrokerAddress {
 export interface TopicMetadata {
   readonly error: string
   readonly topicId: string
-  /** By partition; a partition without a leader is left out. */
+  /** By partition; a partition without a leader is omitted. */
   readonly leaders: ReadonlyMap<number, LeaderAddress>
   readonly partitionCount: number
 }
 
-/** How long a broker may take; twice as long, and the connection is given up. */
+/** The timeout given to brokers. After twice this time, the client closes the connection. */
 export const requestTimeoutMs = 3_000
 const retryPauseMs = 100
 
@@ -41,10 +41,10 @@ export class RawClient {
   readonly random: Random
   readonly #bootstrap: readonly BrokerAddress[]
   readonly #isForgetful: boolean
-  /** What asks while a connection is being made waits for it: requests keep their order. */
+  /** Holds promises, so that requests wait for a pending connection and stay in order. */
   readonly #connections = new Map<string, Promise<RawConnection>>()
   readonly #open = new Set<RawConnection>()
-  /** The newest seen, by topic id and partition. */
+  /** The highest leader epoch seen, by topic id and partition. */
   readonly #leaderEpochs = new Map<string, number>()
 
   constructor(options: RawClientOptions) {
@@ -58,12 +58,12 @@ export class RawClient {
     return this.random.pick(this.#bootstrap)
   }
 
-  /** A moment before another attempt. */
+  /** A short random back-off before a retry. */
   pause(): Promise<void> {
     return this.env.clock.sleep(retryPauseMs * (0.5 + this.random.float()))
   }
 
-  /** Undefined when no answer came: the connection broke, or took too long. */
+  /** Resolves with undefined if there is no response, because of a disconnect or a timeout. */
   async ask<T>(
     broker: BrokerAddress,
     ask: (connection: RawConnection) => Promise<T>,
@@ -90,8 +90,8 @@ export class RawClient {
   }
 
   /**
-   * Undefined when no answer came. A leader of an epoch before one that was seen here is left out,
-   * as real clients do: a broker that is cut off still names it.
+   * Resolves with undefined if there is no response. Like real clients, it ignores a leader whose
+   * epoch is older than one already seen, because an isolated broker still reports that leader.
    */
   async topic(name: string): Promise<TopicMetadata | undefined> {
     const response = await this.ask(this.anyBroker(), connection =>

@@ -1,8 +1,8 @@
 // Forms a group of two, has one member leave, and then kills the coordinator or leaves that to the
-// other faults. Sessions outlast the run, so no session timeout can hide a lost departure.
+// other faults. Sessions outlast the run, so no session timeout can hide a lost LeaveGroup.
 //
-// GRP-10 an acknowledged leave survives fail-over: the member commits nothing any more, and the
-//        remaining one is asked to rejoin
+// GRP-10 an acknowledged leave survives fail-over: the member can no longer commit, and the
+//        remaining member is asked to rejoin
 
 import {
   type ErrorName,
@@ -33,7 +33,7 @@ interface Member {
 
 const sessionTimeoutMs = 1_800_000
 const rebalanceTimeoutMs = 1_000
-/** After the leave, until the group is checked, in ms. */
+/** The longest delay between the leave and the check of the group, in ms. */
 const maxPauseMs = 3_000
 const notAnswered: ReadonlySet<ErrorName | undefined> = new Set([
   undefined,
@@ -78,7 +78,7 @@ export class RawLeaver {
     }
   }
 
-  /** Undefined when the two did not get assignments in one generation. */
+  /** Forms the group. Returns undefined unless both members synced in the same generation. */
   async #form(groupId: string): Promise<Member[] | undefined> {
     const protocols = [{ name: 'any', metadata: new Uint8Array(0) }]
     const common = { groupId, groupInstanceId: null, protocolType: 'leavers' }
@@ -116,7 +116,7 @@ export class RawLeaver {
       error !== 'NONE',
       () => `${left.memberId} has left, and its commit is accepted`,
     )
-    // A lost rebalance keeps this loop running, which fails the run when the writers are stopped.
+    // If the rebalance was lost, this loop never ends, and the run fails when it stops the writers.
     for (;;) {
       const response = await this.#ask(client, staying.groupId, connection => {
         return connection.request(Heartbeat, 3, staying)
@@ -139,7 +139,7 @@ export class RawLeaver {
     return errorCode === undefined ? undefined : errorNameOf(errorCode)
   }
 
-  /** Undefined when no coordinator was found, or it did not respond. */
+  /** Sends a request to the coordinator. Undefined if none was found or it did not respond. */
   async #ask<T>(
     client: RawClient,
     groupId: string,

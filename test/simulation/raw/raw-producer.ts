@@ -1,5 +1,5 @@
-// An idempotent producer in a simulation: acks=all, several batches in flight per partition,
-// retries until it knows the outcome. What it has sent and what was acknowledged goes to the ghost.
+// A raw idempotent producer: it uses acks=all, has several batches in flight per partition, and
+// retries until it knows the result. It records sent and acknowledged records in the `Ghost`.
 
 import {
   addToSequence,
@@ -26,32 +26,32 @@ export interface RawProducerOptions extends RawClientOptions {
   readonly topic: string
   readonly meanPauseMs: number
   readonly maxRecordsPerBatch: number
-  /** As max.in.flight.requests.per.connection; up to 5 keep their order. */
+  /** Like max.in.flight.requests.per.connection: ordering is guaranteed for up to 5. */
   readonly maxInFlight: number
-  /** Every record needs a key. */
+  /** If true, every record needs a key. */
   readonly isCompacted: boolean
-  /** With its last record a producer may be forgotten. */
+  /** Whether records are deleted. A broker may lose a producer's state with its last record. */
   readonly isDeleted: boolean
-  /** Who it is at first, by partition; left out: a new one. */
+  /** The initial producer id and sequence, by partition. By default it requests a new id. */
   readonly known?: ReadonlyMap<number, KnownProducer> | undefined
 }
 
-/** One batch, as it is sent again and again until its fate is known. */
+/** One batch, which is retried unchanged until its result is known. */
 interface Batch {
   readonly records: readonly SentRecord[]
   readonly sequence: number
   readonly bytes: Uint8Array
 }
 
-/** Of becoming another producer before a few batches. */
+/** The probability of switching to a new producer id before a round of batches. */
 const renewProbability = 0.1
 
-/** Of sending the first batches of a producer id in reverse order. */
+/** The probability of sending the first batches of a producer id in reverse order. */
 const reverseProbability = 0.2
 
 const outOfOrder = 'OUT_OF_ORDER_SEQUENCE_NUMBER'
 
-/** Errors that a producer alone with its id never meets. */
+/** Errors that must never occur for a producer that is the only user of its id. */
 const fatal: ReadonlySet<string> = new Set([
   outOfOrder,
   'UNKNOWN_PRODUCER_ID',
@@ -64,18 +64,18 @@ export class RawProducer {
   readonly #options: RawProducerOptions
   readonly #client: RawClient
   #topic: TopicMetadata | undefined
-  /** By partition: now and then it begins anew there, as another producer. */
+  /** The current producer id, by partition. It is occasionally replaced with a new one. */
   readonly #producerIds = new Map<number, number>()
   readonly #nextSequence = new Map<number, number>()
   #counter = 0
   readonly #orders = new Map<number, number>()
   /** By partition: how many batches were dropped. One of them may still be stored late. */
   readonly #dropCounts = new Map<number, number>()
-  /** Partitions that have expired its state, and have not acknowledged a batch since. */
+  /** Partitions that have expired this producer's state, and have acknowledged no batch since. */
   readonly #idle = new Set<number>()
   #isStopped = false
   readonly #loops: Promise<void>[] = []
-  /** Failures of this client itself: a bug, of it or of what it talked to. */
+  /** Errors that stopped this client. Each is a bug in the client or in a broker. */
   readonly failures: unknown[] = []
 
   constructor(options: RawProducerOptions) {
@@ -105,7 +105,7 @@ export class RawProducer {
     )
   }
 
-  /** Sends no more; resolves when the last batches are settled. */
+  /** Stops sending. Resolves when the results of the last batches are known. */
   async stop(): Promise<void> {
     this.#isStopped = true
     await Promise.all(this.#loops)
@@ -126,7 +126,7 @@ export class RawProducer {
     )
   }
 
-  /** A few batches at once; those that failed are sent again, in order, when all are answered. */
+  /** Sends a few batches concurrently. After all responses, retries the failed ones in order. */
   async #sendBatches(partitionIndex: number): Promise<void> {
     const { random, maxInFlight, isDeleted } = this.#options
     const wasIdle = this.#idle.delete(partitionIndex)
@@ -136,9 +136,9 @@ export class RawProducer {
       this.#producerIds.set(partitionIndex, await this.#newProducerId())
       this.#nextSequence.set(partitionIndex, 0)
     }
-    // After idling one batch alone, which nothing can overtake: it must be stored.
+    // After idling, send a single batch. No other batch can overtake it, so it must be stored.
     const count = wasIdle ? 1 : 1 + random.below(maxInFlight)
-    // A log that does not know the producer takes any of its batches as the first (decision 8).
+    // A log without state for the producer accepts any of its batches as the first (decision 8).
     const mayBeOvertaken = !wasIdle && (isDeleted || (isNew && count > 1))
     let waiting = Array.from({ length: count }, () => this.#newBatch(partitionIndex))
     let isReversed = isNew && random.chance(reverseProbability)
@@ -163,7 +163,7 @@ export class RawProducer {
     this.#dropCounts.set(partitionIndex, (this.#dropCounts.get(partitionIndex) ?? 0) + 1)
   }
 
-  /** Apart in time, so that the first may be rejected and the second accepted. */
+  /** Sends the batches, often with delays, so that one may be rejected and the next accepted. */
   #produceAll(
     partitionIndex: number,
     batches: readonly Batch[],
@@ -229,7 +229,10 @@ export class RawProducer {
     return true
   }
 
-  /** Before the first one nothing is open, so it has no gap; nothing else is refused for good. */
+  /**
+   * Checks that no error is fatal. The only exception is a sequence gap after the first batch: all
+   * batches before the first are settled, so that one cannot have a gap.
+   */
   #checkRefusals(sent: readonly Batch[], answers: readonly Answer[]): void {
     for (const [i, { error }] of answers.entries()) {
       demand('IDEM-3', !fatal.has(error) || (i > 0 && error === outOfOrder), () => {

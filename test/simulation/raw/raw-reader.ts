@@ -1,7 +1,7 @@
-// Reads as clients do that know nothing of leader epochs (KafkaJS): whoever was named last as the
-// leader is asked, perhaps by a broker that is cut off. Told that an offset is out of range, such a
-// client begins the partition anew, and commits so. Hence nobody may say that of what a client can
-// know of, nor that the log ends before it (REP-12).
+// Reads like a client that ignores leader epochs (KafkaJS): it uses the leader from the latest
+// metadata response, which may come from an isolated broker. On OFFSET_OUT_OF_RANGE such a client
+// resets its position and commits it. So no broker may return that error for an offset that a
+// client can have seen, or report a log end before that offset (REP-12).
 
 import { errorNameOf, Fetch, ListOffsets, zeroUuid } from '@klamm/protocol'
 import type { Checkers } from '../checkers.ts'
@@ -82,7 +82,7 @@ export class RawReader {
     )
     const answer = response?.responses[0]?.partitions[0]
     if (answer === undefined || errorNameOf(answer.errorCode) !== 'OFFSET_OUT_OF_RANGE') return
-    // It may have been deleted in the meantime.
+    // The error is legitimate only if the offset has been deleted in the meantime.
     demand('REP-12', known < answer.logStartOffset, () => {
       const { host } = leader
       return `${host} says that ${known} of partition ${partition} is out of range: it was known`

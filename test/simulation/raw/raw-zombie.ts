@@ -1,5 +1,5 @@
-// Commits offsets in the name of members whose generation is over, as one does that was cut off and
-// has not noticed. It must be refused, whatever the state of the group (GRP-4).
+// Commits offsets on behalf of members of past generations, as an isolated member would that has
+// not noticed a rebalance. The commit must be rejected in every state of the group (GRP-4).
 
 import { errorNameOf, FindCoordinator, OffsetCommit } from '@klamm/protocol'
 import type { GroupGhost, MemberIdentity } from '../group-ghost.ts'
@@ -61,7 +61,7 @@ export class RawZombie {
     return found?.errorCode === 0 ? { host: found.host, port: found.port } : undefined
   }
 
-  /** The error; undefined when no answer came. */
+  /** Resolves with the error name, or with undefined if there was no response. */
   async #commit(
     coordinator: BrokerAddress,
     { memberId, groupInstanceId, generation }: MemberIdentity,

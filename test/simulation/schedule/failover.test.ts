@@ -142,7 +142,7 @@ test.for(seeds)('the index equals the log under random writes and faults (seed %
   expect(site.leader(later)?.log.cleanEndOffset).toBeGreaterThan(0)
 })
 
-test('a move that its target starts to reject is retried, and later jobs pass it', async () => {
+test('a move that its target starts to reject is retried, and later jobs overtake it', async () => {
   const site = await ScheduleCluster.start({ brokers: 3 })
   await site.create('q.low', {}, [[3]])
   const headers = { 'klamm.priority': 'low' }

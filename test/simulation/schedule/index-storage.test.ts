@@ -1,4 +1,4 @@
-// The stored index is derived data: it is resumed after a restart, rebuilt if it is damaged or does
+// The stored index is derived data: it is resumed after a restart, rebuilt if it is corrupt or does
 // not match its log, and deleted with its replica.
 
 import { afterEach, expect, test, vi } from 'vitest'
@@ -83,7 +83,7 @@ test('a moved replica and a deleted topic leave no index, even on a broker that 
   expect(withIndex()).toEqual([])
 })
 
-test('the index of a deleted topic is removed from among those of other topics', async () => {
+test('the index of a deleted topic is removed from a file shared with other topics', async () => {
   const site = await ScheduleCluster.start()
   const keyCount = () => site.cluster.node(1).disk.file(name).durable.size
   await site.create('other', { 'klamm.schedule.target': 'q' })

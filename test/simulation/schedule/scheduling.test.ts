@@ -1,4 +1,4 @@
-// What a producer of a schedule topic can rely on, on one simulated broker.
+// The guarantees of a schedule topic to its producers, tested on one simulated broker.
 
 import { murmur2, partitionOfHash } from '@klamm/base'
 import { expect, test } from 'vitest'
@@ -56,14 +56,14 @@ test('jobs that are due now keep their order per key, even if the clock steps ba
   }
 })
 
-test('when reads are expensive, only jobs without a key pass earlier ones', async () => {
+test('when reads are expensive, only jobs without a key overtake earlier ones', async () => {
   const site = await ScheduleCluster.start()
   const t = site.wallMs + 5_000
   const padding = { ...at('padding', t + hourMs), value: 'x'.repeat(1_000_000) }
   const key = { 'klamm.key': 'k' }
   for (let i = 0; i < 18; i++) {
     const jobs = [at(`a${i}`, t, key), at(`b${i}`, t + 1, key), at(`free${i}`, t + 2)]
-    // The average record size limits a round too.
+    // The average record size also limits a round of moves, so small records are added to lower it.
     const small = Array.from({ length: 200 }, () => at('small', t + hourMs))
     await site.produce([...jobs, ...small, padding])
   }
@@ -118,7 +118,7 @@ test('a schedule topic accepts no config under which it could lose jobs', async 
   expect(site.leader(later)?.config).toMatchObject({ isCompacted: true, isDeleted: false })
 })
 
-test('the first job of an id wins while it waits and within its window', async () => {
+test('drops a duplicate id while the first job is waiting or within its dedup window', async () => {
   const site = await ScheduleCluster.start()
   const job = (id: string, value: string, more = {}): Job => {
     return { id, value, headers: { 'klamm.dedup': 10_000, ...more } }
@@ -136,7 +136,7 @@ test('the first job of an id wins while it waits and within its window', async (
   await site.runFor(6_000)
   expect((await site.produce([job('a', 'a4'), job('b', 'b2')])).klammDropped).toEqual([1])
   await site.runFor(100)
-  // The cancel is too late, but it ends the window.
+  // The cancellation comes too late to remove the job, but it ends the dedup window.
   expect((await site.produce([cancel('a')])).klammDropped).toEqual([0])
   expect((await site.produce([job('a', 'a5')])).klammDropped).toEqual([])
   await site.runFor(11_000)
@@ -144,7 +144,7 @@ test('the first job of an id wins while it waits and within its window', async (
   expect(site.records(later).findLast(({ key }) => key === 'a')?.value).toBeNull()
 })
 
-test('the records of a transaction count from its commit, and hold back their ids', async () => {
+test('transactional records take effect on commit, and block jobs with their ids until then', async () => {
   const site = await ScheduleCluster.start()
   const producer = site.kafka.producer({ transactionalId: 'tx' })
   await site.produce([at('kept', site.wallMs + 5_000), at('gone', site.wallMs + 15_000)])
@@ -168,7 +168,7 @@ test('the records of a transaction count from its commit, and hold back their id
   ).rejects.toThrow('not allowed in a transaction')
 })
 
-test('a job that its target refuses waits, and blocks no other job', async () => {
+test('a job that its target rejects waits, and blocks no other job', async () => {
   const site = await ScheduleCluster.start()
   const t = site.wallMs + 1_000
   const large = 'x'.repeat(5_000)

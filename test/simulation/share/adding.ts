@@ -35,12 +35,13 @@ export class Adding extends QueueProgram<AddingOptions> {
     }
   }
 
-  /** With all brokers up, a job can be added. */
+  /** Checks that a job can be added once all brokers are up. */
   override async finish(): Promise<void> {
     this.isStopped = true
     const queue = await this.opened()
     await Promise.all(this.#pending)
-    // A repeated upsert would revive a schedule that has stopped, and so hide that bug.
+    // Upsert only if no earlier upsert succeeded: a repeated one would revive a schedule that has
+    // stopped, and so hide that bug.
     if (this.options.load.hasCron && !this.#hasScheduled && queue) await this.#schedule(queue)
     const job = this.#newJob({}, false)
     await queue?.add('job', job.data).catch((error: unknown) => {
@@ -99,7 +100,7 @@ export class Adding extends QueueProgram<AddingOptions> {
     } catch (error) {
       const code = KafkaError.is(error) ? error.code : undefined
       if (code !== 'ERR_COMMIT_UNKNOWN') for (const job of jobs) job.result = 'aborted'
-      // A delayed InitProducerId of a predecessor may fence this producer.
+      // A delayed InitProducerId of an earlier process may fence this producer.
       if (code === 'PRODUCER_FENCED' && !this.isStopped) {
         this.#producer = undefined
         await producer.close({ timeoutMs: 0 })

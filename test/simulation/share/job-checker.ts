@@ -1,9 +1,9 @@
-// Compares the history of a queue, as its logs and its leaders show it, with what its programs did
-// and were told.
+// Compares the history of a queue, taken from its logs and its partition leaders, with the calls
+// that its programs made and the results that they received.
 //
 // QUE-1 every job is completed or dead-lettered    QUE-4 each job and tick is enqueued once
-// QUE-2 no job is enqueued before its time         QUE-5 order per key
-// QUE-3 nothing follows a confirmed completion     QUE-6 no aborted, removed or dropped job runs
+// QUE-2 no job is enqueued before it is due        QUE-5 jobs with the same key stay in order
+// QUE-3 a confirmed completion is final            QUE-6 no aborted, removed or dropped job runs
 // SHR-5 only committed jobs are delivered
 
 import { priorityTopicOf } from '@klamm/protocol'
@@ -106,7 +106,7 @@ function checkEnqueued({ ghost, records, maxSkewMs }: QueueHistory): void {
   }
 }
 
-/** With `missed: 'all'`, no tick between the first and the last is left out. */
+/** With `missed: 'all'`, no tick between the first and the last may be skipped. */
 function checkTicks({ records }: QueueHistory): void {
   const ticks = [...new Set(records.flatMap(record => tickOf(record) ?? []))].sort((a, b) => a - b)
   for (const [i, tickMs] of ticks.entries()) {
@@ -182,7 +182,7 @@ function checkOrderOfDelivery({ records, events, deadLetters }: QueueHistory): v
   }
 }
 
-/** The time of a job of the cron schedule. */
+/** The tick time of a job from the cron schedule. Undefined for other jobs. */
 export function tickOf({ name, id }: LoggedJob): number | undefined {
   return name === id && id.includes(':') ? Number(id.split(':').at(-1)) : undefined
 }

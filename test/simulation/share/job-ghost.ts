@@ -1,5 +1,6 @@
-// What the programs of a queue did and were told. A job is identified by its data, which is unique
-// in a run; a job of the cron schedule by its id, which has the time of its tick.
+// Ghost state of a queue: the calls that its programs made and the results that they received. A
+// job is identified by its data, which is unique in a run. A job of the cron schedule is identified
+// by its id, which contains the time of its tick.
 
 import type { JobOptions } from '@klamm/client'
 
@@ -10,7 +11,7 @@ export const cronIntervalMs = 2_000
 export interface AddedJob {
   readonly data: string
   readonly options: JobOptions
-  /** The process that added it, if the job must keep its place among that one's jobs of its key. */
+  /** Set if the job must stay in order with others of the same process and key; names those two. */
   readonly sequence: string | undefined
   /** `stored`: the job was acknowledged, and its transaction, if any, has committed. */
   result: 'unknown' | 'stored' | 'duplicate' | 'aborted'
@@ -18,13 +19,13 @@ export interface AddedJob {
 }
 
 export class JobGhost {
-  /** In the order of the calls. */
+  /** The added jobs, in the order of the calls. */
   readonly added = new Map<string, AddedJob>()
-  /** A handler has returned without having been aborted. */
+  /** The jobs whose handler has returned without having been aborted. */
   readonly succeeded = new Set<string>()
-  /** A handler has thrown an UnrecoverableError. */
+  /** The jobs whose handler has thrown an UnrecoverableError. */
   readonly unrecoverable = new Set<string>()
-  /** The number of lock events before a worker first emitted `completed`. */
+  /** By job: the number of lock events at the time when a worker first emitted `completed`. */
   readonly confirmedAt = new Map<string, number>()
 }
 

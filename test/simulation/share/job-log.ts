@@ -19,12 +19,15 @@ export interface LoggedJob extends RecordPlace {
   readonly name: string
   readonly id: string
   readonly key: string | undefined
-  /** Above 0 in the copy of a job that has come back from a long back-off. */
+  /**
+   * The attempts made before this copy. Above 0 if the job was enqueued again after a long
+   * back-off.
+   */
   readonly earlierAttempts: number
   readonly timestamp: number
   /** The time for which it was scheduled; 0 if it was not. */
   readonly dueMs: number
-  /** Of a dead letter. */
+  /** The delivery count of a dead letter; 0 for other records. */
   readonly deliveryCount: number
   transaction: 'committed' | 'open' | 'aborted'
 }
@@ -34,7 +37,7 @@ export class JobLog {
   readonly partition: number
   readonly jobs: LoggedJob[] = []
   readonly #checkers: Checkers
-  /** By producer id. */
+  /** The jobs in open transactions, by producer id. */
   readonly #open = new Map<number, LoggedJob[]>()
   #readBatches = 0
 

@@ -1,10 +1,10 @@
-// Watches what the brokers' share partitions deliver and which acknowledgements they apply, and
-// compares it with a model that has one entry per record. No log holds locks, so it wraps the three
-// methods of `SharePartition` that requests call. The wrappers change no result.
+// Compares the deliveries and acknowledgements of the brokers' share partitions with a model that
+// has one entry per record. Locks are not stored in any log, so the checker wraps the three methods
+// of `SharePartition` that requests call. The wrappers do not change any result.
 //
-// SHR-1 a finished record is not delivered    SHR-5 a fenced leader confirms nothing
-// SHR-2 one holder, who alone acknowledges    QUE-2 a retry waits for its back-off
-// SHR-3 delivery counts, limit and expiry     QUE-7 the rate limit
+// SHR-1 a finished record is not delivered         SHR-5 a fenced leader confirms nothing
+// SHR-2 only the single lock holder acknowledges   QUE-2 a retry waits for its back-off
+// SHR-3 delivery counts, limit and lock expiry     QUE-7 the rate limit
 // SHR-6 a leader stops before the next starts
 
 import type { Acknowledgement } from '../../../packages/broker/src/share/core/acknowledgements.ts'
@@ -23,7 +23,7 @@ export interface RecordPlace {
   readonly offset: number
 }
 
-/** Something that a leader did with a record. */
+/** A delivery or acknowledgement of a record by a partition leader. */
 export interface LockEvent extends RecordPlace {
   readonly type: 'deliver' | 'accept' | 'reject'
   readonly atMs: number
@@ -40,7 +40,7 @@ interface Lock {
   isFinished: boolean
 }
 
-/** Covers the rounding of clocks. */
+/** Allows for rounding errors of the clocks. */
 const toleranceMs = 1
 
 export class LockChecker {
@@ -50,7 +50,7 @@ export class LockChecker {
   readonly #options: ShareOptions
   readonly #stored: Pick<StoredStates, 'of'>
   readonly #nowMs: () => number
-  /** By offset, for each state that a leader has loaded. */
+  /** The locks by offset, separately for each share state that a leader has loaded. */
   readonly #locks = new WeakMap<object, Map<number, Lock>>()
   /** The times of the deliveries of each broker. */
   readonly #deliveredAtMs = new WeakMap<object, number[]>()
@@ -137,7 +137,7 @@ export class LockChecker {
     })
   }
 
-  /** Each broker gets a part of the rate, so none may exceed all of it. */
+  /** Each broker gets a share of the rate limit, so no single broker may exceed the whole limit. */
   #checkRate({ group }: SharePartition): void {
     const { limiter } = this.#options.queue ?? {}
     if (limiter === undefined) return
@@ -204,7 +204,7 @@ export class LockChecker {
   #isFenced(share: SharePartition): boolean {
     const { topicId, partitionIndex } = share.partition
     const { epoch, newestEpoch } = this.#epochsOf(share)
-    // The log may be behind, if the coordinator stopped in the event in which it committed.
+    // The stored epoch may be outdated if the coordinator stopped in the same event as its commit.
     return epoch < Math.max(newestEpoch, this.#stored.of(topicId, partitionIndex).leaderEpoch)
   }
 

@@ -62,7 +62,7 @@ class QueueLoad implements Consumers {
   readonly #jobs = new JobGhost()
   readonly #logs: readonly JobLog[]
   readonly #deadLetters: JobLog
-  /** A tick from this time on must be enqueued before the schedule is removed. */
+  /** A tick at or after this time must be enqueued before the schedule is removed. */
   #lastTickMs: number | undefined
   #hasScheduler: boolean
   /** How far the run has advanced the brokers' wall clocks. */

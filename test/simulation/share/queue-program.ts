@@ -1,5 +1,5 @@
-// The part that adders and workers have in common: a program that opens the queue, however long
-// that takes, and closes it.
+// The base class of adders and workers: a program that opens the queue, retrying for as long as
+// necessary, and closes it.
 
 import type { Queue, QueueOptions } from '@klamm/client'
 import type { ClientProcess, Program } from '../clients/machine.ts'
@@ -11,12 +11,12 @@ export type JobQueue = Queue<string, string | undefined>
 export interface QueueProgramOptions {
   readonly jobs: JobGhost
   readonly settings: QueueOptions<string, string | undefined>
-  /** Called when a broker has promised something, which is the time for a power cut. */
+  /** Called when a broker has acknowledged something, which is the best moment for a power cut. */
   readonly onPromise: () => void
 }
 
 export abstract class QueueProgram<Options extends QueueProgramOptions> implements Program {
-  /** After its timeout, a queue waits for aborted handlers, acknowledgements and events. */
+  /** After its close timeout, a queue waits for aborted handlers, acknowledgements and events. */
   readonly extraCloseMs = 7_000
   protected readonly process: ClientProcess
   protected readonly options: Options
@@ -49,7 +49,7 @@ export abstract class QueueProgram<Options extends QueueProgramOptions> implemen
 
   protected abstract use(queue: JobQueue): Promise<void>
 
-  /** Undefined if the program was closed first. */
+  /** Resolves with the queue, or with undefined if the program was closed before it opened. */
   protected opened(): Promise<JobQueue | undefined> {
     this.#opening ??= this.#open()
     return this.#opening

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { recordCount, runReplacedLeader } from './replaced-leader.ts'
 
-test.each([1, 2])('a replaced leader stops before its successor starts (seed %d)', async seed => {
+test.each([1, 2])('a replaced leader stops before the new leader starts (seed %d)', async seed => {
   const { failure, events } = await runReplacedLeader(seed)
   expect(failure).toBeUndefined()
   const accepted = events.filter(({ type, isFenced }) => type === 'accept' && !isFenced)

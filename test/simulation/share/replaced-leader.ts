@@ -1,4 +1,4 @@
-// A partition leader is cut off from the controller and replaced, while it still reaches the share
+// A partition leader is isolated from the controller and replaced, while it still reaches the share
 // coordinator and serves a consumer (SHR-6). Random faults rarely produce this.
 
 import { Kafka } from '@klamm/client'

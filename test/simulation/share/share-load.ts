@@ -20,11 +20,11 @@ export interface ShareLoadOptions {
   readonly cluster: SimCluster
   readonly ghost: Ghost
   readonly checkers: Checkers
-  /** Of a machine that has no faults. */
+  /** A client on a machine that is not subject to faults. */
   readonly kafka: Kafka
   readonly clock: Clock
   readonly machine: (name: string, open: (process: ClientProcess) => Program) => ClientMachine
-  /** The topic of the other programs, and a free group id. */
+  /** The topic of the other programs, and an unused group id. */
   readonly topic: string
   readonly topicId: string
   readonly partitionCount: number
@@ -39,14 +39,14 @@ export interface ShareContext extends ShareLoadOptions {
 }
 
 export interface Consumers {
-  /** The rule that is broken if something stays unfinished. */
+  /** The invariant that is violated if a record stays unfinished. */
   readonly rule: string
-  /** They stop with the other writers. */
+  /** Machines that are stopped together with the other writers of the run. */
   readonly writers: readonly ClientMachine[]
   readonly consumers: readonly ClientMachine[]
   /** Called repeatedly after the writers have stopped. Describes what is left to do. */
   unfinished(): Promise<string | undefined>
-  /** Throws Violation. */
+  /** Checks the recorded history. Throws `Violation`. */
   checkHistory(): void
 }
 

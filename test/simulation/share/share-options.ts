@@ -7,7 +7,7 @@ import { maxSkewMs } from '../../../packages/cluster/src/simulation/nemesis.ts'
 import type { SwarmOptions } from '../swarm.ts'
 
 export interface ShareOptions {
-  /** Machines that run a share consumer or a worker. */
+  /** The number of machines that run a share consumer or a worker. */
   readonly consumerCount: number
   readonly lockMs: number
   /** `share.partition.max.record.locks`; with a small one, waiting retries fill the window. */
@@ -20,7 +20,7 @@ export interface ShareOptions {
 export interface QueueLoadOptions {
   readonly partitions: number
   readonly adderCount: number
-  /** Between two calls of one adder, in ms. */
+  /** The mean pause between two calls of one adder, in ms. */
   readonly meanPauseMs: number
   readonly order: 'none' | 'keys' | 'priorities'
   /** 0 for none. Above a minute, the broker moves failed jobs to the schedule topic. */
@@ -32,13 +32,15 @@ export interface QueueLoadOptions {
   readonly hasOperator: boolean
 }
 
-/** Of the seeds without a transactional load, which makes one in five of all. */
+/** The share of seeds without transactions that get this load. That is one in five of all seeds. */
 const probability = 0.25
 
 export const longBackoffMs = 70_000
 export const backoffJitter = 0.1
 
-/** A job whose time was set by a clock that is an hour ahead would not run before the run ends. */
+/**
+ * Limits clock skew: a job scheduled by a clock an hour ahead would not run before the run ends.
+ */
 export const maxQueueSkewMs = 4_000
 
 export function shareOptions(random: Random): ShareOptions | undefined {
@@ -61,7 +63,8 @@ function queueOptions(random: Random): QueueLoadOptions {
     adderCount,
     meanPauseMs: adderCount * (300 + random.below(500)),
     order,
-    // A retry with an order key waits in place, on a clock that the run cannot advance.
+    // No long back-off with keys: such a retry waits in its partition, and is timed by a clock that
+    // the run cannot advance.
     backoffMs: random.pick([0, 100, 400, order === 'keys' ? 100 : longBackoffMs]),
     limiter: random.chance(0.3) ? limiter : undefined,
     hasCron: random.chance(0.4),
@@ -70,7 +73,7 @@ function queueOptions(random: Random): QueueLoadOptions {
   }
 }
 
-/** Adds the load and drops programs that other seeds cover, so that the seed costs no more. */
+/** Adds the load and drops programs that other seeds cover, so that the run is no slower. */
 export function withShareLoad(swarm: SwarmOptions, share: ShareOptions): SwarmOptions {
   const { name } = swarm.rarities ?? {}
   const lighter = {
@@ -84,7 +87,7 @@ export function withShareLoad(swarm: SwarmOptions, share: ShareOptions): SwarmOp
     hasIdleProducers: false,
     rarities: name === undefined ? {} : { name },
   }
-  // Every acknowledgement is a replicated write too.
+  // Produce more slowly, because every acknowledgement is also a replicated write.
   if (share.queue === undefined) return { ...lighter, meanPauseMs: 3 * swarm.meanPauseMs }
   const cleanup = { ...swarm.cleanup, hasDeleter: false, isChanged: false }
   const idle = { partitionCount: 1, producerCount: 0, rawProducerCount: 0, hasOperator: false }

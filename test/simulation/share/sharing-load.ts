@@ -1,7 +1,7 @@
 // Share consumers of the topic that the other programs write, compact and truncate.
 //
-// SHR-4 every record is delivered and finished for a reason, and none is delivered after a client
-// was told that it is finished
+// SHR-4 a record is finished only if it was processed, reached the delivery limit or is obsolete,
+// and is not delivered again after a client has received the confirmation that it is finished
 
 import type { Admin } from '@klamm/client'
 import { demand } from '../violation.ts'
@@ -15,7 +15,7 @@ export async function prepareSharing(admin: Admin, context: ShareContext): Promi
   const configs = { 'share.auto.offset.reset': 'earliest' }
   await admin.alterConfigs({ resources: [{ type: 'group', name: groupId, configs }] })
   const decided = new Set<string>()
-  /** The number of lock events before the first confirmation. */
+  /** By record: the number of lock events when its acknowledgement was first confirmed. */
   const confirmedAt = new Map<string, number>()
   const onConfirmed = (key: string): void => {
     if (!confirmedAt.has(key)) confirmedAt.set(key, locks.events.length)

@@ -7,9 +7,9 @@ import type { ClientProcess, Program } from '../clients/machine.ts'
 import { idHeader } from '../log-reading.ts'
 import { placeKey } from './lock-checker.ts'
 
-/** What the programs did and were told, by `placeKey`. */
+/** Ghost state: the decisions of the programs and the brokers' confirmations, by `placeKey`. */
 export interface SharingGhost {
-  /** A handler has decided to accept or reject the record. */
+  /** The records that a handler has decided to accept or reject. */
   readonly decided: Set<string>
   onConfirmed(key: string): void
 }

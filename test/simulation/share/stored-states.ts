@@ -1,8 +1,8 @@
 // Follows the committed log of the share coordinator, and checks each state of a share partition
 // against the one before it.
 //
-// SHR-1 a finished record stays finished      SHR-4 the start offset never falls
-// SHR-3 a delivery count never falls          SHR-5 the leader epoch never falls
+// SHR-1 a finished record stays finished      SHR-4 the start offset never decreases
+// SHR-3 a delivery count never decreases      SHR-5 the leader epoch never decreases
 
 import {
   decodeRanges,

@@ -1,5 +1,5 @@
 // Fetches at read_committed from any replica and any offset, with small responses, and filters the
-// records as clients do. Sometimes it deletes records, also those of an open transaction.
+// records as clients do. Sometimes it deletes records, even those of an open transaction.
 
 import { zeroUuid } from '@klamm/base'
 import {
@@ -63,7 +63,7 @@ export class CommittedReader {
     }
   }
 
-  /** Mostly near the end, where transactions are open. */
+  /** A random offset, usually near the log end, where the open transactions are. */
   #anyOffset({ topicId, partition }: Place): number {
     const { random, checkers } = this.#options
     return Math.round(checkers.committedEnd(topicId, partition) * (1 - random.float() ** 3))

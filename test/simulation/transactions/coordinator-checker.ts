@@ -1,7 +1,7 @@
-// The committed records of `__transaction_state`, compared with the committed logs of the other
+// Compares the committed records of `__transaction_state` with the committed logs of the other
 // partitions.
 //
-// TXN-7 states change along legal edges, Prepare precedes every marker, and Complete follows them
+// TXN-7 all state transitions are legal, Prepare precedes every marker, and Complete follows them
 // TXN-6 a transaction writes only to partitions that its coordinator has recorded
 
 import type { BatchHeader } from '@klamm/protocol'
@@ -9,7 +9,7 @@ import { transactionCodec } from '../../../packages/broker/src/coordinator/trans
 import { demand } from '../violation.ts'
 import type { Outcome } from './transaction-ghost.ts'
 
-/** What the checker knows of a partition. */
+/** The state of a partition that this checker needs. */
 export interface KnownPartition {
   /** Whether a leader that stopped may have committed batches that the checker has not read. */
   readonly hasUnseen: boolean
@@ -19,7 +19,7 @@ export interface KnownPartition {
 interface LoggedTransaction {
   readonly producerId: number
   readonly state: string
-  /** Topic and index. */
+  /** Each in the form `topic-index`. */
   readonly partitions: readonly string[]
 }
 
@@ -32,7 +32,7 @@ const predecessors: Readonly<Record<string, readonly string[]>> = {
   PrepareCommit: ['Ongoing'],
   PrepareAbort: ['Ongoing'],
   CompleteCommit: ['PrepareCommit'],
-  // Under v2, a producer may abort without a transaction.
+  // Under transactions v2, a producer may abort without a transaction.
   CompleteAbort: ['PrepareAbort', ...idle],
 }
 
@@ -53,7 +53,7 @@ export class CoordinatorChecker {
     return [...this.#latest.values()].every(({ state }) => idle.includes(state))
   }
 
-  /** Takes the next committed batch of any partition. */
+  /** Processes the next committed batch of any partition. */
   committed(partitionName: string, batch: Uint8Array): void {
     if (!isTransactionState(partitionName)) return
     for (const { transactionalId: id, transaction: next } of transactionCodec.decodeBatch(batch)) {
@@ -89,7 +89,7 @@ export class CoordinatorChecker {
     })
   }
 
-  /** A marker has ended a transaction that has records in the partition. */
+  /** Checks a committed marker that ends a transaction with records in the partition. */
   markerCommitted(name: string, producerId: number, outcome: Outcome): void {
     const state = this.#covering(name, producerId)?.state
     const expected = outcome === 'commit' ? 'PrepareCommit' : 'PrepareAbort'

@@ -34,7 +34,7 @@ export class Copying implements Program {
       try {
         await this.#copy()
       } catch (error) {
-        // A pipeline gives up after its restart limit, or when it is fenced.
+        // A pipeline fails after its restart limit, or when it is fenced.
         if (error !== handlerFailure && !KafkaError.is(error)) throw error
         if (!this.#isClosed) await this.#process.clock.sleep(200)
       }
@@ -57,7 +57,7 @@ export class Copying implements Program {
     const { kafka, random, name, machine } = this.#process
     this.#pipeline = kafka.pipeline({
       consumer: { groupId, topics: [input], sessionTimeoutMs: 3_000, heartbeatIntervalMs: 500 },
-      // With an id of its own, a process does not fence its predecessor; the group does (KIP-447).
+      // With a per-process id, the previous process is fenced only by the group (KIP-447).
       producer: { transactionalId: random.pick([machine, name]), transactionTimeoutMs },
     })
     return this.#pipeline.run({

@@ -28,7 +28,7 @@ interface Span {
 }
 
 export interface PartitionTransactionsOptions {
-  /** Topic and index. */
+  /** The partition's name, in the form `topic-index`. */
   readonly name: string
   readonly committed: CommittedLog
   readonly ghost: TransactionGhost
@@ -37,7 +37,7 @@ export interface PartitionTransactionsOptions {
 
 export class PartitionTransactions {
   readonly #options: PartitionTransactionsOptions
-  /** By first offset. */
+  /** Sorted by first offset. */
   readonly #spans: Span[] = []
   /** By producer id. */
   readonly #open = new Map<number, Span>()
@@ -70,7 +70,7 @@ export class PartitionTransactions {
     }
   }
 
-  /** Takes the next committed batch. */
+  /** Processes the next committed batch. */
   add(batch: CommittedBatch): void {
     if (isControlBatch(batch.header)) this.#addMarker(batch)
     else if (isTransactionalBatch(batch.header)) this.#addData(batch)
@@ -111,7 +111,7 @@ export class PartitionTransactions {
     const { producerId } = header
     const { isCommit = false, coordinatorEpoch = -1 } = readMarker(bytes, header) ?? {}
     const last = this.#lastMarkers.get(producerId)
-    // A replica that started after a deleted marker cannot know it.
+    // A replica whose log starts after a deleted marker cannot know that marker's epoch.
     const leastEpoch =
       last === undefined || last.offset < committed.start ? -1 : last.coordinatorEpoch
     demand('TXN-7', coordinatorEpoch >= leastEpoch, () => {
@@ -153,7 +153,9 @@ export class PartitionTransactions {
     this.#toldStableOffset = lastStableOffset
   }
 
-  /** Every batch that the replica has left still has its marker, and is known as aborted or not. */
+  /**
+   * Checks that every batch left in the replica still has its marker and the right aborted flag.
+   */
   checkReplica(who: string, { log, highWatermark }: Replica): void {
     if (!this.isUsed) return
     const batches = [...log.batches(log.logStartOffset, highWatermark)]
@@ -171,7 +173,10 @@ export class PartitionTransactions {
     }
   }
 
-  /** A read_committed reader went from `from` to `to`, and delivered the records at `offsets`. */
+  /**
+   * Checks a read_committed reader that advanced from `from` to `to` and delivered the records at
+   * `offsets`.
+   */
   read(from: number, to: number, offsets: ReadonlySet<number>): void {
     const { name, committed } = this.#options
     demand('TXN-4', to <= committed.end, () => `${name} was read up to ${to}, which is uncommitted`)

@@ -1,7 +1,8 @@
-// A transactional producer that does what networks and paused processes do to real ones: it writes
-// while it aborts, writes after the end, outwaits its timeout, and goes on after it was fenced.
-// Under v2 it also repeats requests of one transaction during the next. v1 does not survive that
-// (decision 34), so a v1 producer starts a new epoch whenever a request may still be in flight.
+// A raw transactional producer that imitates the effects of network delays and process pauses: it
+// writes while it aborts, writes after EndTxn, exceeds its timeout, and continues after being
+// fenced. Under transactions v2 it also repeats requests of one transaction during the next. v1 is
+// not safe against that (decision 34), so a v1 producer starts a new epoch whenever a request may
+// still be in flight.
 
 import { Buffer } from 'node:buffer'
 import { BatchBuilder, type ErrorName } from '@klamm/protocol'
@@ -18,7 +19,7 @@ import {
 
 /** Shared by the producers of one transactional id. */
 export class SharedId {
-  /** Counts the events that the fields below refer to. */
+  /** A logical clock, from which the values of the fields below are taken. */
   now = 0
   /** When the latest successful InitProducerId was first sent. Earlier producers are fenced. */
   fencedBefore = 0
@@ -60,14 +61,14 @@ export class RawTransactor {
   readonly failures: unknown[] = []
   readonly #options: RawTransactorOptions
   readonly #requests: TransactionRequests
-  /** Undefined: the next transaction starts with InitProducerId. */
+  /** If undefined, the next transaction starts with InitProducerId. */
   #identity: Identity | undefined
   #initializedAt = 0
   readonly #sequences = new Map<Place, number>()
   /** The requests of the previous transaction. */
   #stale: Write[] = []
   #count = 0
-  /** Transactions and attempts at InitProducerId until it stops. */
+  /** The number of transactions and InitProducerId attempts left before the producer stops. */
   #stepsLeft = Number.POSITIVE_INFINITY
   #loop: Promise<void> | undefined
 
@@ -88,7 +89,7 @@ export class RawTransactor {
     })
   }
 
-  /** Goes on for a while in the healed cluster. It may leave a transaction open to time out. */
+  /** Stops after a few more steps in the healed cluster. May leave a transaction to time out. */
   async stop(): Promise<void> {
     this.#stepsLeft = lastSteps
     await this.#loop
@@ -178,7 +179,7 @@ export class RawTransactor {
     return this.#write(identity, attempt, place, ++shared.now)
   }
 
-  /** One record, or `offset` as the group's offset if `place` is undefined. */
+  /** Builds a write of one record or, if `place` is undefined, a commit of `offset`. */
   #write(identity: Identity, attempt: Attempt, place: Place | undefined, offset = -1): Write {
     const { ghost, name, shared } = this.#options
     const order = ++this.#count

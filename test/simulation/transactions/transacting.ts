@@ -1,5 +1,5 @@
-// A program that calls `producer.transaction()`: it commits or throws, and is killed at any moment.
-// Its successor on the machine has the same transactional id.
+// A program that calls `producer.transaction()` and either commits or throws. It may be killed at
+// any moment, and the next process on the machine uses the same transactional id.
 
 import { KafkaError, type Producer } from '@klamm/client'
 import type { ClientProcess, Program } from '../clients/machine.ts'
@@ -44,7 +44,7 @@ export class Transacting implements Program {
 
   calm(): void {}
 
-  /** With all brokers up, a transaction commits. */
+  /** Checks that a transaction can commit once all brokers are up. */
   async finish(): Promise<void> {
     const { clock, name } = this.#process
     this.#isStopped = true
@@ -83,7 +83,7 @@ export class Transacting implements Program {
           const value = `${attempt.name}/${order}`
           ghost.sent({ value, topicId, partitionIndex: partition, producer: name, order })
           ghost.transactions.sent(attempt, value)
-          // A commit must include it, whether or not the program waits for it.
+          // A commit must include this record, whether or not the program awaits it.
           attempt.acked.push(value)
           const sent = transaction.enqueue({ topic, partition, key: `${random.below(6)}`, value })
           if (random.chance(0.5)) await sent
@@ -101,7 +101,7 @@ export class Transacting implements Program {
     }
   }
 
-  /** A delayed InitProducerId of a predecessor may fence this producer. */
+  /** A delayed InitProducerId of an earlier process may fence this producer. */
   async #replaceIfFenced({ code }: KafkaError): Promise<void> {
     if (code !== 'PRODUCER_FENCED') return
     const fenced = this.#producer

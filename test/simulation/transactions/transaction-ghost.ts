@@ -1,14 +1,14 @@
-// What transactional producers did and were told, compared with what the committed markers say.
-// A record, or a committed offset, is identified by a value that is unique in the run.
+// Ghost state of transactions: the producers' requests and results, compared with the committed
+// markers. A record, or a committed offset, is identified by a value that is unique in the run.
 //
-// TXN-1 all of a transaction or none      TXN-5 a fenced producer changes nothing
+// TXN-1 a transaction is atomic           TXN-5 a fenced producer changes nothing
 // TXN-2 one outcome per transaction       TXN-8 one output per committed input
 
 import { demand } from '../violation.ts'
 
 export type Outcome = 'commit' | 'abort'
 
-/** One transaction as its producer knows it. */
+/** One transaction from its producer's point of view. */
 export class Attempt {
   readonly name: string
   /** The values that a broker acknowledged. */
@@ -27,9 +27,9 @@ export class Attempt {
 
 interface Value {
   readonly attempt: Attempt
-  /** Sent after a successor's InitProducerId had returned. */
+  /** Whether it was sent after a newer producer's InitProducerId had returned. */
   readonly isFenced: boolean
-  /** The input, if the copier wrote it. */
+  /** The input value that this value copies, if a copier wrote it. */
   readonly copyOf: string | undefined
   outcome?: Outcome
 }
@@ -56,14 +56,14 @@ export class TransactionGhost {
     this.#values.set(value, { attempt, isFenced: more.isFenced ?? false, copyOf: more.copyOf })
   }
 
-  /** The value is in a committed batch. Returns its transaction, if it is a known one. */
+  /** Records that the value is in a committed batch. Returns its transaction, if known. */
   stored(value: string): Attempt | undefined {
     const known = this.#values.get(value)
     demand('TXN-5', known?.isFenced !== true, () => `${value} of a fenced producer was stored`)
     return known?.attempt
   }
 
-  /** A committed marker has decided the value. */
+  /** Records that a transaction marker has committed or aborted the value. */
   decided(value: string, outcome: Outcome): void {
     const known = this.#values.get(value)
     if (known === undefined) return
@@ -81,7 +81,7 @@ export class TransactionGhost {
     this.#copies.set(copyOf, value)
   }
 
-  /** A client was given the value as committed. */
+  /** Records that a client received the value as committed data. */
   served(value: string): void {
     this.#served.push(value)
   }
@@ -94,7 +94,7 @@ export class TransactionGhost {
     return this.#copies.has(value)
   }
 
-  /** Call when no transaction is open any more. */
+  /** The final checks. Call once all transactions have ended. */
   checkSettled(): void {
     for (const { name, acked, told, outcome } of this.#attempts) {
       demand('TXN-1', told === undefined || outcome === undefined || told === outcome, () => {

@@ -1,5 +1,5 @@
 // The transactional clients of one run, and their topics: `ledger` has the cleanup policy of the
-// seed, and `requests` keeps everything, because the copier reads it and writes `copies`.
+// seed, and `requests` retains all records, because the copier reads it and writes `copies`.
 
 import type { Admin } from '@klamm/client'
 import type { Checkers } from '../checkers.ts'
@@ -23,9 +23,9 @@ export interface TransactionLoadOptions extends TransactionOptions {
 }
 
 export interface TransactionLoad {
-  /** They stop with the other writers. */
+  /** Clients that are stopped together with the other writers of the run. */
   readonly writers: readonly (ClientMachine | RawTransactor | CommittedReader)[]
-  /** They run until `isCopied`. */
+  /** The copiers, which run until `isCopied()` returns true. */
   readonly copiers: readonly ClientMachine[]
   isCopied(): boolean
 }

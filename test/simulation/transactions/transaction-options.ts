@@ -8,20 +8,20 @@ import {
 } from '../../../packages/cluster/src/simulation/faults.ts'
 
 export interface TransactionOptions {
-  /** One raw producer each. Producers with the same id fence each other. */
+  /** One entry per raw producer. Producers with the same id fence each other. */
   readonly rawProducers: readonly { readonly id: string; readonly version: 1 | 2 }[]
-  /** Machines that call `producer.transaction()`. */
+  /** The number of machines that call `producer.transaction()`. */
   readonly clientCount: number
-  /** Machines that run the consume-transform-produce copier, as one group. */
+  /** The number of machines that run the consume-transform-produce copier, as one group. */
   readonly copierCount: number
   readonly timeoutMs: number
-  /** Between two transactions of a producer, in ms. */
+  /** The mean pause between two transactions of a producer, in ms. */
   readonly meanPauseMs: number
   /** If set, producer ids rotate after this epoch instead of 32766. */
   readonly maxEpoch?: number
 }
 
-/** Such a seed takes about twice the CPU time of another. */
+/** The share of seeds with transactions. Such a seed takes about twice the usual CPU time. */
 const share = 0.2
 
 export function transactionOptions(random: Random): TransactionOptions | undefined {
@@ -56,7 +56,10 @@ export function transactionMachines({ clientCount, copierCount }: TransactionOpt
   return { clients: named('transacting', clientCount), copiers: named('copier', copierCount) }
 }
 
-/** Faults of those machines. They are drawn separately, so that those of other clients stay. */
+/**
+ * The faults of the transactional machines. They are drawn separately, so that the faults of the
+ * other clients do not change.
+ */
 export function transactionFaults(
   random: Random,
   settings: FaultSettings & { readonly transactions?: TransactionOptions | undefined },

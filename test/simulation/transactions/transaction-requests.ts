@@ -43,7 +43,7 @@ export interface TransactionRequestsOptions extends RawClientOptions {
   readonly timeoutMs: number
 }
 
-/** Short, so that abandoned requests are still in flight when the producer goes on. */
+/** A short timeout, so that abandoned requests are still in flight when the producer continues. */
 const patienceMs = 1_200
 
 const [groupKey, transactionKey] = [0, 1]
@@ -53,7 +53,7 @@ export class TransactionRequests {
   readonly #options: TransactionRequestsOptions
   /** Coordinators by key type, and leaders by topic and partition. Dropped after any error. */
   readonly #addresses = new Map<number | string, BrokerAddress>()
-  /** Requests without a response, which may still take effect. */
+  /** The number of requests that got no response, and so may still take effect. */
   unansweredCount = 0
 
   constructor(options: TransactionRequestsOptions) {
@@ -115,7 +115,7 @@ export class TransactionRequests {
     return this.#errorOf(response?.topics[0]?.partitions[0]?.errorCode)
   }
 
-  /** With `requireStable`. Undefined after any error. */
+  /** Fetches the committed offset with `requireStable`. Resolves with undefined after any error. */
   async fetchOffset({ topic, partition }: Place) {
     const response = await this.#ask(groupKey, OffsetFetch, 7, {
       groupId: this.#ids.groupId,
@@ -136,7 +136,7 @@ export class TransactionRequests {
     return { ...identityOf(response), error: this.#errorOf(response?.errorCode) }
   }
 
-  /** Of EndTxn and TxnOffsetCommit. */
+  /** The API version to use for EndTxn and TxnOffsetCommit. */
   get #endVersion(): number {
     return this.#options.version === 2 ? 5 : 3
   }
