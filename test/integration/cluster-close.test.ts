@@ -54,8 +54,10 @@ function kafkaJsOn(cluster: Cluster): KafkaJs {
   })
 }
 
-test.each(['inline', 'worker', 'process'])('a program with open clients exits after cluster.close(): %s', async mode => {
-  const program = `
+test.each(['inline', 'worker', 'process'])(
+  'a program with open clients exits after cluster.close(): %s',
+  async mode => {
+    const program = `
     import { Kafka } from '@klamm/client/kafkajs'
     import { startCluster } from '@klamm/cluster'
     const config = ${JSON.stringify(config)}
@@ -72,11 +74,12 @@ test.each(['inline', 'worker', 'process'])('a program with open clients exits af
     await other.run({ eachMessage: async () => {} })
     await cluster.close()
     console.log(JSON.stringify(await Promise.all(ends)))`
-  const args = ['--input-type=module', '--eval', program]
-  const options = { cwd: bundledApplication, timeout: 60_000 }
-  const { stdout } = await promisify(execFile)(process.execPath, args, options)
-  expect(stdout).toBe('[null,{"done":true}]\n')
-})
+    const args = ['--input-type=module', '--eval', program]
+    const options = { cwd: bundledApplication, timeout: 60_000 }
+    const { stdout } = await promisify(execFile)(process.execPath, args, options)
+    expect(stdout).toBe('[null,{"done":true}]\n')
+  },
+)
 
 test('on close, handlers finish, consumers commit and leave, and then producers flush', async () => {
   const spec = await stored()

@@ -74,14 +74,17 @@ test.each([
   ['broker', 'broker', `is open in ${holder}$`],
   ['broker', 'reader', `is open in ${holder}: stop the broker first$`],
   ['cluster', 'cluster', 'another process uses'],
-] as const)('a %s holds the directory lock against a %s until the holder is killed', async (first, second, message) => {
-  expect(await open(first)).toBe('held')
-  const before = snapshot()
-  expect(await open(second)).toMatch(new RegExp(`^inUse .*${message}`))
-  expect(snapshot()).toEqual(before)
-  await killAll()
-  expect(await open(second)).toBe('held')
-})
+] as const)(
+  'a %s holds the directory lock against a %s until the holder is killed',
+  async (first, second, message) => {
+    expect(await open(first)).toBe('held')
+    const before = snapshot()
+    expect(await open(second)).toMatch(new RegExp(`^inUse .*${message}`))
+    expect(snapshot()).toEqual(before)
+    await killAll()
+    expect(await open(second)).toBe('held')
+  },
+)
 
 test('readers share a directory, and prevent a broker from opening it', async () => {
   await open('broker')

@@ -29,20 +29,23 @@ async function newDirectory(): Promise<string> {
   return directory
 }
 
-test.each(['stop', 'kill'] as const)('a member that left does not reappear after a %s of the coordinator', async end => {
-  await using cluster = await startCluster({ mode: 'inline', config })
-  await cluster.ready()
-  await using admin = cluster.client().admin()
-  await admin.createTopics({ topics: [{ topic: 'jobs', numPartitions: 2 }] })
-  await using staying = cluster.client().consumer({ ...member, groupId: 'g' })
-  await using leaving = cluster.client().consumer({ ...member, groupId: 'g' })
-  await Promise.all([staying.joined(), leaving.joined()])
-  await cluster.faults.moveCoordinator({ groupId: 'g', to: 3 })
-  await eventually(async () => leaving.assignment()[0], 'a partition for the second member')
-  await leaving.close()
-  await cluster[end](3)
-  await eventually(async () => staying.assignment()[1], 'both partitions for the first member')
-})
+test.each(['stop', 'kill'] as const)(
+  'a member that left does not reappear after a %s of the coordinator',
+  async end => {
+    await using cluster = await startCluster({ mode: 'inline', config })
+    await cluster.ready()
+    await using admin = cluster.client().admin()
+    await admin.createTopics({ topics: [{ topic: 'jobs', numPartitions: 2 }] })
+    await using staying = cluster.client().consumer({ ...member, groupId: 'g' })
+    await using leaving = cluster.client().consumer({ ...member, groupId: 'g' })
+    await Promise.all([staying.joined(), leaving.joined()])
+    await cluster.faults.moveCoordinator({ groupId: 'g', to: 3 })
+    await eventually(async () => leaving.assignment()[0], 'a partition for the second member')
+    await leaving.close()
+    await cluster[end](3)
+    await eventually(async () => staying.assignment()[1], 'both partitions for the first member')
+  },
+)
 
 test.each(['inline', 'worker', 'process'] as const)(
   'removes the in-process members of a service after kill -9, in mode %s',

@@ -56,33 +56,36 @@ function highestFirst(library: Library, number: number): theirs.PartitionAssigne
 test.each([
   ['its own', (library: Library) => library],
   ["KafkaJS's", () => theirs],
-] as const)("a custom assigner assigns partitions to members of %s library", async (name, other) => {
-  const assigned = await same(`assigner-${name.length}`, 3, async (library, topic) => {
-    const members = [library, other(library)].map((each, number) => {
-      return kafkaOf(each).consumer({
-        groupId: topic,
-        maxWaitTimeInMs,
-        heartbeatInterval: 100,
-        partitionAssigners: [highestFirst(each, number), each.PartitionAssigners.roundRobin],
+] as const)(
+  'a custom assigner assigns partitions to members of %s library',
+  async (name, other) => {
+    const assigned = await same(`assigner-${name.length}`, 3, async (library, topic) => {
+      const members = [library, other(library)].map((each, number) => {
+        return kafkaOf(each).consumer({
+          groupId: topic,
+          maxWaitTimeInMs,
+          heartbeatInterval: 100,
+          partitionAssigners: [highestFirst(each, number), each.PartitionAssigners.roundRobin],
+        })
       })
+      const last: (theirs.ConsumerGroupJoinEvent['payload'] | undefined)[] = [undefined, undefined]
+      for (const [index, consumer] of members.entries()) {
+        consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => {
+          last[index] = payload
+        })
+        await consumer.connect()
+        await consumer.subscribe({ topic })
+        await consumer.run({ eachMessage: async () => {} })
+      }
+      const partitionsOf = (index: number) => last[index]?.memberAssignment[topic]?.length ?? 0
+      await until(() => partitionsOf(0) === 0 && partitionsOf(1) === 3, 'the higher number')
+      const { groupProtocol } = last[1] ?? {}
+      await Promise.all(members.map(each => each.disconnect()))
+      return groupProtocol
     })
-    const last: (theirs.ConsumerGroupJoinEvent['payload'] | undefined)[] = [undefined, undefined]
-    for (const [index, consumer] of members.entries()) {
-      consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => {
-        last[index] = payload
-      })
-      await consumer.connect()
-      await consumer.subscribe({ topic })
-      await consumer.run({ eachMessage: async () => {} })
-    }
-    const partitionsOf = (index: number) => last[index]?.memberAssignment[topic]?.length ?? 0
-    await until(() => partitionsOf(0) === 0 && partitionsOf(1) === 3, 'the higher number')
-    const { groupProtocol } = last[1] ?? {}
-    await Promise.all(members.map(each => each.disconnect()))
-    return groupProtocol
-  })
-  expect(assigned).toBe('HighestFirst')
-})
+    expect(assigned).toBe('HighestFirst')
+  },
+)
 
 test('members on both libraries share a group, whichever of them is the leader', async () => {
   const counts = await same('shared', 4, async (library, topic) => {

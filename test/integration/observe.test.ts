@@ -21,36 +21,39 @@ async function sum(cluster: Cluster, name: string, ...labels: readonly string[])
   return chosen.reduce((total, line) => total + Number(line.slice(line.lastIndexOf(' '))), 0)
 }
 
-test.each(modes)('%s: the metrics report produced records, requests and consumer lag', async mode => {
-  await using cluster = await testCluster({ mode, metricsPort: 0 })
-  const kafka = cluster.client()
-  await using admin = kafka.admin()
-  await admin.createTopics({ topics: [{ topic: 'orders', numPartitions: 3 }] })
-  await using producer = kafka.producer()
-  const sends = Array.from({ length: records }, (_, i) =>
-    producer.send({ topic: 'orders', messages: [{ partition: i % 3, value: `order ${i}` }] }),
-  )
-  // Also scrape while the sends are in flight.
-  expect((await ask(cluster, '/metrics')).status).toBe(200)
-  await Promise.all(sends)
-  const topic = 'topic="orders"'
-  expect(await sum(cluster, 'kafka_server_brokertopicmetrics_messagesin_total', topic)).toBe(
-    records,
-  )
-  expect(await sum(cluster, 'kafka_topic_partition_current_offset', topic)).toBe(records)
-  expect(await sum(cluster, 'kafka_server_replicamanager_leadercount')).toBeGreaterThanOrEqual(3)
-  expect(await sum(cluster, 'kafka_controller_kafkacontroller_activecontrollercount')).toBe(1)
-  const produced = await sum(cluster, 'kafka_network_requestmetrics_requests_total', 'Produce')
-  expect(produced).toBeGreaterThan(0)
-  expect(produced).toBeLessThanOrEqual(records)
+test.each(modes)(
+  '%s: the metrics report produced records, requests and consumer lag',
+  async mode => {
+    await using cluster = await testCluster({ mode, metricsPort: 0 })
+    const kafka = cluster.client()
+    await using admin = kafka.admin()
+    await admin.createTopics({ topics: [{ topic: 'orders', numPartitions: 3 }] })
+    await using producer = kafka.producer()
+    const sends = Array.from({ length: records }, (_, i) =>
+      producer.send({ topic: 'orders', messages: [{ partition: i % 3, value: `order ${i}` }] }),
+    )
+    // Also scrape while the sends are in flight.
+    expect((await ask(cluster, '/metrics')).status).toBe(200)
+    await Promise.all(sends)
+    const topic = 'topic="orders"'
+    expect(await sum(cluster, 'kafka_server_brokertopicmetrics_messagesin_total', topic)).toBe(
+      records,
+    )
+    expect(await sum(cluster, 'kafka_topic_partition_current_offset', topic)).toBe(records)
+    expect(await sum(cluster, 'kafka_server_replicamanager_leadercount')).toBeGreaterThanOrEqual(3)
+    expect(await sum(cluster, 'kafka_controller_kafkacontroller_activecontrollercount')).toBe(1)
+    const produced = await sum(cluster, 'kafka_network_requestmetrics_requests_total', 'Produce')
+    expect(produced).toBeGreaterThan(0)
+    expect(produced).toBeLessThanOrEqual(records)
 
-  await admin.setOffsets({
-    groupId: 'billing',
-    topic: 'orders',
-    partitions: [{ partition: 0, offset: 90 }],
-  })
-  expect(await sum(cluster, 'kafka_consumergroup_lag', topic, 'partition="0"')).toBe(10)
-})
+    await admin.setOffsets({
+      groupId: 'billing',
+      topic: 'orders',
+      partitions: [{ partition: 0, offset: 90 }],
+    })
+    expect(await sum(cluster, 'kafka_consumergroup_lag', topic, 'partition="0"')).toBe(10)
+  },
+)
 
 test('/readyz and /healthz report a killed broker until it has restarted', async () => {
   await using cluster = await testCluster({ metricsPort: 0 })

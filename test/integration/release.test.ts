@@ -40,27 +40,30 @@ test('the bundle removes #private fields on hot paths, but keeps them in the SCR
   expect(withPrivate).toContain('packages/protocol/src/sasl/scram.ts')
 })
 
-test.each(['worker', 'process', 'inline'])('the installed command runs a cluster in mode %s, produces and consumes', async mode => {
-  const port = await freePorts(3)
-  const data = join(directory, mode)
-  const args = ['up', '--mode', mode, '--port', `${port}`, '--data', data]
-  const cluster = spawn(process.execPath, [command, ...args], { stdio: 'ignore' })
-  try {
-    const brokers = ['--brokers', `127.0.0.1:${port}`]
-    const settings = ['-p', '1', '-c', 'compression.type=lz4']
-    await eventually(async () => {
-      if (cluster.exitCode !== null) throw new Error(`ended with ${cluster.exitCode}`)
-      return await klamm(...brokers, 'topic', 'create', mode, ...settings).catch(() => undefined)
-    }, 'a topic')
-    const producer = run(process.execPath, [command, ...brokers, 'produce', mode])
-    producer.child.stdin?.end('first\nsecond\n')
-    await producer
-    const consume = ['consume', mode, '--from', 'start', '--exit']
-    expect(await klamm(...brokers, ...consume)).toBe('first\nsecond\n')
-  } finally {
-    expect(await end(cluster)).toBe(0)
-  }
-})
+test.each(['worker', 'process', 'inline'])(
+  'the installed command runs a cluster in mode %s, produces and consumes',
+  async mode => {
+    const port = await freePorts(3)
+    const data = join(directory, mode)
+    const args = ['up', '--mode', mode, '--port', `${port}`, '--data', data]
+    const cluster = spawn(process.execPath, [command, ...args], { stdio: 'ignore' })
+    try {
+      const brokers = ['--brokers', `127.0.0.1:${port}`]
+      const settings = ['-p', '1', '-c', 'compression.type=lz4']
+      await eventually(async () => {
+        if (cluster.exitCode !== null) throw new Error(`ended with ${cluster.exitCode}`)
+        return await klamm(...brokers, 'topic', 'create', mode, ...settings).catch(() => undefined)
+      }, 'a topic')
+      const producer = run(process.execPath, [command, ...brokers, 'produce', mode])
+      producer.child.stdin?.end('first\nsecond\n')
+      await producer
+      const consume = ['consume', mode, '--from', 'start', '--exit']
+      expect(await klamm(...brokers, ...consume)).toBe('first\nsecond\n')
+    } finally {
+      expect(await end(cluster)).toBe(0)
+    }
+  },
+)
 
 test('the bundle reads JKS and PKCS12 stores, in the broker and in the client', async () => {
   const port = await freePorts(4)

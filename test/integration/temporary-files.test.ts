@@ -55,7 +55,10 @@ test.each([
   ['worker', 1, `throw new Error('a bug')`, /a bug/],
   ['process', 2, `process.kill(process.pid, 'SIGKILL')`, /^/],
   ['process', 1, 'cluster.pause(1); process.exit()', /^$/],
-])('in mode %s, %i broker(s) leave no temporary files after %s', async (mode, zones, end, output) => {
-  expect(await run({ mode, zones }, end)).toMatch(output)
-  expect(leftOver()).toEqual([])
-})
+])(
+  'in mode %s, %i broker(s) leave no temporary files after %s',
+  async (mode, zones, end, output) => {
+    expect(await run({ mode, zones }, end)).toMatch(output)
+    expect(leftOver()).toEqual([])
+  },
+)

@@ -90,16 +90,19 @@ async function described(transactionalId: string) {
   return (await client.ask(DescribeTransactions, 0, request)).transactionStates[0]
 }
 
-test.each([0, 1, 2, 3, 4])('a fenced producer gets the error code that v%i supports', async version => {
-  const old = await init(`fenced ${version}`)
-  await add(old)
-  await init(old.transactionalId)
-  const fenced = version >= 2 ? 'PRODUCER_FENCED' : 'INVALID_PRODUCER_EPOCH'
-  expect(await add(old, version)).toEqual([fenced])
-  const offsets = await client.ask(AddOffsetsToTxn, version, { ...old, groupId: 'g' })
-  const end = await client.ask(EndTxn, version, { ...old, committed: true })
-  expect([offsets, end].map(({ errorCode }) => errorNameOf(errorCode))).toEqual([fenced, fenced])
-})
+test.each([0, 1, 2, 3, 4])(
+  'a fenced producer gets the error code that v%i supports',
+  async version => {
+    const old = await init(`fenced ${version}`)
+    await add(old)
+    await init(old.transactionalId)
+    const fenced = version >= 2 ? 'PRODUCER_FENCED' : 'INVALID_PRODUCER_EPOCH'
+    expect(await add(old, version)).toEqual([fenced])
+    const offsets = await client.ask(AddOffsetsToTxn, version, { ...old, groupId: 'g' })
+    const end = await client.ask(EndTxn, version, { ...old, committed: true })
+    expect([offsets, end].map(({ errorCode }) => errorNameOf(errorCode))).toEqual([fenced, fenced])
+  },
+)
 
 test.each([
   [3, 'INVALID_PRODUCER_EPOCH'],

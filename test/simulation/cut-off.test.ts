@@ -65,9 +65,12 @@ test.each<Case>([
   { how: 'reassigned', wasController: false },
   { how: 'unregistered', wasController: false },
   ...[1, 2, 3, 4, 5, 6].map(seed => ({ how: 'reassigned', wasController: true, seed }) as const),
-])('a stale $how leader does not report records as lost (controller: $wasController, $seed)', async each => {
-  expect(await found(each)).toEqual([])
-})
+])(
+  'a stale $how leader does not report records as lost (controller: $wasController, $seed)',
+  async each => {
+    expect(await found(each)).toEqual([])
+  },
+)
 
 test('the reader detects a stale leader that does report records as lost', async () => {
   const undo = method(Registration.prototype, 'confirmNotFenced', () => async () => true)

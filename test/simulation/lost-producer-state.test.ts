@@ -144,15 +144,18 @@ test('a new leader accepts an idle producer when all its records are deleted', a
 test.each([
   ['deleteTopic', 'createTopic', 'restart'],
   ['deleteTopic', 'restart', 'createTopic'],
-] as const)('only a pre-existing producer may continue its sequence after %s, %s and %s', async (...steps) => {
-  const cluster = await start()
-  const { send, newProducerId } = cluster
-  const producerId = await newProducerId()
-  await send(0, { producerId })
-  for (const step of steps) await cluster[step]()
-  expect(await send(1, { producerId: await newProducerId() })).toBe(outOfOrder)
-  expect(await send(1, { producerId })).toBe('offset 0')
-})
+] as const)(
+  'only a pre-existing producer may continue its sequence after %s, %s and %s',
+  async (...steps) => {
+    const cluster = await start()
+    const { send, newProducerId } = cluster
+    const producerId = await newProducerId()
+    await send(0, { producerId })
+    for (const step of steps) await cluster[step]()
+    expect(await send(1, { producerId: await newProducerId() })).toBe(outOfOrder)
+    expect(await send(1, { producerId })).toBe('offset 0')
+  },
+)
 
 test('compaction and a restart do not bring back an outdated sequence', async () => {
   const { send, expire, restart, scheduler } = await start({ 'cleanup.policy': 'compact' })

@@ -121,14 +121,16 @@ test('a rebalance before the first manual commit skips nothing', () =>
     expect(await bench.committed(0)).toBe(-1)
   }))
 
-test.each([0, 2, 5, 10, 20])('members that join a new group %i ms apart read no old record', apartMs =>
-  GroupBench.run(6, async bench => {
-    const joining = [0, 1, 2].map(i => bench.sleep(i * apartMs).then(() => bench.consume()))
-    await Promise.all(joining)
-    const values = [0, 1, 2, 3, 4, 5].map(partition => `new${partition}`)
-    await Promise.all(values.map((value, partition) => bench.send(partition, value)))
-    expect((await bench.settled()).toSorted()).toEqual(values)
-  }),
+test.each([0, 2, 5, 10, 20])(
+  'members that join a new group %i ms apart read no old record',
+  apartMs =>
+    GroupBench.run(6, async bench => {
+      const joining = [0, 1, 2].map(i => bench.sleep(i * apartMs).then(() => bench.consume()))
+      await Promise.all(joining)
+      const values = [0, 1, 2, 3, 4, 5].map(partition => `new${partition}`)
+      await Promise.all(values.map((value, partition) => bench.send(partition, value)))
+      expect((await bench.settled()).toSorted()).toEqual(values)
+    }),
 )
 
 test('an offset set by an admin for one partition does not make the others count as new', () =>

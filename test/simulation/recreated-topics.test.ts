@@ -37,20 +37,22 @@ describe.each(['ids', 'names'])('with offset requests by topic %s', by => {
     return GroupBench.run(partitions, body)
   }
 
-  test.each(Object.entries(consumers))('%s reads all records of each re-created topic', (_, options) =>
-    run(1, async bench => {
-      await bench.consume(options)
-      await bench.sleep(100)
-      for (const gapMs of [0, 500, 1_500, 8_000]) {
-        await bench.send(0, 'uncommitted')
-        await bench.until(() => bench.seen.at(-1) === 'uncommitted')
-        bench.seen.length = 0
-        await bench.recreate(1, gapMs)
-        await bench.send(0, [...fresh, ...fresh])
-        await bench.sleep(8_000)
-        expect(bench.seen, `gap of ${gapMs} ms`).toEqual([...fresh, ...fresh])
-      }
-    }),
+  test.each(Object.entries(consumers))(
+    '%s reads all records of each re-created topic',
+    (_, options) =>
+      run(1, async bench => {
+        await bench.consume(options)
+        await bench.sleep(100)
+        for (const gapMs of [0, 500, 1_500, 8_000]) {
+          await bench.send(0, 'uncommitted')
+          await bench.until(() => bench.seen.at(-1) === 'uncommitted')
+          bench.seen.length = 0
+          await bench.recreate(1, gapMs)
+          await bench.send(0, [...fresh, ...fresh])
+          await bench.sleep(8_000)
+          expect(bench.seen, `gap of ${gapMs} ms`).toEqual([...fresh, ...fresh])
+        }
+      }),
   )
 
   test.each([500, 1_000, 2_000])('skips no record of a topic re-created after %i ms', gapMs =>

@@ -50,6 +50,9 @@ test.each([
   expect(hostProblem(host, 9093)).toMatch(/four decimal numbers .* 127\.0\.0\.1:9093$/)
 })
 
-test.each(['9092 x', '9092\0x', '9092\t'])('rejects %j for its space or control character', host => {
-  expect(hostProblem(host)).toContain('spaces or control characters')
-})
+test.each(['9092 x', '9092\0x', '9092\t'])(
+  'rejects %j for its space or control character',
+  host => {
+    expect(hostProblem(host)).toContain('spaces or control characters')
+  },
+)

@@ -42,9 +42,12 @@ test.each<[unknown, string]>([
   expect(resolve).toThrow(KafkaError)
 })
 
-test.each(['kafka://alice:secret@a:1', 'alice:secret@a:1'])('the error for %s omits the password', brokers => {
-  expect(() => resolveOptions({ brokers })).toThrow(/^(?!.*secret).*@a:1/)
-})
+test.each(['kafka://alice:secret@a:1', 'alice:secret@a:1'])(
+  'the error for %s omits the password',
+  brokers => {
+    expect(() => resolveOptions({ brokers })).toThrow(/^(?!.*secret).*@a:1/)
+  },
+)
 
 test('omitted options get their defaults', () => {
   expect(resolveOptions({ brokers: 'a' })).toMatchObject({

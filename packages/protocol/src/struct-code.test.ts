@@ -25,25 +25,28 @@ function errorOf(codec: Codec<unknown>, bytes: Uint8Array) {
   throw new Error('truncated bytes were decoded')
 }
 
-test.each([Produce, Fetch, Metadata])('a $name codec with generated code behaves like a fresh one', schema => {
-  const random = seededRandom(schema.name)
-  for (const fields of [schema.request, schema.response]) {
-    for (const version of schema.versions) {
-      const newCodec = () => compile(fields, version, version >= schema.flexibleSince)
-      const busy = newCodec()
-      for (let i = 0; i < usesBeforeGenerating; i++) {
-        const message = randomMessage(random, fields, version)
-        const bytes = encoded(busy, message)
-        expect(Buffer.compare(bytes, encoded(newCodec(), message))).toBe(0)
-        const decoded = busy.read(new Reader(bytes))
-        expect(Object.keys(decoded)).toEqual(Object.keys(fields))
-        if (i % 10 === 9) expect(decoded).toEqual(message)
-        const truncated = bytes.subarray(0, random.below(bytes.length))
-        expect(errorOf(busy, truncated)).toBe(errorOf(newCodec(), truncated))
+test.each([Produce, Fetch, Metadata])(
+  'a $name codec with generated code behaves like a fresh one',
+  schema => {
+    const random = seededRandom(schema.name)
+    for (const fields of [schema.request, schema.response]) {
+      for (const version of schema.versions) {
+        const newCodec = () => compile(fields, version, version >= schema.flexibleSince)
+        const busy = newCodec()
+        for (let i = 0; i < usesBeforeGenerating; i++) {
+          const message = randomMessage(random, fields, version)
+          const bytes = encoded(busy, message)
+          expect(Buffer.compare(bytes, encoded(newCodec(), message))).toBe(0)
+          const decoded = busy.read(new Reader(bytes))
+          expect(Object.keys(decoded)).toEqual(Object.keys(fields))
+          if (i % 10 === 9) expect(decoded).toEqual(message)
+          const truncated = bytes.subarray(0, random.below(bytes.length))
+          expect(errorOf(busy, truncated)).toBe(errorOf(newCodec(), truncated))
+        }
       }
     }
-  }
-})
+  },
+)
 
 test('a codec keeps working where code generation is forbidden', () => {
   const url = (name: string) => new URL(name, import.meta.url)

@@ -29,16 +29,19 @@ test.each(versions)('on Node %s the library works and changes no global state', 
   })
 })
 
-test.each(['18.20.8', '20.18.3', '21.7.3'])('prints a one-sentence error on the unsupported Node %s', async version => {
-  const directory = await applicationDirectory()
-  const pretend = `Object.defineProperty(process.versions, 'node', { value: '${version}' })`
-  writeFileSync(join(directory, 'old.cjs'), pretend)
-  const old = (...args: string[]) => run(directory, process.execPath, '-r', './old.cjs', ...args)
-  const sentence = `Klamm needs Node.js 20.19, 22.11 or newer, but this is Node.js ${version}.\n`
-  expect(await old(await installedCommand())).toEqual({ status: 1, stdout: '', stderr: sentence })
-  const library = `try { require('klamm') } catch (error) { console.log(error.stack) }`
-  expect((await old('-e', library)).stdout).toBe(sentence)
-})
+test.each(['18.20.8', '20.18.3', '21.7.3'])(
+  'prints a one-sentence error on the unsupported Node %s',
+  async version => {
+    const directory = await applicationDirectory()
+    const pretend = `Object.defineProperty(process.versions, 'node', { value: '${version}' })`
+    writeFileSync(join(directory, 'old.cjs'), pretend)
+    const old = (...args: string[]) => run(directory, process.execPath, '-r', './old.cjs', ...args)
+    const sentence = `Klamm needs Node.js 20.19, 22.11 or newer, but this is Node.js ${version}.\n`
+    expect(await old(await installedCommand())).toEqual({ status: 1, stdout: '', stderr: sentence })
+    const library = `try { require('klamm') } catch (error) { console.log(error.stack) }`
+    expect((await old('-e', library)).stdout).toBe(sentence)
+  },
+)
 
 test("the package serves the console's page, and has the licenses of its libraries", async () => {
   const program = `async function main(names) {

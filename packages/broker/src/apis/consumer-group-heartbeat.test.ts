@@ -73,16 +73,19 @@ test('an invalid pattern, or a topic that the client may not describe, is reject
 test.each([
   ['alice', alice, [idOfT]],
   ['a client with all permissions', undefined, [idOfSecret, idOfT]],
-])('a pattern sent by %s matches only topics that the sender may describe', async (_who, access, topicIds) => {
-  const { needs, send } = await broker()
-  const pattern = { subscribedTopicNames: null, subscribedTopicRegex: '[a-z]+' }
-  const { memberEpoch } = await send({ ...joining, ...pattern }, access)
-  await vi.waitFor(async () => {
-    needs.clock.advance(1)
-    const { assignment } = await send({ memberEpoch, topicPartitions: [] }, access)
-    expect(assignment?.topicPartitions.map(({ topicId }) => topicId)).toEqual(topicIds)
-  })
-})
+])(
+  'a pattern sent by %s matches only topics that the sender may describe',
+  async (_who, access, topicIds) => {
+    const { needs, send } = await broker()
+    const pattern = { subscribedTopicNames: null, subscribedTopicRegex: '[a-z]+' }
+    const { memberEpoch } = await send({ ...joining, ...pattern }, access)
+    await vi.waitFor(async () => {
+      needs.clock.advance(1)
+      const { assignment } = await send({ memberEpoch, topicPartitions: [] }, access)
+      expect(assignment?.topicPartitions.map(({ topicId }) => topicId)).toEqual(topicIds)
+    })
+  },
+)
 
 test.each(versionsOf(consumerGroupDescribe))('ConsumerGroupDescribe v%i', async apiVersion => {
   const { needs, send } = await broker()

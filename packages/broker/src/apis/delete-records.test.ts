@@ -39,17 +39,20 @@ async function deleteBefore({ services }: Topic, offset: number, asked: Asked = 
   return topics[0]?.partitions[0]
 }
 
-test.each(versionsOf(deleteRecords))('v%i deletes the records before an offset', async apiVersion => {
-  const topic = await filled()
-  expect(await deleteBefore(topic, 3, { apiVersion })).toEqual({
-    partitionIndex: 0,
-    lowWatermark: 3,
-    errorCode: 0,
-  })
-  expect(topic.partition.log).toMatchObject({ logStartOffset: 3, durableStartOffset: 3 })
-  // The log start offset never moves backwards.
-  expect(await deleteBefore(topic, 1, { apiVersion })).toMatchObject({ lowWatermark: 3 })
-})
+test.each(versionsOf(deleteRecords))(
+  'v%i deletes the records before an offset',
+  async apiVersion => {
+    const topic = await filled()
+    expect(await deleteBefore(topic, 3, { apiVersion })).toEqual({
+      partitionIndex: 0,
+      lowWatermark: 3,
+      errorCode: 0,
+    })
+    expect(topic.partition.log).toMatchObject({ logStartOffset: 3, durableStartOffset: 3 })
+    // The log start offset never moves backwards.
+    expect(await deleteBefore(topic, 1, { apiVersion })).toMatchObject({ lowWatermark: 3 })
+  },
+)
 
 test('offset -1 deletes up to the high watermark', async () => {
   const topic = await filled({}, [1, 2])

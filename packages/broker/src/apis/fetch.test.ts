@@ -86,16 +86,24 @@ test.each(versionsOf(fetch))('v%i returns errors per partition', async apiVersio
   expect(elsewhere.nodeEndpoints).toMatchObject([{ nodeId: 2, host: 'broker-2' }])
 })
 
-test.each(versionsOf(fetch))('v%i: a possibly stale leader returns no range error', async version => {
-  const { services } = await ledTopic()
-  const cutOff = { ...services, confirmNotFenced: async () => false }
-  const { responses, nodeEndpoints } = await ask(fetch, cutOff, { apiVersion: version }, request(5))
-  const [partition] = responses[0]?.partitions ?? []
-  expect(partition?.errorCode).toBe(errorCodes.NOT_LEADER_OR_FOLLOWER)
-  if (version < 16) return
-  expect(partition?.currentLeader).toEqual({ leaderId: -1, leaderEpoch: -1 })
-  expect(nodeEndpoints).toEqual([])
-})
+test.each(versionsOf(fetch))(
+  'v%i: a possibly stale leader returns no range error',
+  async version => {
+    const { services } = await ledTopic()
+    const cutOff = { ...services, confirmNotFenced: async () => false }
+    const { responses, nodeEndpoints } = await ask(
+      fetch,
+      cutOff,
+      { apiVersion: version },
+      request(5),
+    )
+    const [partition] = responses[0]?.partitions ?? []
+    expect(partition?.errorCode).toBe(errorCodes.NOT_LEADER_OR_FOLLOWER)
+    if (version < 16) return
+    expect(partition?.currentLeader).toEqual({ leaderId: -1, leaderEpoch: -1 })
+    expect(nodeEndpoints).toEqual([])
+  },
+)
 
 test('treats a client that claims to be a follower as a consumer', async () => {
   const { services, partition } = await ledTopic()

@@ -55,13 +55,16 @@ async function offsetOf(
   return topics[0]?.partitions[0]
 }
 
-test.each(versionsOf(listOffsets))('v%i returns the earliest and latest offset', async apiVersion => {
-  const { services } = await filled()
-  const latest = await offsetOf(services, -1, { apiVersion })
-  expect(latest).toMatchObject({ errorCode: 0, offset: 5, timestamp: -1 })
-  expect(await offsetOf(services, -2, { apiVersion })).toMatchObject({ errorCode: 0, offset: 0 })
-  if (apiVersion >= 4) expect(latest?.leaderEpoch).toBe(1)
-})
+test.each(versionsOf(listOffsets))(
+  'v%i returns the earliest and latest offset',
+  async apiVersion => {
+    const { services } = await filled()
+    const latest = await offsetOf(services, -1, { apiVersion })
+    expect(latest).toMatchObject({ errorCode: 0, offset: 5, timestamp: -1 })
+    expect(await offsetOf(services, -2, { apiVersion })).toMatchObject({ errorCode: 0, offset: 0 })
+    if (apiVersion >= 4) expect(latest?.leaderEpoch).toBe(1)
+  },
+)
 
 test.each([
   [0, 0, 100],
@@ -130,17 +133,20 @@ test('skips a batch that compaction has emptied', async () => {
   }
 })
 
-test.each(versionsOf(listOffsets))('v%i: a possibly stale leader reports no log end', async version => {
-  const { services } = await filled()
-  const cutOff = { ...services, confirmNotFenced: async () => false }
-  const isRefused = { errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER, offset: -1 }
-  const change = { apiVersion: version }
-  expect(await offsetOf(cutOff, -1, change)).toMatchObject(isRefused)
-  expect(await offsetOf(cutOff, 1_000, change)).toMatchObject(isRefused)
-  // Lookups that find a record still succeed, because a new leader would have the same record.
-  expect(await offsetOf(cutOff, 300, change)).toMatchObject({ errorCode: 0, offset: 3 })
-  expect(await offsetOf(cutOff, -2, change)).toMatchObject({ errorCode: 0, offset: 0 })
-})
+test.each(versionsOf(listOffsets))(
+  'v%i: a possibly stale leader reports no log end',
+  async version => {
+    const { services } = await filled()
+    const cutOff = { ...services, confirmNotFenced: async () => false }
+    const isRefused = { errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER, offset: -1 }
+    const change = { apiVersion: version }
+    expect(await offsetOf(cutOff, -1, change)).toMatchObject(isRefused)
+    expect(await offsetOf(cutOff, 1_000, change)).toMatchObject(isRefused)
+    // Lookups that find a record still succeed, because a new leader would have the same record.
+    expect(await offsetOf(cutOff, 300, change)).toMatchObject({ errorCode: 0, offset: 3 })
+    expect(await offsetOf(cutOff, -2, change)).toMatchObject({ errorCode: 0, offset: 0 })
+  },
+)
 
 test('the tiered storage timestamps -4 and -5 report that all records are local', async () => {
   const { services } = await filled()

@@ -126,22 +126,25 @@ test.each([
   [32_503_680_000_000n, invalid, 32_503_680_000_000n, invalid],
   [2n ** 53n + 1n, invalid, 2n ** 53n + 1n, invalid],
   [longMax, invalid, longMax, invalid],
-])('validates a record with the timestamp %s according to the topic config', async (baseTimestamp, ...expected) => {
-  const batch = rawBatch({ baseTimestamp, maxTimestamp: 7 })
-  const results = []
-  for (const configs of [{}, anyFuture, { 'message.timestamp.before.max.ms': '600000' }]) {
-    const topic = await ledTopic(configs)
-    const { error } = await send(topic, batch)
-    results.push(
-      error === 'NONE' ? lastBatch(topic).readBigInt64BE(batchField.maxTimestamp) : error,
-    )
-  }
-  expect(results).toEqual(expected)
-  const stamping = await ledTopic(logAppendTime)
-  const now = stamping.clock.wallMs()
-  expect(await send(stamping, batch)).toMatchObject({ error: 'NONE', logAppendTimeMs: now })
-  expect([...readRecords(lastBatch(stamping))]).toMatchObject([{ timestamp: now }])
-})
+])(
+  'validates a record with the timestamp %s according to the topic config',
+  async (baseTimestamp, ...expected) => {
+    const batch = rawBatch({ baseTimestamp, maxTimestamp: 7 })
+    const results = []
+    for (const configs of [{}, anyFuture, { 'message.timestamp.before.max.ms': '600000' }]) {
+      const topic = await ledTopic(configs)
+      const { error } = await send(topic, batch)
+      results.push(
+        error === 'NONE' ? lastBatch(topic).readBigInt64BE(batchField.maxTimestamp) : error,
+      )
+    }
+    expect(results).toEqual(expected)
+    const stamping = await ledTopic(logAppendTime)
+    const now = stamping.clock.wallMs()
+    expect(await send(stamping, batch)).toMatchObject({ error: 'NONE', logAppendTimeMs: now })
+    expect([...readRecords(lastBatch(stamping))]).toMatchObject([{ timestamp: now }])
+  },
+)
 
 test('validates the timestamps of the records, not the base timestamp', async () => {
   const topic = await ledTopic({ 'message.timestamp.before.max.ms': '1000' })

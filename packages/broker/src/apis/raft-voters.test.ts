@@ -46,8 +46,11 @@ test('RemoveRaftVoter removes a voter, but rejects a request with another cluste
   expect(needs.changes).toHaveLength(1)
 })
 
-test.each(['VOTER_NOT_FOUND', 'NOT_CONTROLLER'] as const)('returns the quorum’s error %s', async name => {
-  const needs = services(new KafkaError(name, 'so it is'))
-  const answer = await ask(removeRaftVoter, needs, { apiVersion: 0 }, four)
-  expect(answer.errorCode).toBe(errorCodes[name])
-})
+test.each(['VOTER_NOT_FOUND', 'NOT_CONTROLLER'] as const)(
+  'returns the quorum’s error %s',
+  async name => {
+    const needs = services(new KafkaError(name, 'so it is'))
+    const answer = await ask(removeRaftVoter, needs, { apiVersion: 0 }, four)
+    expect(answer.errorCode).toBe(errorCodes[name])
+  },
+)

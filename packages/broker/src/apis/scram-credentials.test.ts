@@ -83,11 +83,14 @@ test.each([
   [[upsertion('a', { mechanism: 3 })], [], UNSUPPORTED_SASL_MECHANISM],
   [[upsertion('a'), upsertion('a')], [], DUPLICATE_RESOURCE],
   [[upsertion('a')], [deletion('a', 1)], RESOURCE_NOT_FOUND],
-])('rejects upsertions %j with deletions %j and changes nothing', async (upsertions, deletions, errorCode) => {
-  const cluster = upgraded()
-  expect(await alter(cluster, upsertions, deletions)).toEqual([[upsertions[0]?.name, errorCode]])
-  expect(cluster.image.users.isEmpty).toBe(true)
-})
+])(
+  'rejects upsertions %j with deletions %j and changes nothing',
+  async (upsertions, deletions, errorCode) => {
+    const cluster = upgraded()
+    expect(await alter(cluster, upsertions, deletions)).toEqual([[upsertions[0]?.name, errorCode]])
+    expect(cluster.image.users.isEmpty).toBe(true)
+  },
+)
 
 test('rejects credentials before the cluster upgrade, as older brokers cannot read them', async () => {
   const cluster = clusterOf()

@@ -51,19 +51,22 @@ async function broker(verified: Partial<Verified> = {}, features?: readonly stri
   return { needs, claims, commit, fetch }
 }
 
-test.each(versionsOf(txnOffsetCommit))('v%i takes effect at the commit marker', async apiVersion => {
-  const { needs, claims, commit, fetch } = await broker()
-  expect(await commit(apiVersion)).toEqual(['NONE', 'UNKNOWN_TOPIC_OR_PARTITION'])
-  const transactionVersion = apiVersion >= 5 ? 2 : 1
-  expect(claims).toEqual([{ transactionalId: 'x', ...producer, transactionVersion }])
-  // A new coordinator finds the open transaction in the log.
-  needs.groups.runtime.elected(0, needs.log)
-  while (needs.groups.runtime.stateOf('g') === 'loading') await Promise.resolve()
-  expect(await fetch(true)).toEqual([errorCodes.UNSTABLE_OFFSET_COMMIT, -1])
-  expect(await fetch(false)).toEqual([0, -1])
-  await needs.groups.appendMarker(0, { ...producer, coordinatorEpoch: 0, isCommit: true }, never)
-  expect(await fetch(true)).toEqual([0, 5])
-})
+test.each(versionsOf(txnOffsetCommit))(
+  'v%i takes effect at the commit marker',
+  async apiVersion => {
+    const { needs, claims, commit, fetch } = await broker()
+    expect(await commit(apiVersion)).toEqual(['NONE', 'UNKNOWN_TOPIC_OR_PARTITION'])
+    const transactionVersion = apiVersion >= 5 ? 2 : 1
+    expect(claims).toEqual([{ transactionalId: 'x', ...producer, transactionVersion }])
+    // A new coordinator finds the open transaction in the log.
+    needs.groups.runtime.elected(0, needs.log)
+    while (needs.groups.runtime.stateOf('g') === 'loading') await Promise.resolve()
+    expect(await fetch(true)).toEqual([errorCodes.UNSTABLE_OFFSET_COMMIT, -1])
+    expect(await fetch(false)).toEqual([0, -1])
+    await needs.groups.appendMarker(0, { ...producer, coordinatorEpoch: 0, isCommit: true }, never)
+    expect(await fetch(true)).toEqual([0, 5])
+  },
+)
 
 test.each<[Partial<Verified>, number, string]>([
   [{ error: 'TRANSACTION_ABORTABLE' }, 3, 'INVALID_TXN_STATE'],

@@ -200,20 +200,23 @@ test.each([
   ['busy', 'THROTTLING_QUOTA_EXCEEDED'],
   ['tooLarge', 'POLICY_VIOLATION'],
   ['notLeader', 'NOT_CONTROLLER'],
-])('a proposal that Raft rejects as %s fails with %s and changes nothing', async (reason, error) => {
-  const { elect, run, state, driver } = driving()
-  await elect()
-  state.refusal = { ok: false, reason }
-  const refused = run([topic])
-  await settled()
-  expect(refused.value).toBe(error)
-  state.refusal = undefined
-  const seen = await driver.run(controller => ({
-    records: [],
-    reply: controller.image.topics.byName('orders'),
-  }))
-  expect(seen).toBeUndefined()
-})
+])(
+  'a proposal that Raft rejects as %s fails with %s and changes nothing',
+  async (reason, error) => {
+    const { elect, run, state, driver } = driving()
+    await elect()
+    state.refusal = { ok: false, reason }
+    const refused = run([topic])
+    await settled()
+    expect(refused.value).toBe(error)
+    state.refusal = undefined
+    const seen = await driver.run(controller => ({
+      records: [],
+      reply: controller.image.topics.byName('orders'),
+    }))
+    expect(seen).toBeUndefined()
+  },
+)
 
 test('an operation that throws fails only its caller', async () => {
   const { elect, driver, bugs } = driving()

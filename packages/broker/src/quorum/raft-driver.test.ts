@@ -241,21 +241,18 @@ test.each<[string, (parts: ReturnType<typeof driven>) => unknown]>([
   ['time', ({ clock }) => clock.advance(100)],
   ['a hand-over', ({ driver }) => driver.resign()],
   ['a write', ({ writes }) => writes[0]?.resolve()],
-])(
-  'an exception triggered by %s goes to onFailure, not to the caller',
-  async (_what, input) => {
-    const parts = driven()
-    parts.node.wakeMs = 100
-    parts.node.readies.push(readyOf(1, { write: { entries: [] } }))
-    parts.step()
-    const bug = new TypeError('of undefined')
-    parts.node.bug = bug
-    input(parts)
-    await settled()
-    expect(parts.failures).toEqual([bug])
-    expect(parts.clock.pendingTimers).toBe(0)
-  },
-)
+])('an exception triggered by %s goes to onFailure, not to the caller', async (_what, input) => {
+  const parts = driven()
+  parts.node.wakeMs = 100
+  parts.node.readies.push(readyOf(1, { write: { entries: [] } }))
+  parts.step()
+  const bug = new TypeError('of undefined')
+  parts.node.bug = bug
+  input(parts)
+  await settled()
+  expect(parts.failures).toEqual([bug])
+  expect(parts.clock.pendingTimers).toBe(0)
+})
 
 test('on shutdown, waits for the in-flight write but does not report it to the node', async () => {
   const { clock, node, failures, writes, driver, step } = driven()

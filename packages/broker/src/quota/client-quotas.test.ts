@@ -57,12 +57,15 @@ test.each([
   ['*/*', ['u/d', 'v/c']],
   ['*/', ['v/c', 'v/d']],
   ['/*', ['u/d', 'v/d']],
-])('the default quota %s applies to each entity separately, not to all together', (entity, others) => {
-  const held = new ClientQuotas(windowSeconds)
-  held.update(quotas({ [entity]: 100 }))
-  expect(produce(held, 'u/c', 1_100)).toBe(1_000)
-  for (const other of others) expect(produce(held, other, 1)).toBe(0)
-})
+])(
+  'the default quota %s applies to each entity separately, not to all together',
+  (entity, others) => {
+    const held = new ClientQuotas(windowSeconds)
+    held.update(quotas({ [entity]: 100 }))
+    expect(produce(held, 'u/c', 1_100)).toBe(1_000)
+    for (const other of others) expect(produce(held, other, 1)).toBe(0)
+  },
+)
 
 test('a user’s clients share the user quota, and a client id’s users share its quota', () => {
   const held = new ClientQuotas(windowSeconds)

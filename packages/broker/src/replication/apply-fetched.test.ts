@@ -145,21 +145,24 @@ test.each<[string, Answer]>([
 test.each<[string, Answer]>([
   ['a cut', { divergingEpoch: { leaderEpoch: 1, endOffset: 0 } }],
   ['a new beginning', { error: 'OFFSET_OUT_OF_RANGE', logStartOffset: 9 }],
-])('%s that completes in a later leader epoch does not affect the new follower', async (_what, answer) => {
-  const partition = await following()
-  await apply(partition, { batches: [ledBatch(0, 1)] }).done
-  const { done } = apply(partition, answer)
-  follow(partition, 2)
-  const { follower } = partition
-  await done
-  await settled()
-  expect(partition.follower).toBe(follower)
-  expect(follower?.state).toBe('fetching')
-  expect(follower?.nextFetch()).toMatchObject({
-    currentLeaderEpoch: 2,
-    fetchOffset: partition.log.logEndOffset,
-  })
-})
+])(
+  '%s that completes in a later leader epoch does not affect the new follower',
+  async (_what, answer) => {
+    const partition = await following()
+    await apply(partition, { batches: [ledBatch(0, 1)] }).done
+    const { done } = apply(partition, answer)
+    follow(partition, 2)
+    const { follower } = partition
+    await done
+    await settled()
+    expect(partition.follower).toBe(follower)
+    expect(follower?.state).toBe('fetching')
+    expect(follower?.nextFetch()).toMatchObject({
+      currentLeaderEpoch: 2,
+      fetchOffset: partition.log.logEndOffset,
+    })
+  },
+)
 
 test.each<[string, Answer]>([
   ['a cut', { divergingEpoch: { leaderEpoch: 1, endOffset: 0 } }],

@@ -40,25 +40,28 @@ function throttling(role: ThrottleRole) {
   return { clock, throttle, set, partition }
 }
 
-test.each(['leader', 'follower'] as const)('a %s throttles only replicas that are listed in the config and out of sync', role => {
-  const { clock, throttle, set, partition } = throttling(role)
-  const copy = (index: number, replicaId: number) => {
-    throttle.recordBytes(partition(index), replicaId, 2 * mib)
-    return throttle.waitMs(partition(index), replicaId)
-  }
-  set('broker', '', 'rate', `${mib}`)
-  expect(copy(0, 3)).toBe(0)
-  set('topic', 'orders', 'replicas', '0:1,1:2')
-  expect(copy(1, 3)).toBe(0)
-  expect(copy(0, 2)).toBe(0)
-  // One second's worth of bytes may be copied immediately, and the rest takes another second.
-  // `waitMs` returns at most 500 ms at a time.
-  expect(copy(0, 3)).toBe(500)
-  clock.advance(700)
-  expect(throttle.waitMs(partition(0), 3)).toBeCloseTo(300)
-  clock.advance(301)
-  expect(throttle.waitMs(partition(0), 3)).toBe(0)
-})
+test.each(['leader', 'follower'] as const)(
+  'a %s throttles only replicas that are listed in the config and out of sync',
+  role => {
+    const { clock, throttle, set, partition } = throttling(role)
+    const copy = (index: number, replicaId: number) => {
+      throttle.recordBytes(partition(index), replicaId, 2 * mib)
+      return throttle.waitMs(partition(index), replicaId)
+    }
+    set('broker', '', 'rate', `${mib}`)
+    expect(copy(0, 3)).toBe(0)
+    set('topic', 'orders', 'replicas', '0:1,1:2')
+    expect(copy(1, 3)).toBe(0)
+    expect(copy(0, 2)).toBe(0)
+    // One second's worth of bytes may be copied immediately, and the rest takes another second.
+    // `waitMs` returns at most 500 ms at a time.
+    expect(copy(0, 3)).toBe(500)
+    clock.advance(700)
+    expect(throttle.waitMs(partition(0), 3)).toBeCloseTo(300)
+    clock.advance(301)
+    expect(throttle.waitMs(partition(0), 3)).toBe(0)
+  },
+)
 
 test('a throttle can be changed and lifted, for one broker and for all', () => {
   const { clock, throttle, set, partition } = throttling('leader')

@@ -448,17 +448,23 @@ test('mutes a client that the controller throttles, whether it is local or remot
 test.each([
   ['a handler', (): never => assert(false, 'broken') as never],
   ['encoding a response', () => ({ ...heartbeatAnswer, errorCode: 0n as unknown as number })],
-])('a bug in %s is logged as an error with the API name, at a limited rate', async (_where, handle) => {
-  const error = vi.fn()
-  const clock = new TestClock()
-  const { dispatch } = dispatching([heartbeat(handle)], { clock, log: { ...silentLogger, error } })
-  for (let i = 0; i < 3; i++) await expect(dispatch.answer(client, beat)).rejects.toThrow()
-  clock.advance(10_000)
-  await expect(dispatch.answer(client, beat)).rejects.toThrow()
-  expect(error.mock.calls).toEqual(
-    [0, 2].map(suppressed => [
-      'Heartbeat request failed with an internal error',
-      expect.objectContaining({ api: 'Heartbeat', suppressed, error: expect.any(Error) }),
-    ]),
-  )
-})
+])(
+  'a bug in %s is logged as an error with the API name, at a limited rate',
+  async (_where, handle) => {
+    const error = vi.fn()
+    const clock = new TestClock()
+    const { dispatch } = dispatching([heartbeat(handle)], {
+      clock,
+      log: { ...silentLogger, error },
+    })
+    for (let i = 0; i < 3; i++) await expect(dispatch.answer(client, beat)).rejects.toThrow()
+    clock.advance(10_000)
+    await expect(dispatch.answer(client, beat)).rejects.toThrow()
+    expect(error.mock.calls).toEqual(
+      [0, 2].map(suppressed => [
+        'Heartbeat request failed with an internal error',
+        expect.objectContaining({ api: 'Heartbeat', suppressed, error: expect.any(Error) }),
+      ]),
+    )
+  },
+)

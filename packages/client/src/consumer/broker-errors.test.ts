@@ -175,11 +175,14 @@ for (const [name, { passes, loses = [], ends }] of Object.entries(outcomes) as [
     expect({ ended, seen, hasLost }).toEqual({ ended: undefined, seen: 'ab', hasLost: false })
   })
 
-  test.each(loses)(`${name}: after %s the consumer loses its partitions and rejoins`, async error => {
-    const { ended, seen, hasLost } = await life(refusing(name, [error]))
-    expect({ ended, hasLost }).toEqual({ ended: undefined, hasLost: true })
-    expect(new Set(seen)).toEqual(new Set('ab'))
-  })
+  test.each(loses)(
+    `${name}: after %s the consumer loses its partitions and rejoins`,
+    async error => {
+      const { ended, seen, hasLost } = await life(refusing(name, [error]))
+      expect({ ended, hasLost }).toEqual({ ended: undefined, hasLost: true })
+      expect(new Set(seen)).toEqual(new Set('ab'))
+    },
+  )
 
   test.each(ends)(`${name}: %s is fatal to the consumer`, async error => {
     expect(await life(refusing(name, [error]))).toMatchObject({ ended: error })
@@ -218,14 +221,18 @@ test.each([200, 60_000])(
 
 const steps = Object.keys(outcomes).filter(name => !name.includes(',')) as RefusalName[]
 
-test.each(steps)('%s: the consumer survives lost connections and missing, late or bad responses', async name => {
-  const { schema } = refusals[name]
-  const { ended, seen, hasLost } = await life(({ cluster }) => {
-    for (const answer of ['close', 'cut', 'garbage', 'drop'] as const) cluster.once(schema, answer)
-    cluster.once(schema, async (_, { sleep }) => {
-      await sleep(5_000)
-      return undefined
+test.each(steps)(
+  '%s: the consumer survives lost connections and missing, late or bad responses',
+  async name => {
+    const { schema } = refusals[name]
+    const { ended, seen, hasLost } = await life(({ cluster }) => {
+      for (const answer of ['close', 'cut', 'garbage', 'drop'] as const)
+        cluster.once(schema, answer)
+      cluster.once(schema, async (_, { sleep }) => {
+        await sleep(5_000)
+        return undefined
+      })
     })
-  })
-  expect({ ended, seen, hasLost }).toEqual({ ended: undefined, seen: 'ab', hasLost: false })
-})
+    expect({ ended, seen, hasLost }).toEqual({ ended: undefined, seen: 'ab', hasLost: false })
+  },
+)

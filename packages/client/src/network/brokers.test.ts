@@ -227,15 +227,18 @@ test('reports a refused connection, and reconnects with increasing backoff', asy
   await fake.settle(core.brokers.request(1, ListOffsets, offsetsOf('a'), { lane: 'fetch' }))
 })
 
-test.each([1, 2, 3, 4])('dead and unresponsive bootstrap addresses cause little delay (seed %d)', async seed => {
-  await using fake = new FakeCluster({ brokers: 4, seed })
-  fake.kill(1)
-  fake.vanish(2)
-  fake.vanish(3)
-  await using core = openCore(fake.options())
-  await fake.settle(core.brokers.request('any', Metadata, all))
-  expect(fake.nowMs).toBeLessThan(3_000)
-})
+test.each([1, 2, 3, 4])(
+  'dead and unresponsive bootstrap addresses cause little delay (seed %d)',
+  async seed => {
+    await using fake = new FakeCluster({ brokers: 4, seed })
+    fake.kill(1)
+    fake.vanish(2)
+    fake.vanish(3)
+    await using core = openCore(fake.options())
+    await fake.settle(core.brokers.request('any', Metadata, all))
+    expect(fake.nowMs).toBeLessThan(3_000)
+  },
+)
 
 test('when no broker is reachable, the error lists every address that was tried', async () => {
   await using fake = new FakeCluster()

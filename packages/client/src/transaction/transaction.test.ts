@@ -286,17 +286,20 @@ describe.for([1, 2] as const)('version %i', version => {
   test.for([
     [100, undefined],
     [10_000, 'ERR_COMMIT_UNKNOWN'],
-  ] as const)('an AbortSignal during a commit that takes %i ms yields error code %s', async ([ms, code]) => {
-    const { fake, producer } = bench(version)
-    const abort = new AbortController()
-    fake.once(EndTxn, async (_request, { sleep }) => {
-      abort.abort()
-      await sleep(ms)
-      return undefined
-    })
-    const committed = producer.transaction(tx => void put(tx), { signal: abort.signal })
-    expect(await fake.settle(committed.catch((error: { code: string }) => error.code))).toBe(code)
-  })
+  ] as const)(
+    'an AbortSignal during a commit that takes %i ms yields error code %s',
+    async ([ms, code]) => {
+      const { fake, producer } = bench(version)
+      const abort = new AbortController()
+      fake.once(EndTxn, async (_request, { sleep }) => {
+        abort.abort()
+        await sleep(ms)
+        return undefined
+      })
+      const committed = producer.transaction(tx => void put(tx), { signal: abort.signal })
+      expect(await fake.settle(committed.catch((error: { code: string }) => error.code))).toBe(code)
+    },
+  )
 
   test('close aborts an open transaction, and completes a commit that was requested', async () => {
     for (const ending of ['abort', 'commit']) {

@@ -10,11 +10,14 @@ test.each([
   ['SASL_PLAINTEXT://10.0.0.1:0', 'SCRAM-SHA-512', []],
   ['SASL_SSL://10.0.0.1:0', mechanisms, []],
   ['SASL_PLAINTEXT://127.0.0.1:0', mechanisms, []],
-])('on %s with mechanisms %s, %j expose credentials in cleartext', (listeners, enabled, readable) => {
-  const config = new Map([
-    ['listeners', listeners],
-    ['sasl.enabled.mechanisms', enabled],
-  ])
-  const [plan] = checkedListeners(config, false)
-  expect(plan && cleartextMechanisms(plan, config)).toEqual(readable)
-})
+])(
+  'on %s with mechanisms %s, %j expose credentials in cleartext',
+  (listeners, enabled, readable) => {
+    const config = new Map([
+      ['listeners', listeners],
+      ['sasl.enabled.mechanisms', enabled],
+    ])
+    const [plan] = checkedListeners(config, false)
+    expect(plan && cleartextMechanisms(plan, config)).toEqual(readable)
+  },
+)

@@ -61,11 +61,14 @@ test('the directory of another user is left alone', async () => {
   expect(await sweep()).toEqual(['klamm.killed'])
 })
 
-test.each(['names', 'examined', 'removed'])('a sweep stops when it reaches the "%s" limit', async limit => {
-  for (const i of [1, 2, 3]) abandoned(`klamm.00000${i}`)
-  await sweepTemporaryDirectories(parent, { names: 9, examined: 9, removed: 9, [limit]: 2 })
-  expect(fs.readdirSync(parent)).toHaveLength(1)
-})
+test.each(['names', 'examined', 'removed'])(
+  'a sweep stops when it reaches the "%s" limit',
+  async limit => {
+    for (const i of [1, 2, 3]) abandoned(`klamm.00000${i}`)
+    await sweepTemporaryDirectories(parent, { names: 9, examined: 9, removed: 9, [limit]: 2 })
+    expect(fs.readdirSync(parent)).toHaveLength(1)
+  },
+)
 
 test('sweeping a directory that does not exist is not an error', async () => {
   await expect(sweepTemporaryDirectories(join(parent, 'missing'))).resolves.toBeUndefined()

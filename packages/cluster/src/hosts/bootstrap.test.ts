@@ -91,9 +91,12 @@ test.each([
   ['waiting', ['waiting', 'started'], 'start'],
   ['empty', [], 'note'],
   ['waiting', [], 'start'],
-] as const)('in state %s, with the other voters in %j, the next step is %s', (own, others, step) => {
-  expect(nextStep(own, others)).toBe(step)
-})
+] as const)(
+  'in state %s, with the other voters in %j, the next step is %s',
+  (own, others, step) => {
+    expect(nextStep(own, others)).toBe(step)
+  },
+)
 
 test('voters bootstrap without a retry delay, even though finished ones stop listening', async () => {
   const listening = new Map<number, BootstrapOptions['network']>()

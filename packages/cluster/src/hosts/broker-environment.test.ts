@@ -98,7 +98,7 @@ test('options override variables, and variables override the file, key by key', 
   expect([config.get('num.partitions'), config.get('log.retention.hours')]).toEqual(['3', '1'])
 })
 
-test("the variables that Kubernetes injects, and unrelated KLAMM_ variables, are ignored", () => {
+test('the variables that Kubernetes injects, and unrelated KLAMM_ variables, are ignored', () => {
   const links = ['KLAMM', 'KLAMM_BROKER', 'KLAMM_BROKER_PEERS'].flatMap(service => [
     [`${service}_PORT`, 'tcp://10.0.0.1:9092'],
     [`${service}_PORT_9092_TCP_ADDR`, '10.0.0.1'],

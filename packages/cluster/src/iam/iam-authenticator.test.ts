@@ -38,10 +38,13 @@ test('a message with any signed field changed is rejected without an exception',
   )
 })
 
-test.each(['', 'null', '[]', '{', 'a.b.c'])('%j is rejected both as an IAM message and as a token', async text => {
-  expect(await checkIamMessage?.(text, nowMs)).toBeUndefined()
-  expect(await checkToken?.(text, nowMs)).toBeUndefined()
-})
+test.each(['', 'null', '[]', '{', 'a.b.c'])(
+  '%j is rejected both as an IAM message and as a token',
+  async text => {
+    expect(await checkIamMessage?.(text, nowMs)).toBeUndefined()
+    expect(await checkToken?.(text, nowMs)).toBeUndefined()
+  },
+)
 
 test('a request over the size limit is rejected even if its signature is valid', async () => {
   const request = signConnect({ ...signing, sessionToken: 'x'.repeat(33_000) })
@@ -52,18 +55,26 @@ test.each([
   ['kafka-cluster', 'kafka-cluster:Connect', alice],
   ['kafka-cluster', 'GetCallerIdentity', undefined],
   ['rds-db', 'kafka-cluster:Connect', undefined],
-])('checks the scope of a URL presigned for the service %s and the action %s', async (service, action, expected) => {
-  const request = signConnect(signing)
-  const { query } = request
-  query.set('Action', action)
-  query.set('X-Amz-Credential', `KEY1/20260102/eu-west-1/${service}/aws4_request`)
-  const scope = { date: '20260102T000000Z', region: 'eu-west-1', service, signedHeaders: ['host'] }
-  query.set('X-Amz-Signature', signatureOf(httpRequestOf(request), scope, key.secretAccessKey))
-  expect(await checkToken?.(iamTokenOf(request), nowMs)).toEqual(expected)
-  const anyKey = new IamAuthenticator('any', silentLogger).checks()
-  const unverified = await anyKey.checkToken?.(iamTokenOf(request), nowMs)
-  expect(unverified?.validMs).toBe(expected?.validMs)
-})
+])(
+  'checks the scope of a URL presigned for the service %s and the action %s',
+  async (service, action, expected) => {
+    const request = signConnect(signing)
+    const { query } = request
+    query.set('Action', action)
+    query.set('X-Amz-Credential', `KEY1/20260102/eu-west-1/${service}/aws4_request`)
+    const scope = {
+      date: '20260102T000000Z',
+      region: 'eu-west-1',
+      service,
+      signedHeaders: ['host'],
+    }
+    query.set('X-Amz-Signature', signatureOf(httpRequestOf(request), scope, key.secretAccessKey))
+    expect(await checkToken?.(iamTokenOf(request), nowMs)).toEqual(expected)
+    const anyKey = new IamAuthenticator('any', silentLogger).checks()
+    const unverified = await anyKey.checkToken?.(iamTokenOf(request), nowMs)
+    expect(unverified?.validMs).toBe(expected?.validMs)
+  },
+)
 
 test('with any key allowed, the user is the access key id and signatures still expire', async () => {
   const checks = new IamAuthenticator('any', silentLogger).checks()

@@ -101,12 +101,15 @@ test.each<[string, Config]>([
     keystore('server.p12', { 'ssl.keystore.password': '', 'ssl.key.password': 'store-secret' }),
   ],
   ['JKS with two passwords', keystore('server.jks', { 'ssl.key.password': 'key-secret' })],
-])('a key store in %s works, and its CA is not trusted for client certificates', async (_format, config) => {
-  const { nameOf } = await listening(config)
-  expect(await nameOf(alice)).toBe(aliceName)
-  expect(await nameOf(intruder)).toBeUndefined()
-  expect(await nameOf({})).toBeUndefined()
-})
+])(
+  'a key store in %s works, and its CA is not trusted for client certificates',
+  async (_format, config) => {
+    const { nameOf } = await listening(config)
+    expect(await nameOf(alice)).toBe(aliceName)
+    expect(await nameOf(intruder)).toBeUndefined()
+    expect(await nameOf({})).toBeUndefined()
+  },
+)
 
 test.each<[string, Config]>([
   ['PEM', truststore('team-ca.crt')],
@@ -152,13 +155,16 @@ test.each<[Config, RegExp[]]>([
   [keystore('server.p12', { 'ssl.keystore.type': 'JKS' }), []],
   [keystore('server.p12', { 'ssl.keystore.type': 'PEM' }), [/^ssl.keystore.type is PEM.* PKCS12/]],
   [{ 'listener.name.ssl.ssl.truststore.type': 'JKS' }, [/^ssl.truststore.type is JKS.* PEM/]],
-])('a store is read whatever its configured type, with a warning if Kafka would fail: %#', (config, texts) => {
-  const warn = vi.fn()
-  expect(sourceOf(config, { ...silentLogger, warn }).options.ca).toHaveLength(1)
-  expect(warn.mock.calls.map(([message]) => message)).toEqual(
-    texts.map(text => expect.stringMatching(text)),
-  )
-})
+])(
+  'a store is read whatever its configured type, with a warning if Kafka would fail: %#',
+  (config, texts) => {
+    const warn = vi.fn()
+    expect(sourceOf(config, { ...silentLogger, warn }).options.ca).toHaveLength(1)
+    expect(warn.mock.calls.map(([message]) => message)).toEqual(
+      texts.map(text => expect.stringMatching(text)),
+    )
+  },
+)
 
 test('a key store without its chain is completed from the trust store, if there is one', async () => {
   const [key] = storeText('alice.pem').split('-----BEGIN CERT')
@@ -251,14 +257,17 @@ test.each([
   [tls13, 'TLSv1.3', undefined, tls13, undefined],
   [tls12, 'TLSv1.2, TLSv1.1,TLSv1', tls12, undefined, 'ignoring TLSv1.1,TLSv1'],
   ['ECDHE-ECDSA-AES256-GCM-SHA384:!aNULL', '', tls12, 'TLS_AES_256_GCM_SHA384', undefined],
-])('negotiates the expected cipher for suites %s with protocols "%s"', async (suites, protocols, old, recent, warning) => {
-  const config = { 'ssl.cipher.suites': suites, 'ssl.enabled.protocols': protocols }
-  const { port, log } = await listening(config)
-  expect((await greetingAt(port, { ...alice, maxVersion: 'TLSv1.2' }))?.cipher).toBe(old)
-  expect((await greetingAt(port, { ...alice, minVersion: 'TLSv1.3' }))?.cipher).toBe(recent)
-  const warnings = log.warn.mock.calls.map(([message]) => message)
-  expect(warnings).toEqual(warning === undefined ? [] : [expect.stringContaining(warning)])
-})
+])(
+  'negotiates the expected cipher for suites %s with protocols "%s"',
+  async (suites, protocols, old, recent, warning) => {
+    const config = { 'ssl.cipher.suites': suites, 'ssl.enabled.protocols': protocols }
+    const { port, log } = await listening(config)
+    expect((await greetingAt(port, { ...alice, maxVersion: 'TLSv1.2' }))?.cipher).toBe(old)
+    expect((await greetingAt(port, { ...alice, minVersion: 'TLSv1.3' }))?.cipher).toBe(recent)
+    const warnings = log.warn.mock.calls.map(([message]) => message)
+    expect(warnings).toEqual(warning === undefined ? [] : [expect.stringContaining(warning)])
+  },
+)
 
 const trusting = (name: string, content: string | Uint8Array): Config => ({
   'ssl.truststore.location': written(name, content),

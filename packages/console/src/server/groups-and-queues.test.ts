@@ -132,28 +132,31 @@ describe('groups', () => {
     },
   )
 
-  test.each(['classic', 'share'])('of type %s are reset to the offsets that the preview showed', async type => {
-    const [groupId, topic] = [`reset-${type}`, 'orders']
-    const start = { groupId, topic, partitions: [{ partition: 0, offset: 6 }] }
-    await (type === 'share' ? admin.setShareOffsets(start) : admin.setOffsets(start))
-    // In partitions without a start offset, a share group starts at the end offset.
-    const unset = type === 'share' ? { before: '4', change: 0 } : { before: null, change: null }
-    const preview = (query: object) =>
-      root.get('/group/reset-preview', { groupId, topic, ...query })
-    expect(await preview({ to: 'offset', value: 8 })).toEqual({
-      members: 0,
-      partitions: [
-        { partition: 0, before: '6', offset: '8', change: 2, lag: 2 },
-        { partition: 1, ...unset, offset: '4', lag: 0 },
-      ],
-    })
-    const future = await preview({ to: 'time', value: 2 ** 50, partitions: '1,0' })
-    expect(future.partitions).toMatchObject([{ offset: '4' }, { offset: '10' }])
-    const { partitions } = await preview({ to: 'earliest', partitions: '0' })
-    expect(await root.get('/group', { groupId })).toMatchObject({ type, lag: 4 })
-    expect((await root.post('/group/reset', { groupId, topic, partitions })).status).toBe(200)
-    expect(await root.get('/group', { groupId })).toMatchObject({ lag: 10 })
-  })
+  test.each(['classic', 'share'])(
+    'of type %s are reset to the offsets that the preview showed',
+    async type => {
+      const [groupId, topic] = [`reset-${type}`, 'orders']
+      const start = { groupId, topic, partitions: [{ partition: 0, offset: 6 }] }
+      await (type === 'share' ? admin.setShareOffsets(start) : admin.setOffsets(start))
+      // In partitions without a start offset, a share group starts at the end offset.
+      const unset = type === 'share' ? { before: '4', change: 0 } : { before: null, change: null }
+      const preview = (query: object) =>
+        root.get('/group/reset-preview', { groupId, topic, ...query })
+      expect(await preview({ to: 'offset', value: 8 })).toEqual({
+        members: 0,
+        partitions: [
+          { partition: 0, before: '6', offset: '8', change: 2, lag: 2 },
+          { partition: 1, ...unset, offset: '4', lag: 0 },
+        ],
+      })
+      const future = await preview({ to: 'time', value: 2 ** 50, partitions: '1,0' })
+      expect(future.partitions).toMatchObject([{ offset: '4' }, { offset: '10' }])
+      const { partitions } = await preview({ to: 'earliest', partitions: '0' })
+      expect(await root.get('/group', { groupId })).toMatchObject({ type, lag: 4 })
+      expect((await root.post('/group/reset', { groupId, topic, partitions })).status).toBe(200)
+      expect(await root.get('/group', { groupId })).toMatchObject({ lag: 10 })
+    },
+  )
 
   test('reject a reset to an offset or a partition that does not exist', async () => {
     const reset = (partition: number, offset: string) =>

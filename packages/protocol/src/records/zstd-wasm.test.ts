@@ -7,14 +7,17 @@ import { wasmZstdCompress, wasmZstdDecompress } from './zstd-wasm.ts'
 
 const text = (length: number): Buffer => Buffer.alloc(length, 'an order of 7 lamps, ')
 
-test.each([0, 1, 70_000, 40_000_000])("the fallback and node:zlib read each other's frames of %i bytes", length => {
-  const bytes = text(length)
-  const compressed = wasmZstdCompress(bytes, 3)
-  expect(compressed.length).toBeLessThan(64 + length / 100)
-  expect(zstdDecompressSync(compressed).equals(bytes)).toBe(true)
-  const streamed = zstdCompressSync(bytes, { params: { [constants.ZSTD_c_contentSizeFlag]: 0 } })
-  expect(bytes.equals(wasmZstdDecompress(streamed, Math.max(1, length)))).toBe(true)
-})
+test.each([0, 1, 70_000, 40_000_000])(
+  "the fallback and node:zlib read each other's frames of %i bytes",
+  length => {
+    const bytes = text(length)
+    const compressed = wasmZstdCompress(bytes, 3)
+    expect(compressed.length).toBeLessThan(64 + length / 100)
+    expect(zstdDecompressSync(compressed).equals(bytes)).toBe(true)
+    const streamed = zstdCompressSync(bytes, { params: { [constants.ZSTD_c_contentSizeFlag]: 0 } })
+    expect(bytes.equals(wasmZstdDecompress(streamed, Math.max(1, length)))).toBe(true)
+  },
+)
 
 test('output beyond the limit is a RangeError', () => {
   expect(() => wasmZstdDecompress(zstdCompressSync(text(300_000)), 299_999)).toThrow(RangeError)

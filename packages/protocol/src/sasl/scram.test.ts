@@ -52,24 +52,27 @@ const published: readonly Published[] = [
   },
 ]
 
-test.each(published)('client and server reproduce the published $mechanism exchange', ({ mechanism, ...said }) => {
-  const salt = Buffer.from(said.salt, 'base64')
-  const iterations = 4_096
-  const nonce = said.clientNonce + said.serverNonce
-  const saltedPassword = salted(mechanism, 'pencil', salt, iterations)
-  const client = new ScramClient(mechanism, 'user', said.clientNonce)
-  const server = new ScramServer(mechanism, said.serverNonce)
-  expect(text(client.first())).toBe(`n,,n=user,r=${said.clientNonce}`)
-  expect(server.begin(client.first())).toBe('user')
-  const challenge = server.challenge(verifierOf(mechanism, saltedPassword, { salt, iterations }))
-  expect(text(challenge)).toBe(`r=${nonce},s=${said.salt},i=4096`)
-  expect(client.challenged(challenge)).toEqual({ salt, iterations })
-  const answer = client.answer(saltedPassword)
-  expect(text(answer)).toBe(`c=biws,r=${nonce},p=${said.proof}`)
-  const last = server.finish(answer)
-  expect(text(last)).toBe(`v=${said.signature}`)
-  client.check(last ?? new Uint8Array())
-})
+test.each(published)(
+  'client and server reproduce the published $mechanism exchange',
+  ({ mechanism, ...said }) => {
+    const salt = Buffer.from(said.salt, 'base64')
+    const iterations = 4_096
+    const nonce = said.clientNonce + said.serverNonce
+    const saltedPassword = salted(mechanism, 'pencil', salt, iterations)
+    const client = new ScramClient(mechanism, 'user', said.clientNonce)
+    const server = new ScramServer(mechanism, said.serverNonce)
+    expect(text(client.first())).toBe(`n,,n=user,r=${said.clientNonce}`)
+    expect(server.begin(client.first())).toBe('user')
+    const challenge = server.challenge(verifierOf(mechanism, saltedPassword, { salt, iterations }))
+    expect(text(challenge)).toBe(`r=${nonce},s=${said.salt},i=4096`)
+    expect(client.challenged(challenge)).toEqual({ salt, iterations })
+    const answer = client.answer(saltedPassword)
+    expect(text(answer)).toBe(`c=biws,r=${nonce},p=${said.proof}`)
+    const last = server.finish(answer)
+    expect(text(last)).toBe(`v=${said.signature}`)
+    client.check(last ?? new Uint8Array())
+  },
+)
 
 function exchange(password: string, mechanism: ScramMechanism = 'SCRAM-SHA-512', user = 'a=b,c') {
   const salt = Uint8Array.of(1, 2, 3)
@@ -86,12 +89,15 @@ function exchange(password: string, mechanism: ScramMechanism = 'SCRAM-SHA-512',
   return { client, server, answer: client.answer(saltedPassword) }
 }
 
-test.each(['SCRAM-SHA-256', 'SCRAM-SHA-512'] as const)('%s: accepts the right password and rejects a wrong one', each => {
-  const { client, server, answer } = exchange('right', each)
-  client.check(server.finish(answer) ?? new Uint8Array())
-  const wrong = exchange('wrong', each)
-  expect(wrong.server.finish(wrong.answer)).toBeUndefined()
-})
+test.each(['SCRAM-SHA-256', 'SCRAM-SHA-512'] as const)(
+  '%s: accepts the right password and rejects a wrong one',
+  each => {
+    const { client, server, answer } = exchange('right', each)
+    client.check(server.finish(answer) ?? new Uint8Array())
+    const wrong = exchange('wrong', each)
+    expect(wrong.server.finish(wrong.answer)).toBeUndefined()
+  },
+)
 
 test('rejects a response to a different challenge (CVE-2024-56128)', () => {
   const { answer } = exchange('right')

@@ -318,18 +318,23 @@ test.each([
   { what: 'deleted', topicIds: new Map<string, string>(), offsets: [] },
   { what: 're-created', topicIds: new Map([['t', 'AQECAwQFBgcICQoLDA0ODw']]), offsets: [] },
   { what: 'unchanged', topicIds: new Map([['t', 'AAECAwQFBgcICQoLDA0ODw']]), offsets: [7] },
-])('handles a topic that was $what while the group had no coordinator', async ({ topicIds, offsets }) => {
-  const { groups: before, logs } = await leading()
-  const commit = committing(7)
-  const topics = commit.topics.map(topic => ({ ...topic, topicId: 'AAECAwQFBgcICQoLDA0ODw' }))
-  await before.commitOffsets({ ...commit, topics }, never)
-  await before[Symbol.asyncDispose]()
-  const { clock, groups } = service(partitionCount, topicIds)
-  for (const [partition, log] of logs.entries()) groups.runtime.elected(partition, log)
-  await settled()
-  clock.advance(0)
-  await settled()
-  const request = { groupId: 'g', topics: undefined, requireStable: true }
-  const found = (await groups.fetchOffsets(request, never)).topics
-  expect(found.flatMap(({ partitions }) => partitions.map(({ offset }) => offset))).toEqual(offsets)
-})
+])(
+  'handles a topic that was $what while the group had no coordinator',
+  async ({ topicIds, offsets }) => {
+    const { groups: before, logs } = await leading()
+    const commit = committing(7)
+    const topics = commit.topics.map(topic => ({ ...topic, topicId: 'AAECAwQFBgcICQoLDA0ODw' }))
+    await before.commitOffsets({ ...commit, topics }, never)
+    await before[Symbol.asyncDispose]()
+    const { clock, groups } = service(partitionCount, topicIds)
+    for (const [partition, log] of logs.entries()) groups.runtime.elected(partition, log)
+    await settled()
+    clock.advance(0)
+    await settled()
+    const request = { groupId: 'g', topics: undefined, requireStable: true }
+    const found = (await groups.fetchOffsets(request, never)).topics
+    expect(found.flatMap(({ partitions }) => partitions.map(({ offset }) => offset))).toEqual(
+      offsets,
+    )
+  },
+)

@@ -130,12 +130,15 @@ test.each([
   ['an error', { error: 'NOT_LEADER_OR_FOLLOWER' }],
   ['a diverging epoch', { hasDivergingEpoch: true }],
   ['a preferred replica', { preferredReadReplica: 2 }],
-] as const)('an incremental response includes a partition that has %s to report', (_what, change) => {
-  const machine = cache()
-  const sessionId = opened(machine, ['a', 'b'])
-  const context = machine.begin(ask({ sessionId, sessionEpoch: 1 }), 1)
-  expect(context.respond([quiet, { ...quiet, ...change }], 1, neverIdle).included).toEqual([1])
-})
+] as const)(
+  'an incremental response includes a partition that has %s to report',
+  (_what, change) => {
+    const machine = cache()
+    const sessionId = opened(machine, ['a', 'b'])
+    const context = machine.begin(ask({ sessionId, sessionEpoch: 1 }), 1)
+    expect(context.respond([quiet, { ...quiet, ...change }], 1, neverIdle).included).toEqual([1])
+  },
+)
 
 test('a partition is included in the response again once its error has cleared', () => {
   const machine = cache()

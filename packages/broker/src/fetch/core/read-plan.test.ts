@@ -75,11 +75,14 @@ test('fetching an uncommitted offset returns no records and no error', () => {
   expect(plan().next({ ...request, fetchOffset: 35 }, log)).toEqual({ kind: 'nothing' })
 })
 
-test.each([9, 41])('a follower refers a fetch of out-of-range offset %i to the leader', fetchOffset => {
-  expect(plan().next({ ...request, fetchOffset }, { ...log, isLeader: false })).toEqual({
-    kind: 'askLeader',
-  })
-})
+test.each([9, 41])(
+  'a follower refers a fetch of out-of-range offset %i to the leader',
+  fetchOffset => {
+    expect(plan().next({ ...request, fetchOffset }, { ...log, isLeader: false })).toEqual({
+      kind: 'askLeader',
+    })
+  },
+)
 
 test('consumers can read from a follower, but followers can read only from the leader', () => {
   const follower = { ...log, isLeader: false }

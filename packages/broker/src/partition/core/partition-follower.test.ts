@@ -105,23 +105,26 @@ test.each([
   ['from before this leader', 4, { kind: 'restart', logStartOffset: 0 }],
   ['fetched from this leader', 10, { kind: 'append', batchCount: 1, restartAt: undefined }],
   ['none', undefined, { kind: 'append', batchCount: 1, restartAt: undefined }],
-])('handles an offset gap that may hide a transaction marker (open transaction: %s)', (_what, firstOffset, action) => {
-  let firstOpenOffset: number | undefined = 4
-  const machine = new PartitionFollower({
-    leaderEpoch: 4,
-    offsets,
-    epochs: new EpochCache([{ epoch: 1, startOffset: 0 }]),
-    lossIsAccepted: true,
-    firstOpenOffset: () => firstOpenOffset,
-  })
-  const [next, afterGap] = [10, 20].map(baseOffset => {
-    return { baseOffset, lastOffsetDelta: 0, partitionLeaderEpoch: 1 }
-  }) as [ReplicatedBatch, ReplicatedBatch]
-  // The batch before the gap may be the transaction marker.
-  const first = machine.fetched(ask(machine), { ...answer, batches: [next, afterGap] })
-  expect(first).toMatchObject({ kind: 'append', batchCount: 1 })
-  machine.appended(11)
-  machine.durable(11)
-  firstOpenOffset = firstOffset
-  expect(machine.fetched(ask(machine), { ...answer, batches: [afterGap] })).toEqual(action)
-})
+])(
+  'handles an offset gap that may hide a transaction marker (open transaction: %s)',
+  (_what, firstOffset, action) => {
+    let firstOpenOffset: number | undefined = 4
+    const machine = new PartitionFollower({
+      leaderEpoch: 4,
+      offsets,
+      epochs: new EpochCache([{ epoch: 1, startOffset: 0 }]),
+      lossIsAccepted: true,
+      firstOpenOffset: () => firstOpenOffset,
+    })
+    const [next, afterGap] = [10, 20].map(baseOffset => {
+      return { baseOffset, lastOffsetDelta: 0, partitionLeaderEpoch: 1 }
+    }) as [ReplicatedBatch, ReplicatedBatch]
+    // The batch before the gap may be the transaction marker.
+    const first = machine.fetched(ask(machine), { ...answer, batches: [next, afterGap] })
+    expect(first).toMatchObject({ kind: 'append', batchCount: 1 })
+    machine.appended(11)
+    machine.durable(11)
+    firstOpenOffset = firstOffset
+    expect(machine.fetched(ask(machine), { ...answer, batches: [afterGap] })).toEqual(action)
+  },
+)

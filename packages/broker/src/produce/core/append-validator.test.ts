@@ -151,9 +151,12 @@ test.each([
   ['uncompressed', 4, 'none'],
   ['lz4', 4, 'lz4'],
   ['gzip', 0, 'gzip'],
-] as const)('decides whether to recompress for compression.type=%s and a batch with codec %i', (compressionType, codec, wanted) => {
-  const result = verdict({ attributes: codec }, { ...trusting, compressionType })
-  expect(result).toMatchObject({
-    validation: wanted === undefined ? undefined : { recompressTo: wanted },
-  })
-})
+] as const)(
+  'decides whether to recompress for compression.type=%s and a batch with codec %i',
+  (compressionType, codec, wanted) => {
+    const result = verdict({ attributes: codec }, { ...trusting, compressionType })
+    expect(result).toMatchObject({
+      validation: wanted === undefined ? undefined : { recompressTo: wanted },
+    })
+  },
+)

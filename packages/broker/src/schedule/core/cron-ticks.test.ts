@@ -27,9 +27,12 @@ test.each([
   ['skip', 2.5 * intervalMs, [], 3],
   ['once', 2.5 * intervalMs, [0], 3],
   ['all', 2.5 * intervalMs, [0, 1, 2], 3],
-] as const)('with policy %s, a leader that is %i ms late enqueues ticks %j', (policy, wallMs, enqueued, pending) => {
-  expect(catchUp(policy, wallMs)).toEqual({ enqueued, pending, missedCount: 0 })
-})
+] as const)(
+  'with policy %s, a leader that is %i ms late enqueues ticks %j',
+  (policy, wallMs, enqueued, pending) => {
+    expect(catchUp(policy, wallMs)).toEqual({ enqueued, pending, missedCount: 0 })
+  },
+)
 
 test('the policy "all" enqueues at most maxMissedTicks ticks', () => {
   const { enqueued, pending } = catchUp('all', 5_000 * intervalMs)

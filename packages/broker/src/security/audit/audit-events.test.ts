@@ -73,15 +73,12 @@ test.each<[ApiSchema, object, object, readonly string[]]>([
     { results: [{ errorCode: 31 }] },
     ['topic prefixed orders User:a * read allow CLUSTER_AUTHORIZATION_FAILED'],
   ],
-])(
-  'audits %o with the result of each item, and without secrets',
-  (schema, asked, answer, told) => {
-    expect(isAudited(schema, asked as never)).toBe(true)
-    const items = itemsOf(schema, asked as never, answer as never)
-    expect(items.map(({ what, error }) => `${what} ${error}`)).toEqual(told)
-    expect(JSON.stringify(items)).not.toContain(secret)
-  },
-)
+])('audits %o with the result of each item, and without secrets', (schema, asked, answer, told) => {
+  expect(isAudited(schema, asked as never)).toBe(true)
+  const items = itemsOf(schema, asked as never, answer as never)
+  expect(items.map(({ what, error }) => `${what} ${error}`)).toEqual(told)
+  expect(JSON.stringify(items)).not.toContain(secret)
+})
 
 test('audits a failed request with its error, and skips reads and validate-only requests', () => {
   const request = { topics: [{ name: 'a' }] }

@@ -74,6 +74,9 @@ test('quickly evaluates a name crafted to cause catastrophic backtracking', () =
   expect(nameOf('RULE:CN=(a+)+b/$1/', `CN=${'a'.repeat(50_000)}`)).toBeUndefined()
 })
 
-test.each(['RULE:a/b', 'CN', 'RULE:(/b/', 'DEFAULT x'])('`%s` is rejected with an error message', rules => {
-  expect(typeof PrincipalRules.parse(rules)).toBe('string')
-})
+test.each(['RULE:a/b', 'CN', 'RULE:(/b/', 'DEFAULT x'])(
+  '`%s` is rejected with an error message',
+  rules => {
+    expect(typeof PrincipalRules.parse(rules)).toBe('string')
+  },
+)

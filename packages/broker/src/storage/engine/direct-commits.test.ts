@@ -50,18 +50,21 @@ test.each([
 test.each([
   [50, 0],
   [51, 204],
-])('pauses direct commits during other work of %d ms, and for %d ms afterwards', async (tookMs, pauseMs) => {
-  const { clock, direct, attempt } = setUp()
-  const work = Promise.withResolvers<void>()
-  direct.suspendUntil(work.promise)
-  clock.nowMs += tookMs
-  expect(attempt(small)).toBe(false)
-  work.resolve()
-  await work.promise
-  expect(attempt(small)).toBe(pauseMs === 0)
-  clock.nowMs += pauseMs
-  expect(attempt(small)).toBe(true)
-})
+])(
+  'pauses direct commits during other work of %d ms, and for %d ms afterwards',
+  async (tookMs, pauseMs) => {
+    const { clock, direct, attempt } = setUp()
+    const work = Promise.withResolvers<void>()
+    direct.suspendUntil(work.promise)
+    clock.nowMs += tookMs
+    expect(attempt(small)).toBe(false)
+    work.resolve()
+    await work.promise
+    expect(attempt(small)).toBe(pauseMs === 0)
+    clock.nowMs += pauseMs
+    expect(attempt(small)).toBe(true)
+  },
+)
 
 test('stops direct commits permanently after other work has failed', async () => {
   const { clock, direct, attempt } = setUp()

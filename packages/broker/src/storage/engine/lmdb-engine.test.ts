@@ -35,25 +35,28 @@ test.each([
   ['os', true, true],
   ['os', false, false],
   ['fsync', true, false],
-] as const)('with durability %s and appendOnly=%s, small commits are synchronous: %s', async (durability, appendOnly, is) => {
-  const engine = open(await temporary(), { durability, clock: { monotonicMs: () => 0 } })
-  const environment = engine.open('a', { appendOnly })
-  const commit = (key: number, bytes: number) => {
-    const done = environment.commit([{ key: Uint8Array.of(key), value: new Uint8Array(bytes) }])
-    return { done, isMade: environment.get(Uint8Array.of(key)) !== undefined }
-  }
-  const beforeBirth = commit(1, 10)
-  await beforeBirth.done
-  const alone = commit(2, 10)
-  await alone.done
-  const [large, behind] = [commit(3, 100_000), commit(4, 10)]
-  await behind.done
-  const again = commit(5, 10)
-  const made = [beforeBirth, alone, large, behind, again].map(({ isMade }) => isMade)
-  expect(made).toEqual([false, is, false, false, is])
-  await environment.close()
-  expect(valuesIn(engine, 'a')).toHaveLength(5)
-})
+] as const)(
+  'with durability %s and appendOnly=%s, small commits are synchronous: %s',
+  async (durability, appendOnly, is) => {
+    const engine = open(await temporary(), { durability, clock: { monotonicMs: () => 0 } })
+    const environment = engine.open('a', { appendOnly })
+    const commit = (key: number, bytes: number) => {
+      const done = environment.commit([{ key: Uint8Array.of(key), value: new Uint8Array(bytes) }])
+      return { done, isMade: environment.get(Uint8Array.of(key)) !== undefined }
+    }
+    const beforeBirth = commit(1, 10)
+    await beforeBirth.done
+    const alone = commit(2, 10)
+    await alone.done
+    const [large, behind] = [commit(3, 100_000), commit(4, 10)]
+    await behind.done
+    const again = commit(5, 10)
+    const made = [beforeBirth, alone, large, behind, again].map(({ isMade }) => isMade)
+    expect(made).toEqual([false, is, false, false, is])
+    await environment.close()
+    expect(valuesIn(engine, 'a')).toHaveLength(5)
+  },
+)
 
 test('lmdb-js holds no reference to a closed environment', async () => {
   const engine = open(await temporary())
@@ -308,32 +311,37 @@ function databases(): Map<string, OpenDatabase> {
   return Reflect.get(lmdb, 'allDbs')
 }
 
-test.each(['fsync', 'os'] as const)('with durability %s, closes idle segment files beyond maxOpenFiles', async durability => {
-  const directory = await temporary()
-  const engine = open(directory, { durability, maxOpenFiles: 2 })
-  const key = Uint8Array.of(1)
-  const names = ['few-0', 'few-1', 'few-2', 'few-3']
-  const openNames = () => names.filter(name => databases().has(name))
-  const environments = names.map(name => engine.open(name, { appendOnly: true }))
-  await Promise.all(environments.map((each, i) => each.commit([{ key, value: Uint8Array.of(i) }])))
-  // A file with work in flight, or with unflushed commits, stays open.
-  expect(openNames()).toEqual(names)
-  await Promise.all(environments.map(each => each.sync()))
-  const more = engine.open('few-more', { appendOnly: true })
-  const read = () => environments.map(each => each.get(key)?.[0])
-  // These files are opened again before lmdb-js has finished closing them.
-  expect([...read(), ...read()]).toEqual([0, 1, 2, 3, 0, 1, 2, 3])
-  await more.sync()
-  await environments[0]?.commit([{ key: Uint8Array.of(2), value: key }])
-  await environments[0]?.sync()
-  expect(read()).toEqual([0, 1, 2, 3])
-  expect(openNames()).toEqual(['few-2', 'few-3'])
-  await rm(join(directory, 'few-0'), { recursive: true })
-  await writeFile(join(directory, 'few-1', 'data.mdb'), 'not LMDB')
-  for (const each of environments.slice(0, 2)) {
-    expect(() => each.get(key)).toThrow(expect.objectContaining({ code: 'corrupt' }))
-  }
-})
+test.each(['fsync', 'os'] as const)(
+  'with durability %s, closes idle segment files beyond maxOpenFiles',
+  async durability => {
+    const directory = await temporary()
+    const engine = open(directory, { durability, maxOpenFiles: 2 })
+    const key = Uint8Array.of(1)
+    const names = ['few-0', 'few-1', 'few-2', 'few-3']
+    const openNames = () => names.filter(name => databases().has(name))
+    const environments = names.map(name => engine.open(name, { appendOnly: true }))
+    await Promise.all(
+      environments.map((each, i) => each.commit([{ key, value: Uint8Array.of(i) }])),
+    )
+    // A file with work in flight, or with unflushed commits, stays open.
+    expect(openNames()).toEqual(names)
+    await Promise.all(environments.map(each => each.sync()))
+    const more = engine.open('few-more', { appendOnly: true })
+    const read = () => environments.map(each => each.get(key)?.[0])
+    // These files are opened again before lmdb-js has finished closing them.
+    expect([...read(), ...read()]).toEqual([0, 1, 2, 3, 0, 1, 2, 3])
+    await more.sync()
+    await environments[0]?.commit([{ key: Uint8Array.of(2), value: key }])
+    await environments[0]?.sync()
+    expect(read()).toEqual([0, 1, 2, 3])
+    expect(openNames()).toEqual(['few-2', 'few-3'])
+    await rm(join(directory, 'few-0'), { recursive: true })
+    await writeFile(join(directory, 'few-1', 'data.mdb'), 'not LMDB')
+    for (const each of environments.slice(0, 2)) {
+      expect(() => each.get(key)).toThrow(expect.objectContaining({ code: 'corrupt' }))
+    }
+  },
+)
 
 function flagsOf(name: string): number {
   const address = databases().get(name)?.env.address

@@ -63,20 +63,23 @@ test('a wiped directory gets a new replica identity and an empty voter set', asy
 test.each([
   ['damaged', flipBit],
   ['missing', dropKey],
-] as const)('if the Raft state is %s, the broker gets a new replica identity, only once', async (_what, damage) => {
-  for (let seed = 0; seed < 5; seed++) {
-    const engine = new CrashEngine()
-    await opened(engine, seed)
-    await damage({ ...onlyRaft(engine) }, seededRandom(seed))
-    const again = await opened(engine, seed + 100)
-    expect(again.id.directoryId).not.toBe(directoryId)
-    expect(again.directoryId).toBe(directoryId)
-    expect(again.voters).toEqual([])
-    // The corrupt state is left on disk.
-    expect(engine.list()).toEqual(['meta', 'raft', 'raft-1'])
-    expect(await opened(engine, seed + 200)).toEqual(again)
-  }
-})
+] as const)(
+  'if the Raft state is %s, the broker gets a new replica identity, only once',
+  async (_what, damage) => {
+    for (let seed = 0; seed < 5; seed++) {
+      const engine = new CrashEngine()
+      await opened(engine, seed)
+      await damage({ ...onlyRaft(engine) }, seededRandom(seed))
+      const again = await opened(engine, seed + 100)
+      expect(again.id.directoryId).not.toBe(directoryId)
+      expect(again.directoryId).toBe(directoryId)
+      expect(again.voters).toEqual([])
+      // The corrupt state is left on disk.
+      expect(engine.list()).toEqual(['meta', 'raft', 'raft-1'])
+      expect(await opened(engine, seed + 200)).toEqual(again)
+    }
+  },
+)
 
 test('treats a Raft state file that cannot be opened as lost', async () => {
   const engine = new CrashEngine()

@@ -115,21 +115,24 @@ test('brokers keep running after the handover, then each restarts on the new ver
 test.each([
   ['does not start', []],
   ['does not serve', ['new: kill 1']],
-] as const)('a broker that %s on the new version falls back to the old version', async (fate, more) => {
-  const { log, young, launch, nodes } = await succession()
-  log.splice(0)
-  young.fate = fate
-  await nodes[0]?.stop('alone')
-  await expect(launch(1)).rejects.toThrow(fate)
-  const again = await launch(1)
-  await again.ready()
-  expect(log).toEqual(['old: stop 1', 'new: start 1', ...more, 'old: start 1'])
-  // The next restart tries the new version again.
-  young.fate = 'serves'
-  await again.stop('alone')
-  await launch(1)
-  expect(log.slice(-2)).toEqual(['old: stop 1', 'new: start 1'])
-})
+] as const)(
+  'a broker that %s on the new version falls back to the old version',
+  async (fate, more) => {
+    const { log, young, launch, nodes } = await succession()
+    log.splice(0)
+    young.fate = fate
+    await nodes[0]?.stop('alone')
+    await expect(launch(1)).rejects.toThrow(fate)
+    const again = await launch(1)
+    await again.ready()
+    expect(log).toEqual(['old: stop 1', 'new: start 1', ...more, 'old: start 1'])
+    // The next restart tries the new version again.
+    young.fate = 'serves'
+    await again.stop('alone')
+    await launch(1)
+    expect(log.slice(-2)).toEqual(['old: stop 1', 'new: start 1'])
+  },
+)
 
 test('the crash of a broker on the old version is reported to the new supervisor', async () => {
   const { failures, old, launch, log } = await succession()

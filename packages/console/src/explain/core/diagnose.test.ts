@@ -82,18 +82,21 @@ test.each([
     [{ clientId: null }, { clientId: 'app', bytesPerSecond: 1e9 }],
     'ok catching_up',
   ],
-])('diagnoses a backlog that is consumed at the rate of a quota for %s', (_, entities, expected) => {
-  const at = (second: number) => ({ high: 1_000, position: 10 * second })
-  const partitions = [partition(0, at, { bytesPerRecord: 100 })]
-  const quotas = entities.map(each => ({
-    user: undefined,
-    clientId: undefined,
-    bytesPerSecond: 1_000,
-    ...each,
-  }))
-  const { severity, code } = diagnose(group('classic', { partitions, quotas })).diagnosis
-  expect(`${severity} ${code}`).toBe(expected)
-})
+])(
+  'diagnoses a backlog that is consumed at the rate of a quota for %s',
+  (_, entities, expected) => {
+    const at = (second: number) => ({ high: 1_000, position: 10 * second })
+    const partitions = [partition(0, at, { bytesPerRecord: 100 })]
+    const quotas = entities.map(each => ({
+      user: undefined,
+      clientId: undefined,
+      bytesPerSecond: 1_000,
+      ...each,
+    }))
+    const { severity, code } = diagnose(group('classic', { partitions, quotas })).diagnosis
+    expect(`${severity} ${code}`).toBe(expected)
+  },
+)
 
 test('a few keyless records in one partition are attributed to a sticky partitioner', () => {
   const topic = (perSecond: number): Observations => {

@@ -115,16 +115,19 @@ test('a delayed write does not replace a later one', () => {
   expect(c.ask('describe').startOffset).toBe(8)
 })
 
-test.each(['reset', 'delete'] as const)('%s fences the leader, even after a failover and reinitialization', action => {
-  const c = initialized()
-  const { stateEpoch, epoch } = c.ask('load')
-  expect(c.ask(action, { startOffset: 1 }, epoch).error).toBe('NONE')
-  c.failOver()
-  c.ask('initialize', { startOffset: 1 })
-  expect(c.ask('write', { stateEpoch, sequence: 1 }).error).toBe('FENCED_STATE_EPOCH')
-  expect(c.ask('load').startOffset).toBe(1)
-  expect(c.ask('write', { stateEpoch, sequence: 1 }).error).toBe('FENCED_STATE_EPOCH')
-})
+test.each(['reset', 'delete'] as const)(
+  '%s fences the leader, even after a failover and reinitialization',
+  action => {
+    const c = initialized()
+    const { stateEpoch, epoch } = c.ask('load')
+    expect(c.ask(action, { startOffset: 1 }, epoch).error).toBe('NONE')
+    c.failOver()
+    c.ask('initialize', { startOffset: 1 })
+    expect(c.ask('write', { stateEpoch, sequence: 1 }).error).toBe('FENCED_STATE_EPOCH')
+    expect(c.ask('load').startOffset).toBe(1)
+    expect(c.ask('write', { stateEpoch, sequence: 1 }).error).toBe('FENCED_STATE_EPOCH')
+  },
+)
 
 test.each(['reset', 'delete'] as const)(
   '%s fails if a member has joined since the state was described',

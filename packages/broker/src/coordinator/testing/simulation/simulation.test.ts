@@ -12,12 +12,15 @@ test.each(seeds(10))('classic groups satisfy every invariant with seed %i', seed
   expect(simulation.commitCount).toBeGreaterThan(100)
 })
 
-test.each(seeds(6))('consumer groups and transactions satisfy every invariant with seed %i', seed => {
-  const simulation = new Simulation('consumer', { seed })
-  simulation.run()
-  expect(simulation.commitCount).toBeGreaterThan(100)
-  expect(simulation.conversionCount).toBeGreaterThanOrEqual(2)
-})
+test.each(seeds(6))(
+  'consumer groups and transactions satisfy every invariant with seed %i',
+  seed => {
+    const simulation = new Simulation('consumer', { seed })
+    simulation.run()
+    expect(simulation.commitCount).toBeGreaterThan(100)
+    expect(simulation.conversionCount).toBeGreaterThanOrEqual(2)
+  },
+)
 
 test.each(['classic', 'consumer'] as const)('the same seed gives the same %s run', scenario => {
   const runs = [1, 2].map(() => {

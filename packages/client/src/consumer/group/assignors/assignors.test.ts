@@ -64,24 +64,27 @@ function isNearAll(assignment: GroupAssignment, layout: readonly (readonly strin
   )
 }
 
-test.each([range, sticky, cooperativeSticky])('$name assigns partitions that have a replica in the member’s rack (KIP-881)', assignor => {
-  const partitionCounts = new Map([
-    ['t', 6],
-    ['u', 6],
-  ])
-  const partitionRacks = new Map([
-    ['t', racks],
-    ['u', racks],
-  ])
-  const assignment = assignor.assign({ members: threeRacks, partitionCounts, partitionRacks })
-  expect([...assignment.values()].map(countOf)).toEqual([4, 4, 4])
-  expect(isNearAll(assignment, racks)).toBe(true)
-  if (assignor !== range) return
-  // Co-partitioned topics stay co-partitioned.
-  for (const partitions of assignment.values()) {
-    expect(partitions.get('t')).toEqual(partitions.get('u'))
-  }
-})
+test.each([range, sticky, cooperativeSticky])(
+  '$name assigns partitions that have a replica in the member’s rack (KIP-881)',
+  assignor => {
+    const partitionCounts = new Map([
+      ['t', 6],
+      ['u', 6],
+    ])
+    const partitionRacks = new Map([
+      ['t', racks],
+      ['u', racks],
+    ])
+    const assignment = assignor.assign({ members: threeRacks, partitionCounts, partitionRacks })
+    expect([...assignment.values()].map(countOf)).toEqual([4, 4, 4])
+    expect(isNearAll(assignment, racks)).toBe(true)
+    if (assignor !== range) return
+    // Co-partitioned topics stay co-partitioned.
+    for (const partitions of assignment.values()) {
+      expect(partitions.get('t')).toEqual(partitions.get('u'))
+    }
+  },
+)
 
 test.each([range, sticky])(
   '$name puts balance before racks, and ignores racks if each has every partition',
