@@ -151,7 +151,7 @@ describe('a consumer group', () => {
     scenario(
       `keeps rebalancing with the ${groupProtocol} protocol`,
       name,
-      ['problem rebalance_loop', `left: client ${name}`],
+      ['problem rebalance_loop', `left the group: client ${name}`],
       async s => {
         await s.topic(2)
         s.consume(undefined, {

@@ -66,7 +66,7 @@ test('a limited number of full runs replace the cache of a run that exited early
       `const { CompiledFiles } = require('${sources}compiled-code.ts')
       const files = new CompiledFiles('${directory}/cache/klamm/own')
       files.load(require.resolve('./body.cjs'))
-      files.keep(${isWhole})`,
+      files.saveCache(${isWhole})`,
     )
   keep(false)
   run()
@@ -98,7 +98,7 @@ test('of two concurrent runs, the one that compiled more code provides the cache
     const { sum } = files.load(require.resolve('./beside.cjs'))
     if (process.argv[2] === 'more') sum(1)
     else execFileSync(process.execPath, [__filename, 'more'], { stdio: 'inherit' })
-    files.keep(true)
+    files.saveCache(true)
     console.log(require('node:fs').statSync(place).size)`,
   )
   const [ofMore, afterLess] = run('less').split('\n')

@@ -158,7 +158,7 @@ test('replaying a record that is inconsistent with the image throws', () => {
         fenced: false,
         inControlledShutdown: undefined,
       },
-      'the wrong broker epoch',
+      'wrong broker epoch',
     ],
   ]
   for (const [record, invariant] of unfit) {
