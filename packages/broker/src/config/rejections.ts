@@ -19,7 +19,7 @@ export const rejections = {
   dataLocation: {
     instead:
       'a broker has one data directory. Set it with the dataDirectory option of startCluster, ' +
-      'the --data flag of "klamm up", the data key in the broker file, ' +
+      'the --data flag of "klamm up", the "data" setting in the YAML file of "klamm broker", ' +
       'or the --home flag of "klamm provision"',
   },
   cordon: {

@@ -41,7 +41,7 @@ export class ResponseMemory {
     return this.#queuedBytes + this.#justReadBytes
   }
 
-  /** Whether unread responses have reached the limit. */
+  /** Whether the responses that clients have not read yet use all of the allowed memory. */
   get isExhausted(): boolean {
     return this.takenBytes >= this.#limitBytes
   }

@@ -133,7 +133,10 @@ function loginOf({ cluster, kafka, login }: ConsoleOptions): Settings['login'] {
   }
   if (cluster === undefined) {
     if (login === undefined || (kafka !== undefined && 'brokers' in kafka)) return login
-    throw new ConfigError('when login is set, kafka must be client options, such as { brokers }')
+    throw new ConfigError(
+      "if the 'login' option is set, the 'kafka' option must be an object with client options, " +
+        'such as { brokers }',
+    )
   }
   const access = cluster.localAccess()
   if (access.login !== undefined) return login ?? access.login.mechanism

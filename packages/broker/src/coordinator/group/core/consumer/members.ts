@@ -94,8 +94,8 @@ export const noMemory = {
 const maxCombinedTopics = 200_000
 
 /**
- * Checks the limit `maxCombinedTopics`. `matchCount` returns the number of topics that a pattern
- * matches.
+ * Returns an error if the subscriptions that have both a pattern and topic names match too many
+ * topics in total. `matchCount` returns the number of topics that a pattern matches.
  */
 export function validateCombinations(
   members: Iterable<MemberMetadata>,
