@@ -70,7 +70,7 @@ export function isUnmoved({ samples }: Sampled): boolean {
 
 /**
  * Whether an unconsumed record stayed at the group's position for the whole observation window. A
- * lag of 1 does not prove this by itself: many clients commit the offset that follows their last
+ * lag of 1 is not enough to prove this: many clients commit the offset that follows their last
  * record, so a transaction marker at that offset counts as lag even though nothing is left to
  * consume.
  */

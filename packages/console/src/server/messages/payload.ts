@@ -80,7 +80,7 @@ function decode(bytes: Buffer, format: Format | 'auto') {
     if (data !== undefined) return { format: 'json', text, data } as const
     if (!isAuto || !binary.test(text)) return { format: 'text', text } as const
   }
-  // Almost any one byte is a valid msgpack value by itself, so to avoid false positives `auto`
+  // Many single bytes are complete, valid msgpack values, so to avoid false positives `auto`
   // detects only msgpack maps and arrays.
   const first = bytes[0] ?? 0
   const isContainer = (first >= 0x80 && first <= 0x9f) || (first >= 0xdc && first <= 0xdf)
