@@ -1,11 +1,12 @@
 // Tables of numeric constants for hot paths.
 
 /**
- * Copies the constants into an object with its own V8 hidden class. V8 shares one hidden class
- * among literals that start with the same keys, and deprecates that class when one of those
- * literals holds a number above 2^31, such as an offset. A constant table would keep the deprecated
- * class, so code that reads the table would be optimized and deoptimized endlessly, and run twenty
- * times slower.
+ * Copies a table of constants into an object that has its own V8 hidden class.
+ *
+ * A plain object literal would share its hidden class with other literals that start with the same
+ * keys. If any of those literals stores a number above 2^31, V8 deprecates the shared class, but
+ * the table goes on using it. V8 would then optimize and deoptimize the code that reads the table
+ * endlessly, and that code would run twenty times slower.
  */
 export function constants<const Numbers extends Readonly<Record<string, number>>>(
   numbers: Numbers,

@@ -28,7 +28,8 @@ export function hostProblem(host: string, port?: number): string | undefined {
 }
 
 function isNumeric(host: string): boolean {
-  // Node maps a name to ASCII before resolving it (UTS 46), which turns `９０９２` into `9092`.
+  // Node converts a host name to ASCII before resolving it (UTS 46), so full-width digits such as
+  // `１２７` reach the resolver as `127`. Normalize the host likewise before checking for digits.
   const mapped = host.normalize('NFKC').replace(/\p{Default_Ignorable_Code_Point}/gu, '')
   return mapped.split(/[.。]/).every(label => label === '' || number.test(label))
 }

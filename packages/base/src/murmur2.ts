@@ -20,9 +20,10 @@ export function murmur2(bytes: Uint8Array): number {
 }
 
 /**
- * The hash of KafkaJS 1 (`LegacyPartitioner` in KafkaJS 2), for topics that were written with it.
- * It does not truncate multiplication results to 32 bits before using them, and it mixes in an
- * incomplete last block twice.
+ * Computes the hash as KafkaJS 1 does, for topics that were written with that hash. KafkaJS 2
+ * offers it as `LegacyPartitioner`. It differs from standard murmur2 in two ways:
+ * - Products are not truncated to 32 bits.
+ * - An incomplete last block is mixed in twice.
  */
 export function legacyMurmur2(bytes: Uint8Array): number {
   const { length } = bytes
@@ -33,7 +34,8 @@ export function legacyMurmur2(bytes: Uint8Array): number {
     block = (block ^ (block >>> 24)) * multiplier
     hash = (hash * multiplier) ^ block
   }
-  // As in KafkaJS, the product is not truncated to 32 bits, so as a double it loses its low bits.
+  // Use `*` instead of `Math.imul` to match KafkaJS. The product is a double, so it can lose its
+  // low bits.
   let mixed = hash
   if (length > tailAt) mixed = (hash ^ int32At(bytes, tailAt)) * multiplier
   mixed = (mixed ^ (mixed >>> 13)) * multiplier

@@ -10,7 +10,10 @@ export function javaStringHashCode(text: string): number {
   return hash
 }
 
-/** The partition of the internal topic that owns `key` (a group or transactional id). */
+/**
+ * Maps a group id to its partition of `__consumer_offsets`, or a transactional id to its partition
+ * of `__transaction_state`.
+ */
 export function shardPartition(key: string, partitionCount: number): number {
   assert(partitionCount > 0, 'partitionCount must be positive')
   const hash = javaStringHashCode(key)

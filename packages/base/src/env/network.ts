@@ -15,9 +15,9 @@ export interface StreamHandlers {
   /** Receives the next bytes. The receiver owns the chunk; the stream never reuses it. */
   onData(chunk: Uint8Array): void
   /**
-   * Lets the receiver supply a non-empty buffer for the next bytes. A stream that supports this
-   * reads directly into the buffer and passes the filled prefix to `onData`. If the result is
-   * undefined, the stream allocates its own buffer.
+   * Returns a non-empty buffer for the stream to read the next bytes into, or undefined to let the
+   * stream allocate a buffer. The stream passes the filled part of the buffer to `onData`. Not
+   * every stream calls this method.
    */
   room?(): Uint8Array | undefined
   /** The write queue has fallen below the low-water mark after `write` returned false. */
@@ -36,8 +36,9 @@ export interface ByteStream {
    */
   readonly certificateName?: string | undefined
   /**
-   * The subject of the peer's certificate in OpenSSL's form, if that differs from
-   * `certificateName`: `emailAddress=a@b,CN=alice`.
+   * The subject of the peer's certificate as OpenSSL prints it, for example
+   * `emailAddress=a@b,CN=alice`. Set only if this text differs from `certificateName`, which holds
+   * the same subject as Kafka prints it.
    */
   readonly certificateAlias?: string | undefined
   /** Bytes accepted by `write` but not yet delivered to the other side. */

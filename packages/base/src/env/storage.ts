@@ -3,8 +3,8 @@
 // see `commit`.
 
 /**
- * One write of a storage commit (one transaction of the storage engine). `value: null` deletes the
- * key. A value given in parts is stored as their concatenation, without an intermediate copy.
+ * One write within a storage transaction. A null `value` deletes the key. If `value` is an array of
+ * buffers, the engine stores their concatenation without making an intermediate copy.
  */
 export interface Put {
   /** 1 to 64 bytes; keys are ordered bytewise. */
@@ -21,8 +21,9 @@ export interface EnvironmentOptions {
    */
   readonly appendOnly?: boolean
   /**
-   * Set if the caller can rebuild the data. Discarding the file is then safe, so the engine reports
-   * the file as corrupt even if it only suspects that the file was truncated.
+   * Set this if the caller can rebuild the store from other data. The engine then reports the
+   * store's file as corrupt as soon as it suspects truncation. A false alarm is harmless, because
+   * the caller can discard the file and rebuild it.
    */
   readonly isDerived?: boolean
 }
@@ -57,10 +58,11 @@ export interface Environment {
     visit: (key: Uint8Array, value: Uint8Array) => boolean,
   ): void
   /**
-   * Reserves about `bytes` of disk space for this store, so that small, essential data can still be
-   * written when the disk is full. Later writes use up the reserved space, and deleting entries
-   * makes their space available to this store again. Does nothing if the disk lacks the space now.
-   * Must not be called while a storage commit is in flight.
+   * Reserves about `bytes` of disk space for this store, so that the store can still write small,
+   * essential data when the disk is full. Does nothing if the disk does not have that much free
+   * space. Writes use up the reserved space, and deletions return space to this store.
+   *
+   * Do not call this while a call to `commit` is pending.
    */
   reserve(bytes: number): void
   /** Makes all storage commits so far durable, even if the engine does not flush each one. */
@@ -74,10 +76,12 @@ export type Durability =
   /** Survives a power cut: flushed before `commit` resolves. */
   | 'fsync'
   /**
-   * Survives a process crash, because the data is in the page cache. This applies only to stores
-   * opened with `appendOnly`; other stores are flushed as with 'fsync'. A power cut may lose writes
-   * that `sync` has not flushed yet. If a write is lost, so are all later writes to the same store,
-   * and all unflushed writes to stores whose names sort after that store's name.
+   * The data has reached the page cache, so it survives a process crash. Only stores that were
+   * opened with `appendOnly` use this level. All other stores behave as with 'fsync'.
+   *
+   * A power cut may lose the writes that `sync` has not flushed yet, but only in a fixed order. If
+   * a write to store "a" is lost, then all later writes to "a" are lost too. So are the unflushed
+   * writes to every store whose name sorts after "a".
    */
   | 'os'
   /** No durability: the data is kept in memory or in temporary files. */

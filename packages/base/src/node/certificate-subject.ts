@@ -20,8 +20,8 @@ interface Element {
 }
 
 /**
- * The attributes that are written as a keyword, by OID. Any other attribute is written as its OID,
- * with the value in hex.
+ * Maps the OID of a subject attribute to the keyword that is printed for it. An attribute that is
+ * not listed here is printed as its OID and a hex value.
  */
 const keywords: ReadonlyMap<string, string> = new Map([
   ['2.5.4.3', 'CN'],
@@ -50,9 +50,9 @@ export function subjectNames({ raw, subject }: X509Certificate): SubjectNames | 
     .reverse()
     .join(',')
   const alias = subject.split('\n').reverse().join(',')
-  // `alias` is the subject as OpenSSL prints it. Drop the alias if it contains an escaped NUL
-  // (`\00`), because it could then equal the `name` of a different subject: `name` follows Kafka in
-  // reading BMPString (UTF-16) values as UTF-8, which turns their zero bytes into NULs.
+  // One certificate's `alias` must never equal another certificate's `name`. That could happen if
+  // the alias contains an escaped NUL (`\00`), so drop such an alias. A `name` can contain `\00`
+  // too: like Kafka, we decode UTF-16 values as UTF-8, which turns each zero byte into a NUL.
   return { name, alias: alias === name || /(?<!\\)(?:\\\\)*\\00/.test(alias) ? undefined : alias }
 }
 
@@ -66,9 +66,11 @@ function attributeText(attribute: Element): string {
 }
 
 /**
- * Java reads every string type as UTF-8. Where that would give two different values the same text,
- * this function decodes the value by its type instead, or returns undefined so that the value is
- * written in hex.
+ * Decodes an ASN.1 string, or returns undefined if the caller should print the value in hex.
+ *
+ * To match Kafka, this normally decodes the bytes as UTF-8, whatever the ASN.1 string type. But two
+ * different values must not produce the same text. Where UTF-8 would allow that, this uses the
+ * encoding of the string type or returns undefined.
  */
 function stringOf({ tag, content }: Element): string | undefined {
   if (tag === tags.bmp) {

@@ -6,11 +6,12 @@ import { type Clock, sleepOn, type Timer } from '../env/index.ts'
 const maxDelayMs = 2 ** 31 - 1
 
 /**
- * Node keeps one internal timer list per delay in whole ms. Node discards a list when its last
- * timer is cleared, unless that timer was `unref`ed: then the list stays until its delay has
- * passed. For delays up to this limit, we call `unref` on a timer before clearing it, so that the
- * next timer with the same delay can reuse the list. Clients choose the timeouts of their requests,
- * so without a limit each request could leave a list behind for weeks.
+ * The longest delay for which we call `unref` on a timer before clearing it.
+ *
+ * Node keeps an internal list of timers for each distinct delay. Clearing the last timer normally
+ * discards the list, so the next timer with that delay has to create a new list. After `unref`,
+ * Node instead keeps the empty list until the delay has passed. The limit is needed because clients
+ * choose their request timeouts, so each request could otherwise leave a list in memory for weeks.
  */
 const maxKeptDelayMs = 60_000
 

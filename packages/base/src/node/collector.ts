@@ -5,24 +5,28 @@
 import { setFlagsFromString } from 'node:v8'
 
 /**
- * How much memory usage may grow between two full garbage collections, in percent. V8's own
- * heuristic lets a broker's memory grow by only about 35 MB, and therefore collects more than twice
- * as often as with this setting.
+ * The percentage by which memory usage may grow between two full garbage collections. Without this
+ * setting, V8 would collect whenever a broker's memory had grown by about 35 MB, which is more than
+ * twice as often.
  */
 const growthPercent = 200
 
 /**
- * glibc returns free memory above its trim threshold to the OS. Allocating memory for later records
- * then causes a page fault per 4 KiB, which accounts for half the cost of reading a log. The
- * threshold is twice the size of the largest block under 32 MiB that was ever freed (mallopt(3)),
- * so we raise the threshold by allocating and freeing one block of this size without touching it.
+ * The size of a block that we allocate and free at startup, without touching it, to make glibc hold
+ * on to more free memory.
+ *
+ * glibc returns free memory to the OS once the amount exceeds its trim threshold. Getting that
+ * memory back costs a page fault per 4 KiB, which makes up half the cost of reading a log. glibc
+ * raises the threshold to twice the size of the largest block ever freed, but ignores blocks of 32
+ * MiB or more. See mallopt(3).
  */
 const largestBlockBytes = 31 * 1024 * 1024
 
 /**
- * The size in MB that controls young-generation collections: V8 runs such a collection whenever
- * twice this much memory has been allocated for buffers. A small value lets new records reuse the
- * memory of old records, long before glibc would return that memory to the OS.
+ * V8's default and our value for `--scavenger-max-new-space-capacity-mb`. With a value of N, V8
+ * collects the young generation each time 2 * N MB of buffers have been allocated. Our small value
+ * frees dead buffers early. New buffers can then reuse their memory before glibc returns it to the
+ * OS, which avoids page faults.
  */
 const youngMb = { usual: 32, ours: 4 }
 
@@ -39,10 +43,12 @@ const hasFlags = process.versions.v8.startsWith('13.')
 let isTuned = false
 
 /**
- * Makes V8 count external memory toward the limit that triggers a full garbage collection, and
- * makes that limit grow with memory use. This applies to all threads. Call this after loading all
- * modules: changed flags invalidate Node's built-in code cache and the compile cache, and
- * recompiling takes a sixth of a broker's startup time.
+ * Tunes V8's garbage collector for all threads. V8 then triggers a full collection based on the
+ * growth of heap and external memory together.
+ *
+ * Call this only after all modules have been loaded. Changing V8 flags invalidates Node's caches of
+ * compiled code, so later modules would have to be recompiled. That would cost a sixth of a
+ * broker's startup time.
  */
 export function collectByAllMemory(): void {
   if (!hasFlags) return
@@ -50,31 +56,32 @@ export function collectByAllMemory(): void {
   setFlagsFromString('--external-memory-accounted-in-global-limit')
   setFlagsFromString(`--heap-growing-percent=${growthPercent}`)
   setFlagsFromString(`--scavenger-max-new-space-capacity-mb=${youngMb.ours}`)
-  // Disable garbage collection of WebAssembly code: V8 13 can free such code twice, and abort the
-  // process, when one thread exits while another starts. If Node strips TypeScript types, every
-  // thread runs WebAssembly to do so, but that code is small enough to stay in memory.
+  // Work around a bug in V8 13. If one thread exits while another starts, V8 can free WebAssembly
+  // code twice, which aborts the process. We are affected because Node uses WebAssembly to strip
+  // TypeScript types in every thread. That code is small, so tell V8 never to free it.
   setFlagsFromString('--no-wasm-code-gc')
   const block = new ArrayBuffer(largestBlockBytes) as ArrayBuffer & { transfer(bytes: 0): unknown }
   block.transfer(0)
 }
 
 /**
- * How long garbage collection is deferred at startup. Nearly everything allocated during startup
- * lives as long as the broker, so a collection would free little. The period is short because
- * traffic later produces hundreds of MB of garbage per second.
+ * How long to postpone garbage collection at startup. A collection would free little then, because
+ * nearly all objects created during startup live as long as the broker. Keep this short: once
+ * traffic arrives, the broker produces hundreds of MB of garbage per second.
  */
 const startMs = 2_000
 /**
- * The flags that let V8 collect garbage before the heap is full; these flags are off during
- * startup. Do not add the flags of the JIT compilers to this list: code that runs while the
- * compilers are disabled stays interpreted for thousands of calls, which would slow down every
- * request.
+ * The V8 flags that we turn off during startup. Without these flags, V8 collects garbage only when
+ * the heap is full.
+ *
+ * Do not turn off the JIT compilers in the same way. Code that runs while they are off stays
+ * interpreted for thousands of calls, which would slow down every request.
  */
 const deferredGcFlags = ['incremental-marking', 'minor-gc-task'] as const
 /**
- * Higher compilation thresholds for use during startup, when most code runs only once. With these
- * values, functions that are due for baseline compilation stay in V8's queue, and a regular
- * expression must run more often before V8 compiles it.
+ * V8 thresholds that we raise during startup, so that V8 compiles less to machine code. Most
+ * startup code runs only once, so compiling it would not pay off. The first threshold postpones the
+ * baseline compilation of functions, and the second postpones the compilation of regexes.
  */
 const startupThresholds = [
   { name: 'baseline-batch-compilation-threshold', usual: 4_096, atStart: 1_000_000 },

@@ -1,8 +1,8 @@
-// Chooses the directory of Node's compile cache. With that cache, starting from source takes a
-// third of the time.
+// Chooses the directory of Node's compile cache. The cache cuts the time to start Klamm from source
+// to a third.
 //
-// V8 executes the cached code. Node's default is a shared temporary directory that any local user
-// could have populated, so Klamm uses a directory owned by the current user.
+// By default, Node uses a shared temporary directory. Any local user could plant code there, and V8
+// would execute that code. So Klamm uses a directory that the current user owns.
 
 import { lstatSync, mkdirSync } from 'node:fs'
 import NodeModule from 'node:module'

@@ -1,8 +1,8 @@
-// Loads the files of a release with a V8 code cache.
+// Loads the JavaScript files of a Klamm release build, using our own V8 code cache.
 //
-// Node's compile cache stores only the code compiled while a file loads. Most functions are
-// compiled lazily on their first call, which takes a fifth of a broker's time to become ready. Our
-// cache is therefore written a few seconds after startup, and includes those functions.
+// Node's compile cache is not enough, because it stores only the code that V8 compiles while a file
+// loads. V8 compiles most functions later, on their first call, and that makes up a fifth of a
+// broker's startup time. We save our cache a few seconds after startup to include them too.
 
 import {
   closeSync,
@@ -34,8 +34,8 @@ interface Compiled {
 
 interface CodeCache {
   /**
-   * The number of program runs that added to the cache. Short runs are not counted, because they
-   * may have failed early.
+   * How many runs of the program have added code to this cache. A run that exits before
+   * `saveAfterMs` does not count, because it may have failed before it executed much code.
    */
   readonly wholeRuns: number
   readonly flags: number
@@ -59,17 +59,18 @@ const [head, foot] = ['(function(exports,require,module,__filename,__dirname){',
 const readBufferBytes = 2 * 1024 * 1024
 
 /**
- * The number of program runs that add code to the cache. A single run is not enough, because a
- * broker does not execute the controller and leader code in every run.
+ * The code cache is updated during this many runs of the program. One run would miss some code,
+ * because a broker does not become the controller or a partition leader in every run.
  */
 export const learningRuns = 5
 
-/** The delay before the cache is saved. By then a broker has handled its first requests. */
+/** How long after startup we save the code cache. By then, a broker has served some requests. */
 const saveAfterMs = 5_000
 
 /**
- * Runs an ASCII CommonJS file, given its absolute path, and the sibling files it requires. Call
- * this once, from the entry file of a process or thread.
+ * Runs the CommonJS file at the absolute path `path`. Uses the code cache for that file and for the
+ * files that it requires from the same directory. All these files must be ASCII. Call this once,
+ * from the entry file of a process or thread.
  */
 export function start(path: string): void {
   // Node applies source maps only to the files that its own loader has loaded.
@@ -130,8 +131,8 @@ export class CompiledFiles {
     const directory = dirname(path)
     const others = this.#requires.get(directory) ?? createRequire(path)
     this.#requires.set(directory, others)
-    // Use Node's module cache, so that a file that Node also loads (as a library or for a thread)
-    // is loaded only once.
+    // Node's own loader may load this file too, as a library or for a worker thread. Share Node's
+    // module cache, so that the file is not loaded twice.
     const known = others.cache[path]
     if (known !== undefined) return known.exports
     const { script, sourceCrc } = this.#compile(path)

@@ -44,7 +44,8 @@ function tryLock(file: string, isExclusive: boolean): Disposable | undefined {
     const descriptor = openSync(file, isExclusive ? constants.O_RDWR | constants.O_CREAT : 'r')
     stack.defer(() => closeSync(descriptor))
     addon.tryLock(descriptor, 0, 0, isExclusive)
-    // Unlock explicitly, not just by closing: a child process being spawned shares the descriptor.
+    // Unlock before closing. If a child process is being spawned, it shares this descriptor, so
+    // closing our copy alone would not release the lock.
     stack.defer(() => addon.unlock(descriptor, 0, 0))
     return stack.move()
   } catch (error) {

@@ -1,6 +1,6 @@
-// The Node.js flags and environment of every worker thread and child process that Klamm starts.
-// Both inherit flags from the host program by default, including flags that only make sense for the
-// host's own entry point.
+// Chooses the Node.js flags and environment for the worker threads and child processes that Klamm
+// starts. By default they inherit the flags of the parent program, but some of those flags make
+// sense only for the parent's own entry point.
 
 /** Spread this into the options of `new Worker`, `new Piscina`, `fork` or `spawn`. */
 export interface LaunchOptions {
@@ -14,7 +14,8 @@ interface Host {
 }
 
 /**
- * A Node.js flag: its name in dashed form, and the arguments that make up the flag and its value.
+ * One Node.js flag. `name` is normalized to use dashes instead of underscores. `args` is the flag
+ * as it was written, for example `['--require', 'x.js']`.
  */
 interface Flag {
   readonly name: string
@@ -22,15 +23,16 @@ interface Flag {
 }
 
 /**
- * Flags to remove from a child process's NODE_OPTIONS. A child that inherited these flags would
- * reject its entry file, wait for a debugger, compete for the host's inspector port, or become a
- * file watcher.
+ * The flags that we remove from NODE_OPTIONS for a child process. They would make the child refuse
+ * to load its entry file, wait for a debugger, compete for the parent's inspector port, or start in
+ * watch mode.
  */
 const hostOnly = /^--(input-type|entry-url|debug-port|inspect(-.+)?|watch(-.+)?)$/
 
 /**
- * Flags that apply per thread, including their `no-` forms. `new Worker` throws when it is given a
- * V8 flag or a process-wide flag explicitly; those flags apply to every thread anyway.
+ * The flags that we may pass to `new Worker`, with or without a `no-` prefix. V8 flags and
+ * process-wide flags are not listed, because `new Worker` would throw. A worker thread is subject
+ * to V8 flags and process-wide flags anyway.
  */
 const perThread = [
   /^(r|require|import|(experimental-)?loader|C|conditions|preserve-symlinks(-main)?)$/,
@@ -42,10 +44,11 @@ const perThread = [
 ]
 
 /**
- * Returns the options for launching a worker thread or child process. A thread inherits the flags
- * of the host program, except for `--input-type`, which makes Node.js refuse to load an entry file.
- * A process inherits none of the host's command-line flags. It inherits NODE_OPTIONS, minus the
- * flags that concern only the host.
+ * Returns the options for starting a worker thread or a child process.
+ * - A thread inherits the flags of the parent program. The exception is `--input-type`, which would
+ *   make Node.js refuse to load the thread's entry file.
+ * - A process inherits no command-line flags. It does inherit NODE_OPTIONS, except for flags such
+ *   as `--inspect` and `--watch`.
  */
 export function launchOptions(kind: 'thread' | 'process', host: Host = process): LaunchOptions {
   const inEnvironment = flagsIn(splitOptions(host.env.NODE_OPTIONS ?? ''))
@@ -55,8 +58,8 @@ export function launchOptions(kind: 'thread' | 'process', host: Host = process):
   }
   const onCommandLine = flagsIn(host.execArgv)
   const all = [...onCommandLine, ...inEnvironment]
-  // Unless `--input-type` must be removed, pass no options. Node then gives the worker thread
-  // exactly the flags of the host program, including any that the `perThread` list does not cover.
+  // Filter the flags only if we have to remove `--input-type`. If we pass no options, the worker
+  // thread inherits all flags of the parent, even flags that the `perThread` list is missing.
   if (!all.some(({ name }) => name === '--input-type')) return {}
   return {
     execArgv: onCommandLine.filter(isPerThread).flatMap(({ args }) => args),
@@ -70,8 +73,8 @@ function isPerThread({ name }: Flag): boolean {
 }
 
 /**
- * Groups the arguments into flags. In Node.js, a flag's value that is given as a separate argument
- * cannot start with a dash, so every argument that starts with a dash is a flag.
+ * Groups each flag in `args` with the values that follow it. Every argument that starts with a dash
+ * begins a new flag, because Node.js does not accept such an argument as a value.
  */
 function flagsIn(args: readonly string[]): Flag[] {
   const flags: { name: string; args: string[] }[] = []

@@ -9,8 +9,8 @@ interface LazyModules {
 }
 
 /**
- * Loads the module on first use. `import` would load it at startup. For `node:http`, `import` would
- * also load the fetch and WebSocket clients, which take longer to load than everything else.
+ * Loads a built-in module on first use, whereas `import` would load it at startup. Importing
+ * `node:http` is especially slow, because that also loads the fetch and WebSocket clients.
  */
 export function nodeModule<Name extends keyof LazyModules>(name: Name): LazyModules[Name] {
   return process.getBuiltinModule(`node:${name}`) as LazyModules[Name]

@@ -23,8 +23,8 @@ interface Pending {
 type OnStream = (stream: ByteStream) => void
 
 /**
- * Supports only `peer` addresses. If the thread that owns this network exits, the other ends of the
- * network's streams close.
+ * A `Network` that connects the threads of one process through MessagePorts. It supports only
+ * addresses of kind `peer`. When a thread exits, all of its connections close at the remote end.
  */
 export class PortNetwork implements Network, AsyncDisposable {
   readonly #control: MessagePort

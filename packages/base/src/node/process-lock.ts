@@ -1,7 +1,8 @@
-// Restricts a directory to one process at a time, using the lock in file-lock.ts. Klamm 0.1.0 uses
-// only a listening socket as its lock, so this code also listens on that socket to exclude such
-// processes. The OS releases both locks no matter how the owner exits, so there is no stale lock to
-// clean up.
+// Ensures that only one process at a time uses a directory. The process holds two locks:
+// - A file lock, implemented in file-lock.ts.
+// - A listening socket. This keeps out Klamm 0.1.0, which checks only the socket.
+//
+// The OS releases both locks however the process exits, so no stale lock needs cleaning up.
 
 import { createHash } from 'node:crypto'
 import { mkdirSync, statSync, unlinkSync } from 'node:fs'
@@ -25,8 +26,9 @@ export async function lockDirectory(directory: string): Promise<ProcessLock> {
   mkdirSync(directory, { recursive: true })
   const inUse = (): StorageError => new StorageError('inUse', `another process uses ${directory}`)
   await using stack = new AsyncDisposableStack()
-  // Acquire the socket lock first, so that no lock file is created in a directory that another
-  // process has locked with the socket alone.
+  // We lock the directory twice, by listening on a socket and by locking a file. Start with the
+  // socket. Klamm 0.1.0 uses only the socket, and we must not create our lock file in a directory
+  // that a 0.1.0 process is using.
   const path = lockPath(directory)
   const server = (await tryLock(path)) ?? (await tryReplaceStaleLock(path))
   if (server === undefined) throw inUse()

@@ -31,8 +31,8 @@ import { tcpListenOptions } from './tcp-listen-options.ts'
 import { createTlsListener, type TlsSource } from './tls-listener.ts'
 
 /**
- * The high-water mark of accepted sockets. The value is small because it also bounds how much Node
- * reads ahead on a paused TLS socket, and thousands of connections can be paused at the same time.
+ * The `highWaterMark` of incoming connections. Node reads up to this many bytes ahead on a paused
+ * TLS socket. Keep the value small, because thousands of connections can be paused at once.
  */
 const acceptedMarkBytes = 16 * 1024
 

@@ -13,10 +13,11 @@ import type { StreamHandlers } from '../env/index.ts'
  */
 const sharedBuffer = Buffer.allocUnsafeSlow(64 * 1024)
 /**
- * A small read buffer, used after a read that went directly into the receiver's own buffer. The
- * next bytes probably start a new message, and the receiver must see that message's header before
- * it can supply a buffer for the rest. Bytes read until then have to be copied, so a small read
- * keeps the copy small.
+ * A small buffer for reading the start of a message. We use it after reading into a buffer from
+ * `StreamHandlers.room`, because the next bytes probably begin a new message.
+ *
+ * `room` cannot supply a buffer for a message until the message's header has arrived. Any bytes
+ * that we read along with the header have to be copied, so we read only a few.
  */
 const peekBuffer = sharedBuffer.subarray(0, 1024)
 
@@ -111,7 +112,10 @@ export class SocketReads {
   }
 }
 
-/** Copies outside Node's Buffer pool, where a few retained bytes would pin the whole slab. */
+/**
+ * Returns a copy of `bytes` that does not use Node's Buffer pool. A small pooled copy would keep a
+ * whole slab of the pool in memory.
+ */
 function copyOf(bytes: Uint8Array): Uint8Array {
   const copy = Buffer.allocUnsafeSlow(bytes.length)
   copy.set(bytes)

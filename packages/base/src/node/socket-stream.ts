@@ -34,8 +34,10 @@ export class SocketStream implements ByteStream {
   #linger: NodeJS.Timeout | undefined
 
   /**
-   * Takes ownership of `socket`, which must be connected. Pass `reads` if the socket was created
-   * with `reads.options`.
+   * Takes ownership of `socket`, which must be connected.
+   *
+   * A `SocketReads` object receives data through the socket's `onread` option instead of 'data'
+   * events. If the socket was created with such an object, pass that object as `reads`.
    */
   constructor(socket: Socket, remoteAddress: string, reads?: SocketReads) {
     this.#socket = socket
@@ -52,9 +54,9 @@ export class SocketStream implements ByteStream {
     socket.on('error', (error: Error) => {
       this.#error ??= networkError(error, `connection with ${remoteAddress}`, 'closed')
     })
-    // When the peer ends the connection, Node closes the socket once the queued data is written.
-    // With TLS that wait may never end, so destroy the socket instead. A disconnected peer would
-    // not read the queued data anyway.
+    // After the peer ends the connection, Node waits for our queued writes before closing the
+    // socket. With TLS, Node may wait forever, so destroy the socket at once. The peer has
+    // disconnected and would not read the queued data anyway.
     if ('encrypted' in socket) socket.on('end', () => socket.destroy())
     socket.on('close', () => {
       clearTimeout(this.#linger)

@@ -12,8 +12,9 @@ import { systemCode } from './socket-errors.ts'
 export function tcpListenOptions(host: string, port: number): ListenOptions {
   const net = nodeModule('net')
   const { BoundSocket } = net as { BoundSocket?: new (address: ListenOptions) => object }
-  // Given a host, `listen` tests for IPv6 with a regular expression that V8 compiles to 160 kB of
-  // machine code. `BoundSocket` avoids that, but older versions of Node lack it.
+  // Save memory by binding the socket ourselves. If we passed a host to `listen`, Node would run
+  // its IPv6 regex on the host, and V8 compiles that regex to 160 kB of machine code. Older
+  // versions of Node have no `BoundSocket`.
   if (BoundSocket !== undefined && net.isIPv4(host)) {
     try {
       return { handle: new BoundSocket({ host, port }) } as ListenOptions

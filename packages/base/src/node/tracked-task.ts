@@ -11,18 +11,22 @@ export interface TrackedTask {
    */
   run<T>(work: () => Promise<T>): Promise<T>
   /**
-   * Marks the rest of the running async function as part of this asynchronous task, so that
-   * `isCurrent` is true there. `isCurrent` becomes false in the callbacks of timers and promises
-   * that the task created earlier. Calling `enter` costs about as much as two awaits. Before
-   * Node.js 24, `callee` is required: it must be a function that the async function called directly
-   * and that is still running.
+   * Adds the rest of the calling async function to this task, so that `isCurrent` is true in that
+   * code. Timer and promise callbacks that the task scheduled earlier no longer belong to the task.
+   * A call costs about as much as two awaits.
+   *
+   * Before Node.js 24, the async function has to be found on the call stack, so `callee` is
+   * required. Pass a function that the async function called directly and that has not returned
+   * yet.
    */
   enter(callee?: () => unknown): void
   readonly isCurrent: boolean
   /**
-   * Whether the code that is running now is awaited, directly or indirectly, by the function that
-   * was passed to `run`. This is read from V8's async stack trace, so it is also false if the trace
-   * ends early: at a callback, or at a promise with several listeners.
+   * True if the function that was passed to `run` is awaiting the current code, directly or
+   * indirectly.
+   *
+   * This relies on V8's async stack trace. The trace stops at a callback and at a promise with
+   * several listeners, so the result can be a false negative.
    */
   readonly isAwaiting: boolean
   /** Ends the task, so that `isCurrent` is false until the next `run` or `enter`. */
@@ -86,16 +90,17 @@ class TaskInContext implements TrackedTask {
   }
 }
 
-/** Maximum number of stack frames between the task and the caller of `isCurrent`. */
+/** How many stack frames we search to find out whether a task called the current code. */
 const maxFrames = 200
 
 let lastTaskId = 0
 
 /**
- * Implements `isCurrent` by searching V8's async stack trace, so tracking costs nothing until
- * `isCurrent` is read. The trace follows awaits, but not timers or events. A function that calls
- * `enter` is recognized by its source location, so `isCurrent` is then true in every invocation of
- * that function, not only in the one that called `enter`.
+ * A `TrackedTask` that searches V8's async stack trace when `isCurrent` is read, and costs nothing
+ * until then. It has two limitations:
+ * - The trace follows awaits, but not timers or events.
+ * - `enter` identifies a function by its source location. After one invocation of a function has
+ *   called `enter`, `isCurrent` is true in all invocations of that function.
  */
 class TaskOnStack implements TrackedTask {
   readonly #name = `klammTask${++lastTaskId}$`

@@ -1,6 +1,8 @@
-// AssignReplicasToDirs (73, KIP-858): a broker reports the log directories of its replicas.
-// Inter-broker only. A Klamm broker has a single directory, so it uses this API only to report a
-// lost log, by assigning the replica to the reserved directory `oneUuid`.
+// AssignReplicasToDirs (73, KIP-858): a broker reports which log directory holds each of its
+// replicas. Only brokers may send this request.
+//
+// A Klamm broker has just one directory, so it sends this request only to report that it has lost a
+// replica's log. The reserved directory id `oneUuid` means "lost".
 
 import { oneUuid } from '@klamm/base'
 import {

@@ -27,8 +27,9 @@ export const brokerHeartbeat = handler({
     const { error, isCaughtUp, isFenced, shouldShutDown } = await controller.run(
       (active, { nowMs }) => active.heartbeat(request, nowMs),
     )
-    // The sender treats this response as proof that it still leads its partitions, so confirm that
-    // this node is still the active controller.
+    // A broker that is told it is not fenced concludes that it still leads its partitions. But a
+    // newer controller could have fenced that broker without our knowledge. So confirm that we are
+    // still the active controller before responding.
     if (isCaughtUp && !isFenced) await controller.confirm()
     return { throttleTimeMs: 0, errorCode: errorCodes[error], isCaughtUp, isFenced, shouldShutDown }
   },

@@ -30,7 +30,8 @@ export const describeShareGroupOffsets = handler({
   ): Promise<DescribeShareGroupOffsetsResponse> {
     const seen = new Set<string>()
     const groups: GroupResponse[] = []
-    // Process one group at a time, because describing a group sends requests to other brokers.
+    // Describing a group sends requests to other brokers. Describe the groups one after another, so
+    // that we do not send the requests for all groups at once.
     for (const group of request.groups) {
       const { groupId } = group
       const failure =
@@ -54,8 +55,8 @@ export const describeShareGroupOffsets = handler({
 })
 
 /**
- * A topic that the client may not describe gets an error if the request names it, and is omitted
- * otherwise.
+ * Returns the group's start offsets by topic. A topic for which the client lacks the Describe
+ * permission is left out. If the request names that topic, the topic gets an error instead.
  */
 async function topicsOf(
   { shareGroups, logOffsets, metadata: { image } }: Needs,

@@ -1,4 +1,4 @@
-// The error code of a transaction API, for a request version that may predate PRODUCER_FENCED.
+// Replaces the error PRODUCER_FENCED with INVALID_PRODUCER_EPOCH for older clients.
 
 import { type ErrorName, errorCodes } from '@klamm/protocol'
 

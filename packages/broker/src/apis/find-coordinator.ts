@@ -45,8 +45,8 @@ const features = new Map([
 ])
 
 /**
- * Only the group id in the key matters, because Klamm keeps all partitions of a share group on one
- * coordinator.
+ * Extracts the group id from a share coordinator key, `groupId:topicId:partition`. The topic and
+ * partition are ignored, because Klamm uses one coordinator for all partitions of a share group.
  */
 const shareKey = /^(.+):[\w-]{22}:\d{1,10}$/s
 

@@ -15,7 +15,10 @@ import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'transactions' | 'clock'>
 
-/** The valid state filters, including two of Kafka's states that are never stored. */
+/**
+ * The state names that a request may filter by. `Dead` and `PrepareEpochFence` are accepted because
+ * Kafka defines them, although Klamm never stores a transaction in those states.
+ */
 const stateNames: ReadonlySet<string> = new Set([...transactionStates, 'Dead', 'PrepareEpochFence'])
 
 /** Pattern matching yields to the event loop after this many steps, a few ms at worst. */

@@ -42,8 +42,9 @@ export const offsetFetch = handler({
   versions: [1, 10],
   async handle(needs: Needs, context, request: OffsetFetchRequest): Promise<OffsetFetchResponse> {
     const asked = deduplicate(groupsOf(request, context.apiVersion), ({ groupId }) => groupId)
-    // This read does not wait for replication, so a coordinator that has been replaced without
-    // noticing could return stale offsets. Confirm first that this broker is not fenced.
+    // Another broker may have taken over as coordinator without this broker knowing. We would then
+    // return stale offsets, because we read them from local state. To rule that out, first confirm
+    // that the controller has not fenced this broker.
     const isUnfenced = await needs.confirmNotFenced(context.signal)
     const groups = isUnfenced
       ? asked.map(group => fetchGroup(needs, context, group, request.requireStable))
@@ -132,7 +133,7 @@ function allTopics(
 ): readonly TopicResponse[] {
   return reply.topics.flatMap(({ topic: name, topicId: committedFor, partitions }) => {
     const topicId = image.topics.byName(name)?.id
-    // Skip the offsets of a deleted topic, because a new topic may have reused the name.
+    // Skip offsets that belong to a deleted topic, even if a new topic now has the same name.
     const isGone = topicId === undefined ? isById : (committedFor ?? topicId) !== topicId
     if (isGone) return []
     return [{ name, topicId: topicId ?? zeroUuid, partitions: partitions.map(fetchedPartition) }]

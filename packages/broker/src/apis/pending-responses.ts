@@ -12,8 +12,9 @@ export class PendingResponses {
   #allSettled: (() => void) | undefined
 
   /**
-   * Adds a partition and returns its completion callback. `settle` is called exactly once: with the
-   * callback's argument, or with REQUEST_TIMED_OUT.
+   * Starts waiting for one partition's result, and returns a function for reporting that result.
+   * The result is forwarded to `settle`. If no result is reported in time, `settle` receives
+   * REQUEST_TIMED_OUT instead. `settle` is called exactly once.
    */
   add(settle: Settle): Settle {
     this.#waiting.add(settle)

@@ -1,9 +1,9 @@
 // Produce (0): appends record batches.
 //
-// v3 accepts only record batches in format v2. v7 adds zstd (KIP-110), v8 errors per record
-// (KIP-467), v10 leader hints (KIP-951) and v11 TRANSACTION_ABORTABLE. With v12, the broker adds
-// the partition to the transaction (KIP-890). v13 adds topic ids (KIP-516). The broker supports v3
-// and later, but advertises versions from v0; see request/advertised-versions.ts.
+// v3 accepts only record batches in format v2. v7 adds zstd (KIP-110). v8 adds per-record errors
+// (KIP-467). v10 adds leader hints (KIP-951). v11 adds TRANSACTION_ABORTABLE. With v12, the broker
+// adds the partition to the transaction (KIP-890). v13 adds topic ids (KIP-516). The broker
+// supports v3 and later, but advertises versions from v0; see request/advertised-versions.ts.
 
 import {
   type ErrorName,
@@ -80,7 +80,8 @@ export const produce: Handler<Needs, typeof Produce> = handler({
     if (queued.length > 0) await Promise.all(queued)
     await pending.settled(clock, request.timeoutMs, context.signal)
     if (acks === 0) return withoutResponse(responses)
-    // Add leader hints last, because leadership may have changed during the wait.
+    // Add the current leader to each NOT_LEADER_OR_FOLLOWER error (KIP-951). Look the leader up
+    // only now, because it may have changed while we waited for replication.
     for (const { name, topicId, partitionResponses } of responses) {
       for (const draft of partitionResponses) {
         if (draft.errorCode !== errorCodes.NOT_LEADER_OR_FOLLOWER) continue

@@ -1,5 +1,6 @@
-// RemoveRaftVoter (81, KIP-853): removes a voter before its broker is decommissioned. While the
-// broker is still running, it may be added back automatically.
+// RemoveRaftVoter (81, KIP-853): removes a broker from the voters of the Raft quorum. It is meant
+// for a broker that is being decommissioned. If the broker keeps running, the cluster may
+// automatically make it a voter again.
 
 import {
   RemoveRaftVoter,

@@ -1,6 +1,6 @@
-// SaslHandshake (17): selects the SASL mechanism, also for re-authentication (KIP-368). After a v0
-// handshake, tokens are sent without a Kafka request header. librdkafka requires v0 to be
-// advertised but uses v1 (KIP-152).
+// SaslHandshake (17): selects the SASL mechanism for authentication or re-authentication (KIP-368).
+// After a v0 handshake, the client sends its SASL tokens without a Kafka request header. librdkafka
+// uses v1 (KIP-152), but still requires the broker to advertise v0.
 
 import { errorCodes, SaslHandshake } from '@klamm/protocol'
 import { type Handler, handler } from '../request/handler.ts'

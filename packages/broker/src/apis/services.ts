@@ -51,8 +51,9 @@ export interface BrokerServices {
   readonly partitions: PartitionLookup
   readonly schedules: Pick<Schedules, 'replicaOf'>
   /**
-   * Confirms that this broker has not lost leadership without noticing. If the result is false, a
-   * handler must not report that data does not exist, because a new leader may have that data.
+   * Resolves to true if the controller is known not to have fenced this broker. If the result is
+   * false, other brokers may have taken over this broker's partitions. A handler must then not tell
+   * a client that data does not exist, because a new leader may have that data.
    */
   readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>
   readonly recordWork: RecordWork
@@ -67,8 +68,9 @@ export interface BrokerServices {
   readonly responseMemory: ResponseMemory
   readonly producerIds: ProducerIdSource
   /**
-   * The key from which fake SCRAM salts for unknown users are derived. Each broker generates its
-   * own key, and the cluster keeps the first key that is stored; see `UsersImage`.
+   * A random key that this broker proposes for deriving fake SCRAM salts. An unknown user receives
+   * a fake salt, so that a client cannot tell which users exist. The controller stores this key in
+   * the cluster metadata only if the cluster has no such key yet. See `UsersImage`.
    */
   readonly decoyKey: string
   readonly topicsOnDemand: TopicsOnDemand

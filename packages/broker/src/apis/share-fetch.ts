@@ -19,9 +19,11 @@ type Needs = ShareNeeds & Pick<BrokerServices, 'clock' | 'maxFetchBytes' | 'resp
 const longestWaitMs = 5 * 60_000
 
 /**
- * Caps two delays of a ShareFetch response. The first is how long a large request waits for
- * records, because the request occupies the broker's limited request memory meanwhile. The second
- * is the pause before returning SHARE_SESSION_LIMIT_REACHED, which clients retry immediately.
+ * A short wait that is used in two cases:
+ * - A large request waits at most this long for records, because it occupies the broker's limited
+ *   request memory while it waits.
+ * - The error SHARE_SESSION_LIMIT_REACHED is delayed by up to this long, because clients retry it
+ *   immediately.
  */
 const shortWaitMs = 500
 
@@ -89,7 +91,8 @@ function responsesOf(asked: readonly TopicPartition[], { acknowledged, fetched }
     all.set(key, results)
     return results
   }
-  // Clients process the response in order, so partitions with a higher priority come first.
+  // Insert the fetched partitions first, which keeps them in order of topic priority. The order
+  // matters because clients process the partitions of a response in order.
   for (const { partition, result } of fetched) resultsOf(partition).fetched = result
   asked.forEach((partition, index) => {
     const results = resultsOf(partition)

@@ -1,5 +1,5 @@
-// ShareGroupDescribe (77, KIP-932): the members and assignments of share groups. Every member is
-// described with the current group epoch, and with the assignment of that epoch.
+// ShareGroupDescribe (77, KIP-932): returns the members and assignments of share groups. For every
+// member, the response reports the current group epoch and the member's assignment in that epoch.
 
 import {
   errorCodes,

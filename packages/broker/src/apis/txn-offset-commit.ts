@@ -46,15 +46,15 @@ export const txnOffsetCommit = handler({
     const producer = { producerId, producerEpoch }
     const transactionVersion = apiVersion >= 5 ? 2 : 1
     const claim = { transactionalId, ...producer, transactionVersion } as const
-    // Topics with unknown ids skipped the ACL check. If such a topic appears in the metadata while
-    // the transaction is being verified, the request fails with a retriable error, so that the
-    // client's retry goes through the ACL check.
+    // The ACL check skipped topics whose ids were unknown. Such a topic may appear in the metadata
+    // while we wait for the transaction to be verified. We must not commit its offsets unchecked,
+    // so we then return a retriable error, and the client's retry is checked.
     const isKnown = ({ topicId }: { readonly topicId: string }) =>
       metadata.image.topics.byId(topicId) !== undefined
     const unchecked = request.topics.filter(topic => !isKnown(topic))
     const verified = await transactionVerifier.verify(partition, claim)
-    // Do not await between here and the append: offsets that are appended after the transaction
-    // marker would stay pending.
+    // Do not await between this check and the append. The transaction could end during the wait,
+    // and offsets that are appended after its marker would stay pending.
     const isOutdated = !verified.holds() || unchecked.some(isKnown)
     const error = verified.error === 'NONE' && isOutdated ? retriable : verified.error
     if (error !== 'NONE') {

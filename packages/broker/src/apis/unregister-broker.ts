@@ -1,6 +1,6 @@
-// UnregisterBroker (64, KIP-631): removes a decommissioned broker, whose replicas then count as
-// lost. A broker that is still running registers again. The request is rejected if the broker is
-// the only possible leader of a partition.
+// UnregisterBroker (64, KIP-631): removes a decommissioned broker from the cluster. The cluster
+// then treats the broker's replicas as lost. If the broker is still running, it will register
+// again. The request is rejected if no other broker could lead one of the broker's partitions.
 
 import {
   errorCodes,

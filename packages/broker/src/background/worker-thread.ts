@@ -42,8 +42,8 @@ async function openPool(module: URL): Promise<Piscina> {
     minThreads: 0,
     maxThreads: 1,
     idleTimeout: idleTimeoutMs,
-    // Piscina's use of Atomics would block the thread's event loop, which must keep running so that
-    // the buffers of native codecs are freed.
+    // With Atomics, Piscina blocks the thread's event loop while it waits for a task. The native
+    // compression libraries need a running event loop to free their buffers.
     atomics: 'disabled',
   })
 }

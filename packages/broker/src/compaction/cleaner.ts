@@ -19,15 +19,17 @@ import {
 import { KeyOffsets } from './key-offsets.ts'
 
 /**
- * A delete horizon that means "never" (140,000 years away). Timestamps are stored relative to the
- * horizon, and earlier releases reject a batch in which the horizon or a stored timestamp exceeds
- * 2^53.
+ * The largest delete horizon that compaction writes. It is 140,000 years away, so it means "never".
+ *
+ * Older Klamm releases reject a batch if its delete horizon or a timestamp delta exceeds 2^53. The
+ * deltas are relative to the horizon, so this cap leaves room for both.
  */
 const maxDeleteHorizonMs = 2 ** 52
 
 /**
- * The input for indexing keys: concatenated batches, none of them aborted, and the backing memory
- * of the KeyOffsets table to fill.
+ * The input of `indexKeys`, which finds the latest offset of each record key. `batches` holds
+ * concatenated record batches and must not include aborted ones. `keys` is the memory of the
+ * `KeyOffsets` table that receives the results.
  */
 export interface IndexKeysTask {
   readonly batches: Uint8Array
@@ -44,11 +46,11 @@ export interface CleanTask {
   /** How long tombstones and obsolete markers are retained after their first compaction. */
   readonly deleteRetentionMs: number
   /**
-   * If true, no tombstone is removed. Set while another replica may still have a key's value but
-   * not yet its tombstone.
+   * If true, all tombstones are kept. This is set while another replica may be lagging. If that
+   * replica had a key's value and never received the tombstone, it would never delete the value.
    */
   readonly keepsTombstones?: boolean
-  /** If undefined, no batch counts as aborted and all markers are kept. */
+  /** If undefined, the cleaner keeps all transaction markers and treats no batch as aborted. */
   readonly transactions?: CleanedTransactions
 }
 
@@ -56,11 +58,14 @@ export interface CleanedTransactions {
   /** For each batch, whether its transaction was aborted. */
   readonly isAborted: readonly boolean[]
   /**
-   * Producers whose current transaction has a batch earlier in the log; see
-   * `trackRemainingBatches`.
+   * The ids of the producers that have a transaction open where `CleanTask.batches` begins. A
+   * producer is included only if compaction has kept an earlier batch of that transaction.
    */
   readonly withBatches: ReadonlySet<number>
-  /** False while another replica may have a transaction's records but not yet its marker. */
+  /**
+   * Whether transaction markers may be removed. False while another replica may have received the
+   * records of a transaction but still needs the marker.
+   */
   readonly mayRemoveMarkers: boolean
 }
 
@@ -119,9 +124,11 @@ export function clean(task: CleanTask): readonly CleanResult[] {
 }
 
 /**
- * Tracks, during one compaction pass, the producers whose current transaction still has a batch in
- * the log. Even an empty batch needs its transaction marker: without the marker, a replay of the
- * log would treat the transaction as open forever.
+ * Updates `withBatches` after a batch has been cleaned. The set holds the ids of the producers
+ * whose open transaction has a batch that survived compaction.
+ *
+ * The cleaner must keep the marker of such a transaction, even if the surviving batch is empty.
+ * Otherwise a replay of the log would find a transaction that never ends.
  */
 export function trackRemainingBatches(
   withBatches: Set<number>,
@@ -199,8 +206,8 @@ function isOutdated(
 }
 
 /**
- * Runs `work` on a batch, and returns undefined if the batch turns out to be unreadable. Compaction
- * takes no keys from such a batch and leaves it unchanged.
+ * Runs `work`, which parses a record batch. Returns undefined if the batch is unreadable.
+ * Compaction ignores the keys in an unreadable batch and leaves the batch unchanged.
  */
 function ifReadable<T>(work: () => T): T | undefined {
   try {

@@ -78,8 +78,8 @@ export class CompactionTask implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    // Dispose of the task scope and the cleaner concurrently, so that shutdown does not wait for a
-    // long-running cleaner task.
+    // Stop the cleaner without waiting for the compaction loop to exit. The loop may be waiting for
+    // a long job in the cleaner's worker thread, and stopping the cleaner aborts that job.
     const { cleaner } = this.#options
     await Promise.all([this.#scope[Symbol.asyncDispose](), cleaner[Symbol.asyncDispose]()])
   }
@@ -93,9 +93,11 @@ export class CompactionTask implements AsyncDisposable {
   }
 
   /**
-   * Runs one round of compaction. The round ranks all logs by dirty ratio, and then re-ranks only
-   * the logs that it has compacted, because those may need further passes. A long round ranks all
-   * logs again every log.cleaner.backoff.ms, so that a busy log cannot starve the others.
+   * Compacts logs, highest dirty ratio first, until no more compaction is due.
+   *
+   * A log may need several passes, so after each iteration we recheck only the logs that we have
+   * just compacted. Every log.cleaner.backoff.ms we check all logs instead, so that a busy log
+   * cannot starve the others.
    */
   async #round(signal: AbortSignal): Promise<void> {
     const { clock, partitions, settings } = this.#options
@@ -282,8 +284,8 @@ async function replaceWithCleaned(
 ): Promise<boolean> {
   const first = cleaned.findIndex(outcome => outcome !== 'same')
   if (first < 0) return true
-  // If the last changed batch was removed, also rewrite the batch that follows it, because the new
-  // batches must end at the same offset as the batches that they replace.
+  // `log.replace` requires the old and the new batches to end at the same offset. So the range that
+  // we replace must not end with a removed batch. If it would, extend it by one batch.
   let end = cleaned.findLastIndex(outcome => outcome !== 'same') + 1
   if (cleaned[end - 1] === 'gone') end += 1
   const kept = cleaned.slice(first, end).flatMap((outcome, i): StoredBatch[] => {
@@ -291,8 +293,9 @@ async function replaceWithCleaned(
     assert(header !== undefined && bytes !== undefined, 'the cleaner returned too many results')
     if (outcome === 'gone') return []
     if (outcome === 'same') return [{ header, bytes }]
-    // If no remaining record has a timestamp, store the original batch's time as the append time,
-    // so that compaction does not change the batch's age.
+    // Compaction must not reset a batch's age. If none of the remaining records has a timestamp,
+    // the age is measured from the append time. So carry over the old batch's timestamp or append
+    // time.
     const timeMs = batchTimeOf(header) ?? 0
     return [{ header: withAppendTime(readBatchHeader(outcome), timeMs), bytes: outcome }]
   })

@@ -22,7 +22,7 @@ export class KeyOffsets {
   readonly #words: Uint32Array
   readonly #slotCount: number
 
-  /** `memory` must be zeroed, or hold the contents of another table. */
+  /** `memory` must be all zeros, or the memory of an existing `KeyOffsets` table. */
   constructor(memory: ArrayBufferLike) {
     this.#words = new Uint32Array(memory)
     this.#slotCount = Math.floor(this.#words.length / slotWords)

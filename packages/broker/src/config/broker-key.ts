@@ -11,8 +11,9 @@ export interface BrokerKey {
   /** The listener name as the user wrote it; undefined if the config name has no prefix. */
   readonly listener: string | undefined
   /**
-   * The config's definition. A listener prefix can change it: for example, a config may take effect
-   * without the prefix but be ignored with it.
+   * The definition that applies to this config name. With a listener prefix, it can differ from the
+   * definition of `base`. For example, Klamm honors connections.max.idle.ms, but ignores that
+   * config when it is set for one listener.
    */
   readonly definition: ConfigDefinition
 }
@@ -56,7 +57,7 @@ function forListener(
     return { ...definition, update: 'storedOnly', ignored: true }
   }
   const update = definition.update ?? 'unchangedOnly'
-  // As in Kafka, the prefix takes effect only if it has the listener's name in lower case.
+  // As in Kafka, ignore a `listener.name.<listener>.*` config unless `<listener>` is in lower case.
   if (listener !== listener.toLowerCase()) return { ...definition, update, ignored: true }
   return { ...definition, update }
 }

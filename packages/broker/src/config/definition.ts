@@ -24,13 +24,16 @@ export type ConfigType =
 export type UpdateMode = 'clusterWide' | 'clusterOnly' | 'storedOnly' | 'unchangedOnly'
 
 /**
- * Describes a config that Klamm does not support. Setting the config fails, except for the values
- * that `allowed` or `onlyIf` exempts; those values have no effect.
+ * Marks a config as unsupported in Klamm, so that an attempt to set it fails. `allowed` and
+ * `onlyIf` can exempt some values, which Klamm then accepts and ignores.
  */
 export interface Rejection {
   /** Text for the error message: why Klamm does not support the config, and what to use instead. */
   readonly instead: string
-  /** Values that are accepted, in any letter case, because they match what Klamm does anyway. */
+  /**
+   * Values that Klamm accepts although the config is unsupported, because they describe what Klamm
+   * does anyway. The comparison ignores case.
+   */
   readonly allowed?: readonly string[]
   /** If set, only values that match this pattern are rejected. */
   readonly onlyIf?: RegExp
@@ -62,8 +65,8 @@ export interface ConfigDefinition {
   /** For a string: returns an error message for an invalid value, else undefined. */
   readonly problemWithText?: (text: string) => string | undefined
   /**
-   * The value is empty or names a topic that brokers write to on behalf of the configured group or
-   * topic, such as a dead letter topic.
+   * Set if the config names a topic that the brokers will write records to, such as a dead letter
+   * topic. An empty value means no topic.
    */
   readonly isWrittenTopic?: true
   /** The config is accepted and DescribeConfigs reports it, but it has no effect. */
@@ -77,7 +80,8 @@ export interface ConfigDefinition {
    */
   readonly update?: UpdateMode
   /**
-   * With `clusterOnly`: a per-broker value is accepted and stored, as in Kafka, but has no effect.
+   * Applies only if `update` is 'clusterOnly'. If set, a user may still give this config a value
+   * for a single broker, as in Kafka. Klamm stores that value but does not use it.
    */
   readonly storedPerBroker?: true
   /** For topic configs: the broker configs that provide the default. */

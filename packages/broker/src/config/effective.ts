@@ -63,9 +63,11 @@ const unitsMs: ReadonlyMap<string, number> = new Map([
 ])
 
 /**
- * Defaults for a schedule topic (one with `klamm.schedule.target`), which replace the broker's
- * defaults. The compaction lag protects a record from compaction while its producer may still retry
- * the request, so that the retry gets the same response as the first attempt.
+ * Config defaults for schedule topics, which take precedence over the broker's defaults. A schedule
+ * topic holds records until they are due and then moves them to another topic.
+ *
+ * The response to a retried produce request depends on the records that the first attempt wrote.
+ * min.compaction.lag.ms keeps those records long enough for the retry to get the same response.
  */
 const scheduleDefaults: ReadonlyMap<string, string> = new Map([
   ['cleanup.policy', 'compact'],
@@ -141,9 +143,8 @@ export function brokerEntries(layers: BrokerLayers): ConfigEntry[] {
 }
 
 /**
- * Every config of a group, sorted by name. `values` contains the group's overrides. Some group
- * configs take their default from a broker config, whose name is the group config's name with the
- * prefix `group.`.
+ * Returns all configs of a group, sorted by name. `values` holds the configs that were set for this
+ * group. The default of a config `x` comes from the broker config `group.x`, if that exists.
  */
 export function groupEntries(
   values: ReadonlyMap<string, string>,
@@ -176,17 +177,18 @@ export function brokerDefaultEntries(brokerDefault: ReadonlyMap<string, string>)
 }
 
 /**
- * Whether DescribeConfigs reports a config as read-only. Admin tools assume that any other config
- * accepts every valid value, so a config that rejects some valid values counts as read-only.
+ * Whether DescribeConfigs reports a config as read-only. This includes configs for which Klamm
+ * accepts only certain values, because admin tools assume that a writable config can be set to any
+ * value that Kafka allows.
  */
 function isReadOnly({ update, rejected }: ConfigDefinition): boolean {
   return update === undefined || update === 'unchangedOnly' || rejected !== undefined
 }
 
 /**
- * Returns the config sources (per-broker, cluster default, static) from which a topic inherits the
- * broker config `name`. For a config marked `storedPerBroker`, Klamm accepts a per-broker value but
- * ignores it, so the per-broker source is returned empty.
+ * Returns the layers to search when a topic inherits its value from the broker config `name`. Some
+ * configs can be set for a single broker only for compatibility with Kafka. They are marked
+ * `storedPerBroker`, and for them the per-broker layer is replaced with an empty map.
  */
 function layersForTopics(name: string, layers: BrokerLayers): BrokerLayers {
   return brokerDefinitions.get(name)?.storedPerBroker ? { ...layers, broker: new Map() } : layers

@@ -71,8 +71,8 @@ export const groupConfigs = {
     default: '',
     isWrittenTopic: true,
     doc:
-      'The topic that holds records during long back-offs. Its klamm.schedule.target config ' +
-      'must send them back to their original topic when they are due.',
+      'The topic in which failed records wait if their retry delay is long. Set ' +
+      'klamm.schedule.target on this topic so that the records return to their original topic.',
   },
   'klamm.backoff.type': {
     type: 'string',
@@ -83,7 +83,7 @@ export const groupConfigs = {
   'klamm.ordered': {
     type: 'boolean',
     default: 'false',
-    doc: 'Whether a record waits until all earlier records with its key are finished.',
+    doc: 'Whether a record waits until all earlier records with the same key are finished.',
   },
   'klamm.priority.topics': {
     type: 'list',

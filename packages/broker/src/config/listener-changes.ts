@@ -1,7 +1,8 @@
-// Detects config changes that would affect a running listener. Kafka can change TLS and SASL
-// configs at run time, but Klamm's listeners read them only at startup. If Klamm stored a new
-// value, DescribeConfigs would report security settings that the listener does not use (decision
-// 27).
+// Detects config changes that would affect a running listener, so that they can be rejected.
+//
+// Kafka can change TLS and SASL configs at run time, but Klamm's listeners read them only at
+// startup. If Klamm accepted a new value, DescribeConfigs would report security settings that the
+// listener does not use.
 
 import type { BrokerKey } from './broker-key.ts'
 import { isSecret } from './definition.ts'

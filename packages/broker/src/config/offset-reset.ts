@@ -18,5 +18,5 @@ export function parseOffsetReset(text: string): OffsetReset | undefined {
 
 export function problemWithOffsetReset(text: string): string | undefined {
   if (parseOffsetReset(text) !== undefined) return undefined
-  return 'must be latest, earliest or by_duration: followed by an ISO 8601 duration such as PT1H'
+  return 'must be latest, earliest or by_duration:<ISO 8601 duration>, such as by_duration:PT1H'
 }

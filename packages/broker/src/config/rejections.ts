@@ -1,6 +1,6 @@
-// Why some of Kafka's configs are rejected, and what to use instead (decision 27). If Klamm
-// silently ignored such a config, the user would rely on a security setting or a storage location
-// that is not actually in use.
+// Explains why Klamm rejects certain Kafka configs, and what a user can do in place of each.
+// Ignoring these configs would be dangerous: the user would rely on a security setting or a storage
+// location that is not actually in use.
 
 import type { Rejection } from './definition.ts'
 
@@ -23,7 +23,7 @@ export const rejections = {
       'or the --home flag of "klamm provision"',
   },
   cordon: {
-    instead: 'a broker has one data directory. Use max.partitions to limit its replicas',
+    instead: 'a broker has one data directory. Use max.partitions to limit replicas per broker',
     allowed: [''],
   },
   rack: {

@@ -1,4 +1,4 @@
-// The configs of a share group that a broker acts on, parsed into typed values.
+// Parses the configs of a share group into typed values. Omits the configs that Klamm ignores.
 
 import { listOf } from './definition.ts'
 import { type BrokerLayers, brokerValue } from './effective.ts'
@@ -10,9 +10,12 @@ export interface BackoffConfig {
   readonly type: 'none' | 'fixed' | 'exponential'
   readonly delayMs: number
   readonly maxDelayMs: number
-  /** The fraction of a back-off that is random, from 0 to 1. */
+  /** The largest fraction, from 0 to 1, by which a retry delay is randomly shortened. */
   readonly jitter: number
-  /** The schedule topic in which records wait during long back-offs. */
+  /**
+   * The topic to which a failed record is moved if its retry delay is long. The record moves back
+   * to its original topic when the delay has passed.
+   */
   readonly topic: string | undefined
 }
 

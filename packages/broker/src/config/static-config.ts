@@ -35,7 +35,7 @@ export function staticConfigRejection(name: string, value: string): string | und
   return key === undefined ? undefined : rejectionOf(name, key.definition, value)
 }
 
-/** Whether a broker with these listeners never reads the config. */
+/** Whether a broker that starts with these listeners would ignore the config `name`. */
 export function isIgnoredAtStart(name: string, listeners: readonly RunningListener[]): boolean {
   const key = brokerKey(name)
   if (key === undefined) return false
@@ -75,10 +75,11 @@ export function brokerSynonymOf(topicConfigName: string): string | undefined {
 }
 
 /**
- * Whether provisioning sets the config dynamically, on the running cluster, instead of at broker
- * startup. True only if a dynamic value takes effect. The current release also accepts dynamic
- * values that have no effect, but provisioning must not send those: during a rolling upgrade, the
- * controller may still run an older release that rejects them.
+ * Whether `klamm provision` applies this config to the running cluster, instead of passing it to
+ * the brokers at startup.
+ *
+ * This is false for a config that Klamm accepts at run time but then ignores. Older releases reject
+ * such a change, and the controller may still run an older release during a rolling upgrade.
  */
 export function isLiveConfig(name: string): boolean {
   const update = staticBrokerDefinitions.get(name)?.update

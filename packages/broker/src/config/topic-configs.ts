@@ -99,7 +99,7 @@ export const topicConfigs = {
     default: '4096',
     min: 0,
     synonyms: ['log.index.interval.bytes'],
-    doc: 'The index always has one entry for each write to storage.',
+    doc: 'Klamm adds an index entry every time it writes to the log, whatever this value is.',
     ignored: true,
   },
   'klamm.queue.group': {
@@ -272,7 +272,7 @@ export const topicConfigs = {
     min: 1048576,
     synonyms: ['log.segment.bytes'],
     doc:
-      'Size of the newest part of the log, which is excluded from compaction until its records ' +
+      'Compaction skips this many bytes at the end of the log, except for records that ' +
       'are older than segment.ms.',
   },
   'segment.index.bytes': {
@@ -297,7 +297,7 @@ export const topicConfigs = {
     min: 1,
     synonyms: ['log.roll.ms', 'log.roll.hours'],
     doc:
-      'Records younger than this are excluded from compaction. This applies only to records ' +
+      'Compaction skips a record if the record is younger than this and also lies ' +
       'within the last segment.bytes bytes of the log.',
   },
   'unclean.leader.election.enable': {

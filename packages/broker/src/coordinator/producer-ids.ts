@@ -1,5 +1,5 @@
-// Allocates producer ids from blocks that the controller permanently assigns to this broker
-// (invariant IDEM-5).
+// Hands out producer ids. The controller reserves blocks of ids for this broker and never assigns
+// the same block again (invariant IDEM-5).
 
 import { type Clock, TimeoutError } from '@klamm/base/env'
 import { AllocateProducerIds, errorCodes, errorNameOf, KafkaError } from '@klamm/protocol'

@@ -20,7 +20,10 @@ export interface CompactionLimits {
   readonly maxCompactionLagMs: number
   /** The minimum fraction of the log that must be dirty (uncompacted) for compaction to run. */
   readonly minCleanableDirtyRatio: number
-  /** The size and age limits of the newest part of the log, which is not compacted. */
+  /**
+   * The newest batches are not compacted while they are within both segment.bytes of the log end
+   * and segment.ms of the current time.
+   */
   readonly segmentBytes: number
   readonly segmentMs: number
 }
@@ -44,8 +47,9 @@ export interface CompactableBatch {
   /** The offset of the batch's last record. */
   readonly lastOffset: number
   /**
-   * The batch's maximum timestamp or, if its records have no timestamps, its negated append time.
-   * See append-time.ts.
+   * The largest record timestamp in the batch. If the records have no timestamps, this field holds
+   * the time at which the batch was appended. That time is stored as a negative number, so that it
+   * cannot be mistaken for a record timestamp.
    */
   readonly maxTimestamp: number
   readonly attributes: number
@@ -65,10 +69,11 @@ export interface CompactionPlan {
 }
 
 /**
- * Plans the compaction of a log, or returns undefined if no compaction is due. A plan covers at
- * most `maxRecords` records, but always at least one batch. The generator yields periodically so
- * that it does not block the event loop. The caller may resume it only if the log has not changed
- * in the meantime, except for appends.
+ * Decides which part of a log to compact. Returns undefined if no compaction is due. The plan is
+ * limited to `maxRecords` dirty records, but always includes at least one batch.
+ *
+ * The generator yields periodically so that the caller can let the event loop run. If the log has
+ * changed meanwhile other than by appends, the caller must abandon the generator.
  */
 export function* compactionPlan(
   log: CompactableLog,
@@ -79,7 +84,8 @@ export function* compactionPlan(
   const dirtyOffset = Math.max(log.cleanEndOffset, log.logStartOffset)
   let [endOffset, dirtyBytes, recordCount] = [dirtyOffset, 0, 0]
   let isOverdue = false
-  // A batch of unknown age counts as old, unless that could violate min.compaction.lag.ms.
+  // Some batches have neither a timestamp nor an append time. Treat them as old, but only once the
+  // log has been open for min.compaction.lag.ms. Until then they could still be too young.
   const unknownTimeMs = wallMs - log.openedMs < limits.minCompactionLagMs ? log.openedMs : -1
   let cleanBytes: number | undefined
   for (const batch of batchesInSteps(log, dirtyOffset)) {
@@ -100,8 +106,8 @@ export function* compactionPlan(
     if (isProtected || lastOffset >= log.lastStableOffset) break
     // Exclude the last batch from compaction: followers and consumers learn the log's end from it.
     if (bytesFromHere <= sizeInBytes) break
-    // The record count determines the size of the key table. A batch that claims more records than
-    // it could hold has no readable keys, so count it as 0.
+    // We size the table of record keys from the record counts. A corrupt batch may claim more
+    // records than its size allows. No keys can be read from such a batch, so do not count it.
     const keyCount = batch.recordCount <= maxRecordCountOf(batch) ? batch.recordCount : 0
     if (recordCount > 0 && recordCount + keyCount > maxRecords) break
     isOverdue ||= ageMs > limits.maxCompactionLagMs

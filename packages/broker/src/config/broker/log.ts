@@ -120,8 +120,8 @@ export const logConfigs = {
     update: 'clusterWide',
     doc: 'Maximum size of the data directory; -1 allows the whole disk.',
   },
-  // This config has a minimum because, at a lower rate, a throttled write could stall for days,
-  // even after the rate is raised again.
+  // The rate must be at least 1 MiB/s. A tiny rate could delay a write by days, and raising the
+  // rate afterwards would not shorten that delay.
   'log.dir.max.write.bytes.per.second': {
     type: 'long',
     default: '-1',

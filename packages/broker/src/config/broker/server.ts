@@ -25,8 +25,8 @@ export const serverConfigs = {
     problemWithElement: problemWithSource,
     update: 'clusterWide',
     doc:
-      'The client addresses that may connect, such as 10.0.0.0/8:9092 for one broker port or ' +
-      '10.0.0.7:* for all ports. If the list is empty, any address may connect.',
+      'The client addresses that may connect, each with a broker port or * for all ports, as in ' +
+      '10.0.0.0/8:9092 or 10.0.0.7:*. If the list is empty, any address may connect.',
   },
   'background.threads': { type: 'int', default: '10', min: 1, ignored: true, update: 'storedOnly' },
   'broker.rack': {

@@ -110,8 +110,8 @@ function encodeOffset(value: CommittedOffset): Uint8Array {
     topicId: topicId ?? zeroUuid,
     taggedExpireTimestamp: expireWallMs ?? -1,
   }
-  // Use the oldest version that can hold the value: only v4 has a topic id, and v3 has no expiry
-  // time.
+  // Only v4 can store a topic id. Without a topic id, write v3, or v1 if the offset has an expiry
+  // time, because v3 has no field for that.
   if (topicId !== undefined) return encodeOffsetCommitValue(message, 4)
   return encodeOffsetCommitValue(message, expireWallMs === undefined ? 3 : 1)
 }

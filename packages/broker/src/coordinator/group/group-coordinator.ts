@@ -56,7 +56,7 @@ export interface GroupCoordinator {
   appendMarker(partition: number, marker: Marker, signal: AbortSignal): Promise<void>
   /** Resolves when the join phase of the member's rebalance is complete. */
   joinGroup(request: JoinGroupCall, signal: AbortSignal): Promise<JoinReply>
-  /** Resolves when the leader's assignment is committed. */
+  /** Resolves once the group leader has sent the assignment and that assignment is replicated. */
   syncGroup(request: SyncRequest, signal: AbortSignal): Promise<SyncReply>
   heartbeat(request: HeartbeatRequest, signal: AbortSignal): Promise<ErrorName>
   leaveGroup(request: LeaveRequest, signal: AbortSignal): Promise<LeaveReply>

@@ -94,10 +94,11 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
         return { kind: 'patternResolved', groupId, pattern, ...resolution, availableBytes }
       },
       commitTimeoutMs: () => this.#config.commitTimeoutMs,
-      // Delete the offsets of topics that are missing from this broker's metadata. Metadata lag
-      // cannot explain a missing topic, so the topic was deleted. This broker has applied the
-      // metadata log up to its own election as coordinator, and any topic for which an earlier
-      // coordinator accepted offsets was created before that election.
+      // Delete the offsets of topics that are missing from this broker's metadata. This is safe
+      // even if the metadata lags. This broker learned from the metadata log that it is the
+      // coordinator, so it has seen every topic that was created before that point. Earlier
+      // coordinators accepted offsets only for such topics. So a missing topic must have been
+      // deleted.
       onLoaded: (machine, schedule) => {
         for (const operation of missedDeletions(machine.offsets, topicIdOf)) {
           schedule(topicKey(operation), operation)

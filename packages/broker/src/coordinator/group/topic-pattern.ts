@@ -16,7 +16,8 @@ export interface TopicPattern {
 /** Returns the compiled pattern, or an error message if the pattern is invalid. */
 export function compilePattern(pattern: string): TopicPattern | string {
   const invalid = (why: string) => `SubscribedTopicRegex '${excerpt(pattern)}' is invalid: ${why}.`
-  // Reject non-ASCII patterns, because case folding a wide range of code points takes milliseconds.
+  // Allow only ASCII. In a case-insensitive pattern, RE2 has to look up the other case of every
+  // character in a range. For a wide Unicode range, that blocks the event loop for milliseconds.
   if (/[^ -~]|\\x\{/.test(pattern)) {
     return invalid('it must contain only printable ASCII characters and no \\x{...} escapes')
   }
@@ -35,8 +36,8 @@ export function compilePattern(pattern: string): TopicPattern | string {
 
 const token = new RegExp(
   [
-    // An empty quoted section (`\Q\E`) or a flag group such as `(?i)`. A repetition that follows
-    // such a token applies to the operand before the token.
+    // Tokens that RE2 skips when it looks for the operand of a repetition: an empty quote (`\Q\E`)
+    // and a flag group. For example, `a(?i){3}` repeats `a`.
     /\\Q\\E|\(\?[imsU-]*\)/,
     /\\Q.*?(?:\\E|$)/, // quoted text
     /\\[pP]\{\^?\w*\}|\\./, // an escape
@@ -54,7 +55,7 @@ const token = new RegExp(
  */
 const unicodeClassSize = 32
 
-/** The length of the pattern if each `x{n,m}` were m copies of `x`. */
+/** Estimates the length of the pattern with repetitions written out, so `x{2,4}` counts as 4. */
 function expandedSize(pattern: string): number {
   if (pattern.length > maxPatternSize) return pattern.length
   const outer: number[] = []

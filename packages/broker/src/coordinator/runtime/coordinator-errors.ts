@@ -3,7 +3,10 @@
 
 import { type ErrorName, KafkaError } from '@klamm/protocol'
 
-/** Converts a log error to the error that the client receives. Other errors are not changed. */
+/**
+ * Translates an error from reading or writing the coordinator's partition into an error that a
+ * client expects from a coordinator. Returns any other error unchanged.
+ */
 export function coordinatorError(error: ErrorName): ErrorName {
   switch (error) {
     // After these errors, the client sends FindCoordinator and retries on the broker that is

@@ -1,7 +1,7 @@
-// Paces the loading of coordinator shards. After another broker fails, this broker may have to load
-// many shards of several internal topics concurrently. In each event loop iteration, only one shard
-// loads one chunk of its log. Otherwise this broker's heartbeats to the controller could be delayed
-// so long that this broker is fenced too.
+// Limits how fast coordinators load their partitions of the internal topics. When another broker
+// fails, this broker may take over many such partitions at once. Loading them all at full speed
+// could delay this broker's heartbeats until the controller fences it. So each event loop iteration
+// loads only one chunk of one partition.
 
 import type { Clock } from '@klamm/base/env'
 

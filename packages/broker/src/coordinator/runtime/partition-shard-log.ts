@@ -97,8 +97,8 @@ export class PartitionShardLog implements ShardLog {
 }
 
 function endOffsetOf(outcome: AppendOutcome): number {
-  // The disk is temporarily full. Return a retriable error instead of the storage error, which
-  // would be treated as a loss of leadership and stop the shard.
+  // This error means that the disk is full for now. If we passed it on, the coordinator would
+  // conclude that it has lost leadership and would stop. So throw a retriable error instead.
   if (outcome.error === 'KAFKA_STORAGE_ERROR') {
     throw new KafkaError('COORDINATOR_NOT_AVAILABLE', outcome.message)
   }

@@ -34,7 +34,7 @@ export interface ShardDriverOptions<Operation, Entry, Change, Request = never> {
   readonly clock: Clock
   /** A logger with fields that identify the coordinator shard. */
   readonly logger: Logger
-  /** How long a response may wait for its records to be committed. */
+  /** How long a request may wait for the coordinator's log to be replicated before it times out. */
   readonly commitTimeoutMs: number
   /** Resolves in a later event loop iteration, when this coordinator shard may continue loading. */
   readonly nextTurn: () => Promise<void>
@@ -60,7 +60,9 @@ export interface ShardDriverOptions<Operation, Entry, Change, Request = never> {
  */
 const loadChunkBytes = 64 * 1024
 
-/** Delay before retrying a timer's operation if its records could not be appended. */
+/**
+ * If the work that a timer triggered fails to append to the log, it is retried after this delay.
+ */
 const appendRetryMs = 1_000
 
 /** Maximum timers to run before yielding to the event loop. */
@@ -196,9 +198,9 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
     let offset = log.logStartOffset
     do {
       offset = await this.#loadFrom(offset, signal)
-      // The previous leader may have acknowledged records beyond this broker's high watermark.
-      // Serving requests before those records are committed on this broker could move a group's
-      // offsets backwards (invariant GRP-3).
+      // Wait until everything that we loaded is below the high watermark. We cannot simply ignore
+      // the records above it, because the previous leader may have acknowledged them. A group's
+      // offsets could then move backwards (invariant GRP-3).
       await untilAborted(log.whenCommitted(offset), signal)
       if (this.#state !== 'loading') return
     } while (offset < log.logEndOffset)

@@ -27,9 +27,10 @@ interface Batch {
 const maxBatchBytes = 512 * 1024
 
 /**
- * The assumed size of one partition's state, used to keep a batch of load requests within
- * `maxBatchBytes`. On each load, the coordinator appends the whole state to its log again with a
- * new state epoch, and the real size of that state is not known in advance.
+ * An estimate of the size of one partition's state. When we load a state, the coordinator writes
+ * the whole state back to its log with a new state epoch. So loads count toward `maxBatchBytes`
+ * just as writes do. We need an estimate because the real size is unknown until the state is
+ * loaded.
  */
 const assumedLoadBytes = 32 * 1024
 
@@ -86,8 +87,9 @@ export class CoordinatorPersister implements SharePersister {
     const bytes =
       groupId.length + (action === 'load' ? assumedLoadBytes : 128 + asked.ranges.length)
     const open = this.#batches[action].get(groupId)
-    // The coordinator checks each partition of a request against the state before that request, so
-    // a request must not contain the same partition twice.
+    // Start a new request if the pending one is full or already has this partition. The coordinator
+    // validates all entries of a request before it applies any of them. So a second entry for a
+    // partition would be validated against outdated state.
     const fits =
       open !== undefined &&
       open.bytes + bytes <= maxBatchBytes &&
@@ -107,8 +109,8 @@ export class CoordinatorPersister implements SharePersister {
     const batches = this.#batches[action]
     const partitions: PartitionState[] = []
     const send = async () => {
-      // Wait one microtask, so that the caller can add its other partitions to this request without
-      // the delay of an event loop iteration.
+      // Delay sending by one microtask, so that the caller can add more partitions to this request.
+      // Waiting for the next event loop iteration would add needless latency.
       await Promise.resolve()
       if (batches.get(groupId)?.partitions === partitions) batches.delete(groupId)
       const request = { groupId, action, epoch: 0, partitions }

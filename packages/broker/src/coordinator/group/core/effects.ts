@@ -38,8 +38,8 @@ export const emptyOutcome: GroupOutcome = {
 }
 
 /**
- * The pause between the record batches of a long-running operation, so that it does not block other
- * operations.
+ * A large job, such as deleting many offsets, is split into several record batches. We pause this
+ * long between the batches so that other requests can be handled.
  */
 const pauseMs = 10
 
@@ -188,7 +188,10 @@ function sessionKey(groupId: string, memberId: string): string {
   return `session ${groupId.length} ${groupId} ${memberId}`
 }
 
-/** The key of a member's rebalance timer. Includes the group id's length, like `sessionKey`. */
+/**
+ * The key of a member's rebalance timer. Ids may contain spaces, so the key includes the length of
+ * the group id to be unambiguous.
+ */
 function rebalanceKey(groupId: string, memberId: string): string {
   return `rebalance ${groupId.length} ${groupId} ${memberId}`
 }

@@ -1,6 +1,6 @@
-// The groups of all types in one __consumer_offsets partition. Only `GroupTable` determines a
-// group's type: it returns the `GroupHandle` for that type, or converts the group to the type that
-// an operation needs.
+// Holds the classic, consumer and share groups of one __consumer_offsets partition. Callers do not
+// need to know a group's type. `GroupTable` gives them a `GroupHandle`, which has the same
+// interface for every type. It also converts a group to another type when a request requires that.
 
 import { assert, unreachable } from '@klamm/base'
 import { loadGroup } from './classic/departures.ts'
@@ -34,13 +34,15 @@ interface ReplayableGroup<Entry> {
 }
 
 /**
- * Invariants: each group id has exactly one group type; every group in the log is also in memory; a
- * classic group that is in memory but not in the log has members or pending members, or has
- * completed a join phase before.
+ * Holds the groups of one __consumer_offsets partition. Invariants:
+ * - A group id belongs to only one type of group.
+ * - Every group in the log is also in memory.
+ * - A classic group may exist in memory only. It must then have a member or a pending member, or
+ *   have had at least one generation.
  */
 export class GroupTable {
   readonly #classic = new Map<string, ClassicGroup>()
-  /** The latest record of each classic group in the log. */
+  /** Maps the id of each classic group to the most recent record that was written for the group. */
   readonly #logged = new Map<string, GroupMetadataRecord>()
   readonly #consumer = new Map<string, ConsumerGroup>()
   readonly #share = new Map<string, ShareGroup>()
@@ -89,9 +91,9 @@ export class GroupTable {
     const { groupId, memberId, protocolType } = operation.request
     const group = this.#consumer.get(groupId)
     const storedType = group ? consumerProtocolType : this.#classic.get(groupId)?.protocolType
-    // At the memory limit for groups, reject a join that creates a group or sets a longer protocol
-    // type. That memory is not freed when the members leave, because a group keeps its protocol
-    // type.
+    // If the coordinator is out of memory for groups, reject a join that would use more memory even
+    // after the member has left. That is the case if the join creates a group, or replaces the
+    // group's protocol type with a longer string.
     if (operation.isFull && protocolType.length > (storedType?.length ?? -1)) {
       effects.answer(operation.replyTo, failedJoin(noMemory.error, memberId))
       return
@@ -119,9 +121,9 @@ export class GroupTable {
     if (known !== undefined) return consumerHeartbeat(draft, operation)
     const classic = this.#classicHandle(groupId)
     if (memberEpoch !== joinEpoch) {
-      // The group may have been converted to a classic group when this member was removed. If so,
-      // return UNKNOWN_MEMBER_ID: clients rejoin after that error, but stop after
-      // GROUP_ID_NOT_FOUND.
+      // Suppose that the sender was the last KIP-848 member of this group and its session expired.
+      // The group may then have been converted to a classic group. The sender should rejoin, so
+      // return UNKNOWN_MEMBER_ID. GROUP_ID_NOT_FOUND would make the client give up.
       const mayRejoin = classic.group.protocolType === consumerProtocolType
       return failedHeartbeat(mayRejoin ? unknownMember(memberId) : this.notFound(groupId))
     }

@@ -1,6 +1,7 @@
-// The group state machine of one __consumer_offsets partition. It finds the group that an operation
-// addresses, lets that group or the offset logic handle the operation, and returns the resulting
-// records and responses as an `Outcome`. Persisted state changes only in `replay`.
+// The state machine for the groups of one __consumer_offsets partition. It passes each request or
+// timeout to the right group or to the offset handling code. The result is an `Outcome`, which
+// lists the records to append and the responses to send. State that is stored in the log changes
+// only when `replay` applies a record.
 
 import { unreachable } from '@klamm/base'
 import type { Instant, Marker, Producer } from '../../runtime/core/outcome.ts'
@@ -178,8 +179,9 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange,
       failure === undefined
         ? this.table.consumerHeartbeat(operation, effects)
         : failedHeartbeat(failure)
-    // A response that has an error, carries an assignment or confirms a leave (negative epoch) may
-    // depend on uncommitted records, so it must wait until those records are committed.
+    // Some responses may reflect log records that are not replicated yet, so they must wait for
+    // replication. These are errors, new assignments, and responses to a member that is leaving.
+    // The last kind has a negative epoch.
     const mustWait =
       reply.error !== 'NONE' || reply.assignment !== undefined || reply.memberEpoch < 0
     if (mustWait) effects.waitForAppended()

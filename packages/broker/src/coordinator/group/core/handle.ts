@@ -12,7 +12,10 @@ export interface GroupHandle {
   readonly memberCount: number
   /** Whether the group has no members and is not rebalancing, so that it may be deleted. */
   readonly isEmpty: boolean
-  /** When offset retention started; undefined while the group is in use (invariant GRP-5). */
+  /**
+   * The time since which the group has been unused, or undefined while it is in use. The retention
+   * period of the group's offsets starts no earlier than this time (invariant GRP-5).
+   */
   readonly idleSinceWallMs: number | undefined
   /** Handles a member's request, or the expiration of one of the group's timers. */
   decide(operation: MemberOperation, effects: Effects): void

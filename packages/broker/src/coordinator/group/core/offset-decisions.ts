@@ -68,10 +68,11 @@ export function commit(offsets: Offsets, operation: CommitOperation, effects: Ef
 }
 
 /**
- * Handles OffsetFetch. A response never contains an offset whose record is still above the high
- * watermark. With `requireStable`, the response waits until pending offset commits for the
- * requested partitions are replicated, and omits the offsets that an open transaction may still
- * change (KIP-447).
+ * Handles OffsetFetch. Never responds with an offset commit that is not yet replicated.
+ *
+ * If `requireStable` is set, the response waits until earlier offset commits for the requested
+ * partitions are replicated. A partition that has an offset commit in an open transaction is
+ * reported as unstable, without an offset (KIP-447).
  */
 export function fetch(
   offsets: Offsets,
@@ -171,8 +172,9 @@ export function deleteTopicOffsets(
   let count = 0
   for (const groupId of offsets.groupIds()) {
     for (const partition of offsets.partitions(groupId, topic)) {
-      // Skip the partition if any of its offsets belongs to a recreated topic with the same name,
-      // because a tombstone would delete that offset too.
+      // The topic may have been recreated under the same name. The group may already have committed
+      // an offset for the new topic, possibly in an open transaction. Our tombstone would delete
+      // that offset too, so skip the partition in that case.
       const values = offsets.candidates(groupId, topic, partition)
       if (values.length === 0 || !values.every(value => isOfTopic(value, topicId))) continue
       if (count === maxTombstonesPerBatch) {
@@ -186,9 +188,9 @@ export function deleteTopicOffsets(
 }
 
 /**
- * Returns the topic deletions that the coordinator missed while its __consumer_offsets partition
- * had no leader, or whose tombstones were lost in a failover. `topicIdOf` returns the current id of
- * a topic name.
+ * Finds the deleted topics for which offsets are still stored, and returns a cleanup operation for
+ * each. Such offsets remain if a topic was deleted while this __consumer_offsets partition had no
+ * leader, or if a failover lost their tombstones. `topicIdOf` looks up a topic's current id.
  */
 export function missedDeletions(
   offsets: Offsets,
@@ -200,9 +202,9 @@ export function missedDeletions(
       const currentId = topicIdOf(topic)
       for (const value of values) {
         if (currentId !== undefined && isOfTopic(value, currentId)) continue
-        // If the offset has no topic id, use the zero id, which matches no real topic. That way, if
-        // the topic is recreated before this operation runs, the operation does not delete the
-        // offsets of the new topic.
+        // The topic may be recreated before the operation runs. Without a topic id, the operation
+        // would then delete the offsets of the new topic too. So if the offset has no topic id, use
+        // the zero id, which no real topic has.
         const topicId = value.topicId ?? zeroUuid
         const operation = { kind: 'topicDeleted', topic, topicId } as const
         missed.set(topicKey(operation), operation)

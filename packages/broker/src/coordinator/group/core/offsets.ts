@@ -1,22 +1,23 @@
-// The group offsets of one __consumer_offsets partition, in two views: the latest appended values,
-// which operations are based on, and the values below the high watermark, which are served to
-// clients. Offsets of open transactions (KIP-447) are in neither view until their commit marker
-// arrives.
+// Stores the group offsets of one __consumer_offsets partition. Two versions of each are kept:
+// - `appended` is the latest value in the log. The coordinator bases its decisions on this value.
+// - `committed` is the latest value below the high watermark. Clients see this value.
+//
+// An offset from a transaction (KIP-447) affects neither version until the transaction commits.
 
 import { offsetBytes, offsetTableBytes } from './group-bytes.ts'
 import type { CommittedOffset, OffsetCommitRecord, OffsetTombstoneRecord } from './records.ts'
 
-/** The offset of one group for one partition. */
+/** Tracks the offset that one group has committed for one topic partition. */
 interface Cell {
-  /** The latest offset in the log, whether or not its record is replicated yet. */
+  /** The group's position according to the latest OffsetCommit, which may not be replicated yet. */
   appended: CommittedOffset | undefined
-  /** The latest offset whose record is replicated (below the high watermark). */
+  /** The group's position according to the latest OffsetCommit that has been replicated. */
   committed: CommittedOffset | undefined
-  /** The number of records for this offset that are in the log but not yet replicated. */
+  /** How many changes to `appended` are not replicated yet, and so have not reached `committed`. */
   pendingCount: number
   /**
-   * Orders offset records: a record later in the log has a higher sequence number. This is the
-   * number of the record that last changed this group's offset for this partition.
+   * The sequence number of the log record that last set `appended`. Offset commits and tombstones
+   * are numbered in log order, so that we can tell which of two records was written later.
    */
   sequence: number
   /** The offsets of open transactions, by producer id; undefined if there are none. */
@@ -41,26 +42,23 @@ type Topics = Map<string, Map<number, Cell>>
 export type View = 'appended' | 'committed'
 
 /**
- * Stores the offsets of consumer groups. They change only when a record or transaction marker is
- * appended to the log, and again when the high watermark passes it. The same code therefore runs
- * while loading the log and while serving requests. Of two offsets for a partition, the one whose
- * record is later in the log wins, regardless of the order of their transaction markers, because
- * compaction keeps the later record.
+ * Stores the offsets that consumer groups have committed, in one `Cell` per group and partition.
  *
- * Invariants: each group and partition has one entry (a `Cell`) with the latest appended offset and
- * the latest replicated offset. The two are equal once all of the entry's records are replicated.
- * An entry that has neither offset and belongs to no transaction is removed.
+ * The state is derived only from the log, so loading the log and serving requests use the same
+ * code. Each record is applied twice: to `Cell.appended` when it is appended, and to
+ * `Cell.committed` when it is replicated. The two fields are equal once replication has caught up.
+ * A cell is removed when it holds no offset, not even one from an open transaction.
+ *
+ * If two offset commits compete for a partition, the later record in the log wins, whichever
+ * transaction ends first. This matches compaction, which keeps the later record.
  */
 export class Offsets {
   readonly #groups = new Map<string, Topics>()
-  /**
-   * Maps each producer id to the entries (one per group and partition) for which that producer's
-   * open transaction has an offset.
-   */
+  /** Maps a producer id to the cells that hold an offset from that producer's open transaction. */
   readonly #transactions = new Map<number, Set<Cell>>()
   /**
-   * For each transaction marker that is in the log but not yet replicated: the offset records that
-   * the marker put into effect.
+   * A queue with one element per transaction marker that is not replicated yet. Each element lists
+   * the offset commits that clients will see once that marker is replicated.
    */
   readonly #markers: OffsetCommitRecord[][] = []
   #sequence = 0
@@ -78,8 +76,8 @@ export class Offsets {
   }
 
   /**
-   * Applies an appended record to the `appended` offsets. A tombstone also deletes the offsets that
-   * open transactions have for the partition.
+   * Applies an offset commit or a tombstone that has just been appended to the log. A tombstone
+   * also discards any offsets that unfinished transactions have written for the same partition.
    */
   replay(record: OffsetCommitRecord | OffsetTombstoneRecord): void {
     const cell = this.#cell(record)
@@ -102,8 +100,8 @@ export class Offsets {
   }
 
   /**
-   * Applies an appended transaction marker. On commit, the transaction's offsets become the
-   * `appended` offsets; on abort, they are discarded.
+   * Applies a transaction marker that has just been appended to the log. A commit marker applies
+   * the transaction's offsets to `Cell.appended`. An abort marker discards them.
    */
   replayMarker(producerId: number, isCommit: boolean): void {
     const effective: OffsetCommitRecord[] = []
@@ -119,14 +117,14 @@ export class Offsets {
   }
 
   /**
-   * Call when the high watermark passes the next transaction marker. The offsets that the marker
-   * put into effect become visible to clients.
+   * Call this each time a transaction marker has been replicated, in log order. If the transaction
+   * committed, its offsets become visible to clients.
    */
   committedMarker(): void {
     for (const record of this.#markers.shift() ?? []) this.committed(record)
   }
 
-  /** Applies a record to the `committed` offsets, once it is below the high watermark. */
+  /** Call this when `record` has been replicated. Makes the record's change visible to clients. */
   committed(record: OffsetCommitRecord | OffsetTombstoneRecord): void {
     const cell = this.#cell(record)
     cell.committed = record.kind === 'offsetCommit' ? record.value : undefined
@@ -149,9 +147,8 @@ export class Offsets {
   }
 
   /**
-   * The offsets that the group may have for the partition once all open transactions have ended:
-   * the latest offset written to the log (replicated or not), and the offset of each open
-   * transaction.
+   * Returns every offset that could end up as the group's committed offset for the partition. These
+   * are the latest appended offset and the offsets from transactions that have not ended yet.
    */
   candidates(groupId: string, topic: string, partition: number): CommittedOffset[] {
     const cell = this.#groups.get(groupId)?.get(topic)?.get(partition)

@@ -35,7 +35,7 @@ import type {
   SyncRequest,
 } from './types.ts'
 
-/** An operation that can store client-supplied data in memory indefinitely. */
+/** The memory limits for a request that can make the coordinator store more client data. */
 interface MemoryBounded {
   /** The remaining memory budget for all groups on this broker, in bytes. */
   readonly availableBytes: number
@@ -108,7 +108,10 @@ export type TimerOperation =
       readonly memberId: string
       readonly replyTo?: undefined
     }
-  /** The rebalance timeout, or one period of a new group's initial delay, has elapsed. */
+  /**
+   * The wait for JoinGroup requests has timed out. That wait is either the rebalance timeout or,
+   * for a new group, one period of group.initial.rebalance.delay.ms.
+   */
   | { readonly kind: 'joinExpired'; readonly groupId: string; readonly replyTo?: undefined }
   /** Members of the new generation have not sent SyncGroup in time (KIP-735). */
   | {

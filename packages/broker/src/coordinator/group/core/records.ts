@@ -29,12 +29,15 @@ export interface GroupMetadataMember {
   readonly clientId: string
   readonly clientHost: string
   /**
-   * Identifies the run of the embedded cluster during which the member joined; the id changes each
-   * time that cluster starts. Set only for a member that runs in the same process as the cluster.
+   * Set only if this consumer runs in the same process as an embedded cluster. Such a cluster gets
+   * a new run id each time it starts. This is the run id that it had when the consumer joined.
    */
   readonly runId?: string | undefined
   readonly rebalanceTimeoutMs: number
-  /** Zero means that the member has left or was removed since the assignment. */
+  /**
+   * The session timeout. Zero is a special value that marks a member as no longer in the group. A
+   * coordinator that loads the record removes such a member and starts a rebalance.
+   */
   readonly sessionTimeoutMs: number
   /**
    * All protocols that the member supports, in order of preference. After a failover, the new

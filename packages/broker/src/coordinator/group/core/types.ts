@@ -67,8 +67,8 @@ export interface JoinRequest {
   readonly clientId: string
   readonly clientHost: string
   /**
-   * Identifies the current run of an embedded cluster; the id changes each time that cluster
-   * starts. Set only if the client runs in the same process as the cluster.
+   * Set only if the client runs in the same process as an embedded cluster. The cluster gets a new
+   * run id each time it starts.
    */
   readonly runId?: string | undefined
   /**
@@ -286,8 +286,8 @@ export interface DeletedGroup {
   readonly groupId: string
   readonly error: ErrorName
   /**
-   * Set, along with an error, if the group is a share group. `ShareGroups.delete` must delete such
-   * a group instead.
+   * Set if the group was not deleted because it is a share group. `error` is set too. The caller
+   * must use `ShareGroups.delete` for this group.
    */
   readonly isShareGroup?: true
 }

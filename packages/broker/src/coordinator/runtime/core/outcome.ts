@@ -59,8 +59,8 @@ export interface Marker extends Producer {
   readonly coordinatorEpoch: number
   readonly isCommit: boolean
   /**
-   * Taken from the WriteTxnMarkers request, and used only when the log validates the marker's
-   * producer epoch (KIP-1228). The value is not stored.
+   * The transaction version from the WriteTxnMarkers request. It affects only how the marker's
+   * producer epoch is validated (KIP-1228), and is not written to the log.
    */
   readonly transactionVersion?: number
 }
@@ -81,15 +81,15 @@ export interface Outcome<Operation, Entry, Change, Request = never> {
   readonly answers: readonly Answer[]
   readonly timers: readonly TimerChange<Operation>[]
   /**
-   * Whether the responses may reflect uncommitted records, and so must wait until all appended
-   * records are committed.
+   * If true, the responses are held until everything in the log so far has been replicated. Set
+   * this if the responses depend on records that earlier operations appended.
    */
   readonly waitsForAppended: boolean
   /** If set, `records` are appended as a transactional batch of this producer. */
   readonly producer?: Producer | undefined
   /**
-   * Outgoing requests. Like `answers`, they are sent once the records are committed. Unlike
-   * `answers`, they are not subject to the commit timeout.
+   * Requests that the coordinator wants to send. They are sent after `records` have been
+   * replicated. They are not dropped if replication takes longer than `commitTimeoutMs`.
    */
   readonly requests?: readonly Request[]
   /**

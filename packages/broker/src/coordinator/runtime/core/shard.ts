@@ -1,6 +1,8 @@
-// Runs a coordinator's state machine. For each operation, `Shard` computes an `Outcome`, applies
-// the records once they are appended, and holds the responses until the records are committed.
-// `ShardDriver` does the I/O and the waiting; `Shard` enforces the order of these steps.
+// Runs the state machine of a coordinator for one partition of an internal topic.
+//
+// An operation, such as a client request, produces records to append and responses to send. `Shard`
+// updates the state after the records are appended, and releases the responses after the records
+// are replicated. `Shard` does no I/O itself. `ShardDriver` does the I/O and calls `Shard`.
 
 import { assert } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -87,15 +89,15 @@ export interface AnyOperation {
 }
 
 /**
- * The state of one shard. It exists from the start of loading until this broker stops leading the
- * shard's partition.
+ * A coordinator's state for one partition of an internal topic. It exists while this broker leads
+ * that partition. `ShardDriver` runs each operation in these steps, without awaiting:
+ * - Call `decide`, and append the records that it returns.
+ * - Call `appended`, or `appendFailed` if the append failed.
+ * - Call `takeAnswers` and `takeRequests`.
  *
- * To run an operation, `ShardDriver` synchronously calls `decide`, appends the returned records,
- * calls `appended` (or `appendFailed` if the append failed), then `takeAnswers` and
- * `takeRequests`. When the high watermark advances, it calls `committed`, then
- * `takeAnswers` and `takeRequests` again.
+ * When the high watermark advances, the driver calls `committed` and repeats the last step.
  *
- * Invariants: a response is released only after all state that it reflects is committed; a failed
+ * Invariants: A response is released only after all state that it reflects is replicated. A failed
  * append changes nothing.
  */
 export class Shard<Operation extends AnyOperation, Entry, Change, Request = never> {
@@ -147,9 +149,11 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
   }
 
   /**
-   * Starts serving. All records below `endOffset` must be loaded *and committed*. A new leader may
-   * hold records that it does not yet know to be committed, and serving a state that lacks those
-   * records could undo an offset commit that the previous leader acknowledged.
+   * Ends loading and starts serving requests. The caller must first load all records below
+   * `endOffset` and wait for the high watermark to reach that offset.
+   *
+   * Loading only up to a new leader's initial high watermark would not be enough. The previous
+   * leader may have acknowledged offset commits beyond that point, and we would lose them.
    */
   loaded(endOffset: number, at: Instant): void {
     assert(!this.#isLoaded, 'a coordinator shard finished loading twice')
@@ -259,8 +263,9 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
   }
 
   /**
-   * Fails with REQUEST_TIMED_OUT each request that has waited `commitTimeoutMs` for its records to
-   * be replicated. Also returns a timer that is due, if any, for the caller to run.
+   * Handles the deadlines that have passed. Requests that have waited `commitTimeoutMs` for
+   * replication fail with REQUEST_TIMED_OUT. If a timer is due, it is returned for the caller to
+   * run.
    */
   takeDue(nowMs: number): DueTimer<Operation> | undefined {
     for (const pending of this.#pending) {
@@ -302,8 +307,9 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
 
   #release({ answers, requests }: Pick<Pending<Entry, Request>, 'answers' | 'requests'>): void {
     for (const answer of answers) this.#answers.push(answer)
-    // Send no requests while loading: an earlier coordinator already sent them, and the state
-    // machine's `loaded` method resends the requests that did not finish.
+    // While loading, we are replaying old records, and an earlier coordinator has already sent
+    // their requests. Do not send those again. `Machine.loaded` resends the ones that did not
+    // finish.
     if (requests === undefined || !this.#isLoaded) return
     for (const request of requests) this.#requests.push(request)
   }

@@ -1,7 +1,9 @@
-// The state machine of one share coordinator shard. It stores the state of each share partition as
-// a whole, without interpreting it, and decides which writes may replace that state (invariant
-// SHR-5): a write must carry the state epoch that the latest load of the share partition returned,
-// and a higher sequence number than the stored one.
+// The state machine of the share coordinator, for one partition of its internal topic. It stores
+// the state of each share partition without interpreting that state.
+//
+// It also rejects stale writes (invariant SHR-5). A partition leader receives a new state epoch
+// each time it loads a share partition. A write is applied only if it carries the newest state
+// epoch and a higher sequence number than the previous write.
 
 import { unreachable } from '@klamm/base'
 import { type ErrorName, errorCodes } from '@klamm/protocol/errors'
@@ -35,14 +37,16 @@ const nothing: StateOutcome = {
 }
 
 /**
- * The maximum total size of one group's share partition states, not counting their offset ranges.
- * The limit ensures that the tombstones for all of these states fit into a single record batch.
+ * Limits how many share partitions one group may have, so that the tombstones that delete them all
+ * fit into one record batch. For this limit, each share partition counts with the size of an empty
+ * state, because a tombstone does not contain the state's data.
  */
 const maxGroupBytes = 16 * 1024 * 1024
 
 /**
- * Memory that new subscriptions must leave free, because the stored states of existing share
- * partitions grow as records are acknowledged.
+ * We refuse to create state for a newly subscribed topic if less than this much memory would
+ * remain. The reserve is for existing share partitions, whose state grows as records are
+ * acknowledged.
  */
 const reservedBytes = 64 * 1024 * 1024
 
@@ -54,9 +58,12 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
   readonly table = new StateTable()
   readonly #partitionCountOf: (topicId: string) => number
   /**
-   * The value of the state epoch counter, which all groups share, when this coordinator finished
-   * loading its log. Compaction keeps only the counter's latest value, so the log no longer shows
-   * which epoch each group used last. Any group is therefore assumed to have used this one.
+   * The newest state epoch at the time when this coordinator finished loading its log.
+   *
+   * A request to reset or delete a group's state must fail if the group has used a newer epoch than
+   * the request carries. But all groups draw their epochs from one counter, and compaction keeps
+   * only the counter's last value. So after loading, we assume that every group has used that
+   * value.
    */
   #loadedEpoch = 0
 
@@ -74,8 +81,9 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
     }
     const { records, results } = decision
     const { groupId, action } = request
-    // `initialize` advances the state epoch even if it adds no partition, so that a concurrent
-    // `delete`, which carries an older epoch, is fenced.
+    // An 'initialize' request always advances the state epoch, even if it changes nothing else. A
+    // 'delete' request that is already in flight then has an outdated epoch and is rejected.
+    // Otherwise it could delete the state that the group has just started to use.
     const usesEpoch = action === 'initialize' || (action !== 'write' && records.length > 0)
     const epoch = this.table.epoch + (usesEpoch ? 1 : 0)
     if (usesEpoch) records.push({ kind: 'epoch', groupId, epoch })
@@ -139,8 +147,9 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
       added.length * bytesOf(groupId, initialState) >
       Math.max(0, availableBytes - reservedBytes)
     ) {
-      // There is not enough memory. A new group gets a non-retriable error. An existing group gets
-      // a retriable error, so that its members keep their current topics and retry.
+      // There is not enough memory. Fail permanently only if the group has no state yet. The
+      // members of an existing group may be consuming other topics, and a fatal error would stop
+      // them, so they get a retriable error.
       const isNew = this.table.partitionCountOf(groupId) === 0
       return isNew ? 'GROUP_MAX_SIZE_REACHED' : 'COORDINATOR_NOT_AVAILABLE'
     }
@@ -206,9 +215,9 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
   }
 
   /**
-   * Resets the start offsets of the partitions. Also sets their state epoch to 0, which fences
-   * writes that are based on the old state: a partition leader writes with the state epoch that it
-   * received when it loaded the state, and that epoch is never 0.
+   * Resets the start offsets of the partitions. A partition leader may still try to write the state
+   * that it loaded before the reset. To reject such writes, this sets the state epoch to 0, which a
+   * load never returns.
    */
   #reset({ groupId, partitions }: StateRequest): Decision {
     const isKnown = partitions.every(({ topicId }) => this.table.hasTopic(groupId, topicId))
@@ -232,9 +241,12 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
   }
 
   /**
-   * Deletes the state of topics that are missing from the metadata. A missing topic really was
-   * deleted, even if the metadata lags: every stored topic was either created before this broker
-   * became the coordinator, or found in this broker's metadata when it was stored.
+   * Deletes the state of topics that are missing from this broker's metadata.
+   *
+   * This is safe even if the metadata lags. If an earlier coordinator stored the state, the topic
+   * was created before this broker's election, and this broker has read the metadata up to that
+   * election. If this broker stored the state, it first checked that the topic was in its metadata.
+   * In both cases a topic can be missing only because it was deleted.
    */
   #purge(at: Instant): StateOutcome {
     const records: StateRecord[] = []

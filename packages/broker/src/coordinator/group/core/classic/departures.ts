@@ -1,11 +1,11 @@
-// Handles members that a new coordinator must not wait for: those that left or were removed after
-// the last assignment was stored, and those that ran inside the same application as an embedded
-// cluster and joined before that cluster restarted.
+// Keeps a new coordinator from waiting for group members that are gone. A member is gone if it left
+// after the last assignment was stored, or if it ran in the process of an embedded cluster that has
+// since restarted.
 //
-// A departure is stored as a copy of the last group record, with the member's session timeout set
-// to zero. Any coordinator that reads Kafka's format, including older releases, expires such a
-// member as soon as the group is loaded, and rebalances. A record without the member would load as
-// a stable group in which the departed member's partitions have no owner.
+// To store that a member left, we append the last group record again with that member's session
+// timeout set to zero. Any coordinator, even of an older release, then expires the member on load
+// and rebalances. If we omitted the member instead, the group would load as stable, and the
+// member's partitions would have no owner.
 
 import type { Effects } from '../effects.ts'
 import type { GroupMetadataMember, GroupMetadataRecord } from '../records.ts'
@@ -13,8 +13,8 @@ import { ClassicGroup } from './group.ts'
 import { prepareRebalance, removeMember } from './rebalance.ts'
 
 /**
- * Returns the record to append if `logged`, the group's last stored record, lists members that have
- * since left `group`.
+ * `logged` is the group's latest record in the log. If any of the members that it lists have since
+ * left `group`, returns a copy of that record in which those members are marked as gone.
  */
 export function departureRecord(
   logged: GroupMetadataRecord,
@@ -34,10 +34,12 @@ export function departureRecord(
 }
 
 /**
- * Restores a group on a new coordinator. Members that have left are removed, and the others get a
- * fresh session. A member is "orphaned" if it ran in the same process as an embedded cluster that
- * has since restarted. Orphaned members are removed too, except for static members (KIP-345): their
- * partitions stay reserved until a rebalance starts, so that they can rejoin and get them back.
+ * Restores a group from its record on a new coordinator. Removes the members that have left, and
+ * restarts the session timers of the others.
+ *
+ * A member that ran in the process of an embedded cluster is presumed dead once that cluster has
+ * restarted. Such an "orphaned" member is removed too, unless it is a static member (KIP-345). A
+ * static member keeps its partitions until a rebalance starts, so that it can rejoin and resume.
  */
 export function loadGroup(record: GroupMetadataRecord, effects: Effects): ClassicGroup {
   const { runId } = effects.context
@@ -60,8 +62,9 @@ export function loadGroup(record: GroupMetadataRecord, effects: Effects): Classi
     prepareRebalance(group, effects)
     return group
   }
-  // No active member is left, but no record can be appended while loading. Start a join timer that
-  // fires immediately; its handler appends the record of the empty group.
+  // No live member is left, so the group must be stored as empty. We cannot append to the log while
+  // we are loading it. So start a rebalance with a timeout of zero. The timeout fires after
+  // loading, and its handler stores the empty group.
   for (const memberId of [...group.members.keys()]) removeMember(group, memberId, effects)
   group.transition('preparingRebalance', effects.at.wallMs)
   effects.startJoinTimer(group.groupId, 0)

@@ -11,19 +11,22 @@ import { type GroupState, isValidTransition } from './state.ts'
 
 /** The initial rebalance delay, during which a new group waits for more members (KIP-134). */
 export interface InitialDelay {
-  /** The remaining time by which the initial rebalance delay may be extended. */
+  /** How much longer the initial rebalance delay may be extended, in total. */
   readonly remainingMs: number
   /** Whether a member has joined since the initial rebalance delay started or was last extended. */
   readonly hasNewMembers: boolean
 }
 
 /**
- * An operation modifies a copy of the group. The copy replaces the group once the operation's
- * records are appended, so a failed operation changes nothing.
+ * A group that uses the classic protocol. Each request or timeout is applied to a clone of the
+ * group. The clone replaces the original only after the resulting records have been appended, so a
+ * failure changes nothing.
  *
- * Invariants: the leader is a member, and is undefined only if the group has no members; each group
- * instance id belongs to one member; all members share one protocol type and at least one protocol;
- * SyncGroup requests wait for their responses only in the state completingRebalance.
+ * Invariants:
+ * - A group with members has a leader, and the leader is one of the members.
+ * - Each group instance id belongs to one member.
+ * - All members have the same protocol type and at least one protocol in common.
+ * - SyncGroup requests wait for a response only in the state completingRebalance.
  */
 export class ClassicGroup {
   readonly groupId: string
@@ -297,7 +300,10 @@ export class ClassicGroup {
     this.#stateWallMs = wallMs
   }
 
-  /** The group's record for the log, with the given assignments or else the current ones. */
+  /**
+   * Builds the record that stores this group in the log. A member that has no entry in
+   * `assignments` is stored with its current assignment.
+   */
   toRecord(assignments?: ReadonlyMap<string, Uint8Array>): GroupMetadataRecord {
     const members = [...this.#members.values()].map(member => ({
       memberId: member.memberId,

@@ -1,6 +1,6 @@
-// The coordinator's interface to a classic group: runs each operation on a copy of the group, which
-// replaces the group once the operation's records are appended. A group id that has only offsets,
-// or is unknown, is handled as an empty classic group.
+// Implements `GroupHandle` for groups that use the classic protocol. Each operation modifies a copy
+// of the group. The copy replaces the original after the operation's records have been appended. An
+// unknown group, or a group that only stores offsets, is treated as an empty classic group.
 
 import { unreachable } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -66,9 +66,9 @@ export class ClassicGroupHandle implements GroupHandle {
         break
       case 'leave':
         effects.answer(operation.replyTo, leave(group, operation.request, effects))
-        // Wait until the records appended so far are committed before responding. A retried
-        // LeaveGroup appends nothing and gets UNKNOWN_MEMBER_ID, which clients treat as success, so
-        // even that response must wait until the member's removal is durable.
+        // Respond only after all earlier records are committed. Suppose that a client retries
+        // LeaveGroup before its first attempt is committed. The retry appends nothing and gets
+        // UNKNOWN_MEMBER_ID. Clients treat that as success, so the removal must be durable first.
         effects.waitForAppended()
         break
       case 'sessionExpired':
@@ -82,7 +82,8 @@ export class ClassicGroupHandle implements GroupHandle {
         break
       case 'rebalanceExpired':
       case 'patternResolved':
-        // These operations are left over from when this group was a consumer group (KIP-848).
+        // These events apply only to KIP-848 consumer groups. They can still arrive after such a
+        // group has become a classic group, so ignore them.
         return
       default:
         unreachable(operation)
@@ -133,8 +134,8 @@ export class ClassicGroupHandle implements GroupHandle {
       effects.change({ kind: 'groupRemoved', groupId: group.groupId })
       return
     }
-    // Store which members have left. This is unnecessary if the operation appended records, because
-    // those records already list the group's current members.
+    // If members have left, write that to the log so that a new coordinator does not wait for them.
+    // Skip this if we are already appending a group record, which lists the current members.
     if (this.#logged !== undefined && !effects.hasRecords) {
       const departure = departureRecord(this.#logged, group)
       if (departure !== undefined) effects.append(departure)

@@ -26,8 +26,8 @@ export function heartbeat(
 /** Restarts the member's session timer. */
 export function extendSession(group: ClassicGroup, memberId: string, effects: Effects): void {
   const member = group.member(memberId)
-  // A new member is still waiting for its first JoinGroup response. Its timer runs the join timeout
-  // instead of the session timeout, and must not be restarted.
+  // Do not restart the timer of a new member that is still waiting for its first JoinGroup
+  // response. Until that response, the timer enforces the join timeout, not the session timeout.
   if (member === undefined || member.isNew) return
   effects.startSession(group.groupId, memberId, member.sessionTimeoutMs)
 }

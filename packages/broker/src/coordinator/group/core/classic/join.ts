@@ -45,8 +45,8 @@ export function join(group: ClassicGroup, operation: JoinOperation, effects: Eff
     // A member that needs no additional memory can always rejoin.
     effects.answer(replyTo, failedJoin('COORDINATOR_NOT_AVAILABLE', request.memberId))
   } else if (!fitsInGroup(group, request.memberId, growthBytes, effects.config)) {
-    // The group is full. The rejected member may be an existing one that rejoined too late after
-    // `group.max.size` was lowered, so also remove it from the group.
+    // The group is full. The sender may already be a member, if `group.max.size` was lowered and
+    // the other members rejoined first. So remove the sender from the group as well.
     group.remove(request.memberId)
     effects.endSession(group.groupId, request.memberId)
     effects.answer(replyTo, failedJoin('GROUP_MAX_SIZE_REACHED', ''))
@@ -191,8 +191,8 @@ function rejoinStatic(
     awaitingSync: undefined,
   }
   group.update(member)
-  // A member cannot send heartbeats before its first JoinGroup response. If it restarted before
-  // receiving that response, the join timeout still applies instead of the session timeout.
+  // The static member may have restarted before it received its first JoinGroup response. It then
+  // still counts as new. A new member cannot send heartbeats yet, so use the join timeout for it.
   const sessionMs = member.isNew ? newMemberJoinTimeoutMs : member.sessionTimeoutMs
   effects.startSession(groupId, newMemberId, sessionMs)
   if (group.state === 'stable' && isUnchanged(group, old, member)) {
@@ -224,10 +224,11 @@ function isUnchanged(group: ClassicGroup, old: Member, member: Member): boolean 
 }
 
 /**
- * The JoinGroup response for a static member that rejoins without a rebalance. A leader that
- * supports SkipAssignment (KIP-814) receives the member list, so that it can monitor the members'
- * subscriptions. An older client would compute an assignment if it saw itself as the leader, so the
- * response to such a client names the previous leader id.
+ * Builds the JoinGroup response for a static member that rejoins without a rebalance. If that
+ * member is the group leader, it must not compute a new assignment:
+ * - A client that supports KIP-814 gets SkipAssignment. It also gets the member list, so that it
+ *   can monitor the subscriptions.
+ * - An older client gets its previous member id as the leader id, so that it acts as a follower.
  */
 function staticRejoinReply(
   group: ClassicGroup,

@@ -10,13 +10,13 @@ export interface Member {
   readonly clientId: string
   readonly clientHost: string
   /**
-   * Identifies the run of the embedded cluster during which the member joined; the id changes each
-   * time that cluster starts. Set only for a member that runs in the same process as the cluster.
+   * Set only if this consumer runs in the same process as an embedded cluster. Such a cluster gets
+   * a new run id each time it starts. This is the run id that it had when the consumer joined.
    */
   readonly runId?: string | undefined
   /**
-   * Whether the member ran in the process of an embedded cluster that has since restarted.
-   * Rebalances do not wait for such a member.
+   * True if this consumer shared a process with an embedded cluster, and that cluster has since
+   * restarted. The consumer is then presumed dead, so rebalances do not wait for it.
    */
   readonly isOrphaned: boolean
   readonly sessionTimeoutMs: number

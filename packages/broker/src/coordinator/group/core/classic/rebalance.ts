@@ -60,8 +60,9 @@ export function joinExpired(group: ClassicGroup, effects: Effects): void {
 }
 
 /**
- * Handles the sync timeout: removes the members that never sent SyncGroup (KIP-735) and starts a
- * rebalance. A leader whose assignment was not committed in time stays in the group.
+ * Handles the SyncGroup timeout. Removes the members that have not sent SyncGroup (KIP-735), and
+ * starts a new rebalance. The timeout can also fire because the coordinator was too slow to
+ * replicate the assignment. The group leader has sent SyncGroup in that case, so it is not removed.
  */
 export function syncExpired(group: ClassicGroup, generationId: number, effects: Effects): void {
   const isWaiting = group.state === 'completingRebalance' || group.pendingSyncs.size > 0
@@ -79,9 +80,9 @@ export function sessionExpired(group: ClassicGroup, memberId: string, effects: E
   }
   const member = group.member(memberId)
   if (member === undefined) return
-  // A member that is waiting for a JoinGroup or SyncGroup response does not expire: its session
-  // restarts when the response is sent. A new member does expire, because its client may have died
-  // unnoticed.
+  // Do not expire a member that is waiting for our JoinGroup or SyncGroup response. Its session
+  // restarts when we respond. New members are the exception. Their timer limits the wait for the
+  // first JoinGroup response, and is our only way to detect that such a client has died.
   const isWaiting = member.awaitingJoin !== undefined || member.awaitingSync !== undefined
   if (isWaiting && !member.isNew) return
   removeMember(group, memberId, effects)

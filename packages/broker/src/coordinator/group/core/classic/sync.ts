@@ -32,9 +32,9 @@ function validateSync(group: ClassicGroup, request: SyncRequest): ErrorName {
   const error = validateMember(group, request)
   if (error !== 'NONE') return error
   if (request.generationId !== group.generationId) return 'ILLEGAL_GENERATION'
-  // Check the state before the protocol. A member that joined while this group was a consumer group
-  // (KIP-848) may use a different protocol than the group does now. That member must get the
-  // retriable REBALANCE_IN_PROGRESS, because INCONSISTENT_GROUP_PROTOCOL is fatal to a client.
+  // Check for a rebalance before checking the protocol. If this group was just converted from a
+  // KIP-848 group, a member may still use a different protocol than the group. That member must get
+  // REBALANCE_IN_PROGRESS and rejoin. INCONSISTENT_GROUP_PROTOCOL would be fatal to the client.
   if (group.state === 'preparingRebalance') return 'REBALANCE_IN_PROGRESS'
   const { protocolType, protocolName } = request
   const isConsistent =

@@ -163,9 +163,10 @@ function validateJoiner(
   if (group.members.has(memberId) || groupInstanceId !== undefined) {
     return validateClassic(group, request)
   }
-  // The member id is unknown. That is normal for a new member, because the ids returned with
-  // MEMBER_ID_REQUIRED are not stored. But a sender that owns partitions must be a removed member,
-  // and has to learn that other members may now own those partitions (invariant GRP-2).
+  // We do not know this member id. That is normal for a new member, because we do not store the ids
+  // that we hand out with MEMBER_ID_REQUIRED. But if the client claims to own partitions, it is a
+  // member that we removed. Reject it, so that it stops using partitions that other members may now
+  // own (invariant GRP-2).
   return owned.some(({ partitions }) => partitions.length > 0) ? 'UNKNOWN_MEMBER_ID' : 'NONE'
 }
 

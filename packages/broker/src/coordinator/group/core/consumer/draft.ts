@@ -1,7 +1,9 @@
-// A `Draft` lets an operation on a consumer group read its own writes. Each record is applied to
-// the group when it is written, and undone when the operation ends. This way `decide`, which
-// computes an operation's records, has no side effects, yet the group is never copied: the cost of
-// an operation depends on its records rather than on the size of the group.
+// A `Draft` lets a request handler read its own changes to a consumer group before they are in the
+// log. `write` queues a record for appending, and also applies the record to the in-memory group.
+// Disposing of the draft undoes those in-memory changes, because the group may change for good only
+// after the append has succeeded.
+//
+// Copying the group would achieve the same, but its cost would grow with the size of the group.
 
 import type { Effects } from '../effects.ts'
 import type { ConsumerGroup } from './group.ts'

@@ -1,6 +1,6 @@
-// The state of a consumer group (KIP-848): the latest value of each of its records, and indexes
-// over those values. This file has only bookkeeping and invariants; the protocol logic is in the
-// other files of this directory.
+// The in-memory state of a consumer group (KIP-848), built from the group's records in
+// `__consumer_offsets`. This file only maintains that state and checks its invariants. The other
+// files in this directory implement the protocol.
 
 import { assert, unreachable } from '@klamm/base'
 import { protocolsBytes } from '../classic/member.ts'
@@ -16,7 +16,9 @@ import type {
 } from './records.ts'
 import { type ConsumerGroupState, joinEpoch } from './types.ts'
 
-/** A change to the group's in-memory state, which is not stored and is lost on failover. */
+/**
+ * A change to a consumer group that is not written to the log, and is therefore lost on failover.
+ */
 export type ConsumerGroupChange = { readonly groupId: string } & (
   | { readonly kind: 'topicsChecked'; readonly version: number }
   | {
@@ -43,10 +45,11 @@ export const unassigned: MemberAssignment = {
 export const partitionBytes = 96
 
 /**
- * The state of one consumer group (KIP-848). Compaction keeps only the latest record of each key,
- * so while the log is loaded, a record may be replayed before a record that it depends on. The
- * invariants in `check` therefore hold only once the whole log is loaded, and then only between
- * record batches.
+ * The state of one consumer group (KIP-848).
+ *
+ * The invariants in `check` may not hold while the coordinator is loading its log, because
+ * compaction may have removed a record that another record depends on. After loading, the
+ * invariants hold after each complete record batch, but not in the middle of a batch.
  */
 export class ConsumerGroup {
   readonly groupId: string
@@ -146,8 +149,9 @@ export class ConsumerGroup {
   }
 
   /**
-   * The metadata version at which this coordinator last matched the regex subscription `pattern`
-   * against the topic names.
+   * Returns the value that `GroupContext.metadataVersion` had when the regex `pattern` was last
+   * matched against the topic names. That counter changes whenever topics or permissions change, so
+   * the caller can tell whether the matches are out of date.
    */
   patternVersion(pattern: string): number | 'resolving' | undefined {
     return this.#patternVersions.get(pattern)

@@ -30,8 +30,11 @@ export function unknownMember(memberId: string): Failure {
 }
 
 /**
- * The new metadata of a member that joins or changes. `formerId` is the id of the existing member
- * that is updated or replaced, if there is one.
+ * Describes a member to add to the group or to update. `formerId` is the id under which the group
+ * knows the member so far:
+ * - undefined for a new member.
+ * - The same as `memberId` for an update.
+ * - The old member id for a static member that has restarted.
  */
 export interface Admission {
   readonly memberId: string
@@ -87,15 +90,16 @@ export const noMemory = {
 } as const satisfies Failure
 
 /**
- * For members that subscribe to both a pattern and topic names, the assignor builds one topic list
- * for each distinct combination. This constant limits the total number of matched topics in those
- * lists; at the limit, the work takes about 0.1 s.
+ * A member may subscribe to a regex and to topic names at once. The assignor has to build a merged
+ * topic list for each distinct subscription of that kind. This constant limits the total number of
+ * regex matches in those lists. Building lists of that size takes about 0.1 s.
  */
 const maxCombinedTopics = 200_000
 
 /**
- * Returns an error if the subscriptions that have both a pattern and topic names match too many
- * topics in total. `matchCount` returns the number of topics that a pattern matches.
+ * Enforces `maxCombinedTopics`, which applies to members that subscribe to a regex and to topic
+ * names at once. Such subscriptions are expensive for the assignor, so this returns an error if
+ * their regexes match too many topics. `matchCount` returns the number of matches of one regex.
  */
 export function validateCombinations(
   members: Iterable<MemberMetadata>,
@@ -179,8 +183,9 @@ export function eraseGroup(draft: Draft): void {
 }
 
 /**
- * Whether the member ran inside the same application as an embedded cluster, and joined before that
- * cluster restarted.
+ * Whether the member is presumed dead because its process has restarted. We can tell this only for
+ * a consumer that shares its process with an embedded cluster. Such a member carries the cluster's
+ * run id, which changes each time the cluster starts.
  */
 export function isOrphaned(
   { runId }: Pick<MemberMetadata, 'runId'>,
@@ -217,10 +222,12 @@ export function stopRebalanceTimer(group: ConsumerGroup, memberId: string, effec
 }
 
 /**
- * Starts the members' timers on a new coordinator. When an application that embeds the cluster
- * restarts, the consumers in its process are gone, so their sessions expire immediately. Static
- * members are the exception: they get a full session, so that they can rejoin and get their
- * partitions back, unless a new target assignment is computed first.
+ * Starts the timers of all members after a coordinator has loaded the group.
+ *
+ * Normally every member gets a full session. But if an embedded cluster has restarted, the
+ * consumers that shared its process are gone, so their sessions expire at once. Static members
+ * always get a full session. They get their partitions back if they rejoin before the next target
+ * assignment is computed.
  */
 export function startTimers(group: ConsumerGroup, effects: Effects): void {
   for (const [memberId, member] of group.members) {

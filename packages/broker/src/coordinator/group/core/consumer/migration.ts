@@ -28,9 +28,9 @@ interface ConvertedMember {
 }
 
 /**
- * Converts `classic` to a consumer group by writing its records to `draft`, whose group must be
- * empty. Returns a failure if the group cannot be converted. Members keep their partitions, and
- * their generation id becomes their member epoch.
+ * Converts a classic group to a KIP-848 consumer group, or returns the reason why that is not
+ * possible. `draft` receives the records of the new group, and `draft.group` must be empty at
+ * first. Members keep their partitions. The classic generation id becomes their member epoch.
  */
 export function upgrade(draft: Draft, classic: ClassicGroup): Failure | undefined {
   const { group, effects } = draft
@@ -77,9 +77,11 @@ export function afterRemoval(draft: Draft): void {
 }
 
 /**
- * Converts the group to a classic group if it has only classic members and they all have the latest
- * epoch. A classic group has a single generation, so a member with a different epoch would lose its
- * partitions without being able to commit. Returns whether the group was converted.
+ * Converts the group to a classic group if all members use the classic protocol and have reached
+ * the latest epoch. Returns whether the group was converted.
+ *
+ * The epochs must match because a classic group has only one generation id. A member with another
+ * epoch would lose its partitions without a chance to commit its offsets.
  */
 export function downgradeIfReady(draft: Draft): boolean {
   const { group, effects } = draft
@@ -94,9 +96,9 @@ export function downgradeIfReady(draft: Draft): boolean {
   const [first] = members
   if (first === undefined) return false
   const [protocolName] = commonProtocols(members)
-  // Add a placeholder member with a session timeout of zero, which marks a member that has left
-  // (see classic/departures.ts). The placeholder triggers a rebalance, even on a coordinator that
-  // loads this record later.
+  // The new classic group must rebalance, even if another coordinator takes over first. To force
+  // that, store a fake member with a session timeout of zero. Any coordinator that loads the group
+  // treats the fake member as having left, and so starts a rebalance. See classic/departures.ts.
   const departed = { memberId: '', groupInstanceId: undefined, sessionTimeoutMs: 0 }
   const record: GroupMetadataRecord = {
     ...emptyRecord(group),
@@ -112,7 +114,10 @@ export function downgradeIfReady(draft: Draft): boolean {
   return true
 }
 
-/** Converts an empty group to a classic group. Returns the classic group and its record. */
+/**
+ * Converts an empty KIP-848 group to a classic group. Returns the new group and the log record that
+ * stores it.
+ */
 export function downgradeEmpty(draft: Draft): [ClassicGroup, GroupMetadataRecord] {
   const record = emptyRecord(draft.group)
   eraseGroup(draft)
@@ -148,7 +153,7 @@ function classicMembers(group: ConsumerGroup, { context }: Effects): GroupMetada
 function convertedMembers(classic: ClassicGroup, effects: Effects): ConvertedMember[] | string {
   if (classic.members.size === 0) return []
   const { mayUpgrade, maxSize } = effects.config.consumer
-  if (!mayUpgrade) return 'group.consumer.migration.policy allows this only for an empty group'
+  if (!mayUpgrade) return 'group.consumer.migration.policy forbids converting a non-empty group'
   if (classic.protocolType !== consumerProtocolType) return 'its members are not consumers'
   if (classic.members.size >= maxSize) return `it has reached group.consumer.max.size (${maxSize})`
   const members: ConvertedMember[] = []
@@ -180,7 +185,7 @@ function convertedMember(
     return 'the subscription or assignment of a member is malformed'
   }
   if (assignment.hasUserData) {
-    return 'its assignor sends user data, which would be lost. Stop its members first'
+    return 'its assignor sends user data, which the conversion would lose. Stop all members first'
   }
   return {
     memberId: member.memberId,

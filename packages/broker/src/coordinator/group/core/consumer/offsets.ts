@@ -1,4 +1,5 @@
-// Decides which senders may commit and fetch the offsets of a consumer group (invariant GRP-4).
+// Checks whether a client may commit or fetch the offsets of a consumer group, based on its member
+// id and member epoch (invariant GRP-4).
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { OffsetCommitRequest, OffsetFetchRequest } from '../types.ts'

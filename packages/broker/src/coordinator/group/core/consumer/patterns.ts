@@ -1,6 +1,6 @@
-// Subscriptions by regular expression. A heartbeat only detects that the list of topics matching
-// the member's pattern is out of date. The coordinator then matches the topic names against the
-// pattern, and submits the result as a `patternResolved` operation.
+// Handles regex subscriptions. The regex is not evaluated while a heartbeat is handled. If the
+// regex's list of matching topics is out of date, the heartbeat handler requests a new list. The
+// coordinator computes that list separately and delivers it as a `patternResolved` operation.
 
 import type { PatternResolvedOperation } from '../operation.ts'
 import type { Draft } from './draft.ts'
@@ -35,8 +35,8 @@ export function patternResolved(draft: Draft, operation: PatternResolvedOperatio
   const failure =
     validateGrowth(group, growthBytes, availableBytes, effects) ??
     (hasMore ? validateCombinations(group.members.values(), matchCount) : undefined)
-  // If the newly matched topics would exceed a limit of the group or the memory left on the broker,
-  // keep the topics that the regular expression matched before; the next heartbeat tries again.
+  // On failure, the new matches would exceed a limit of the group or the broker's memory limit.
+  // Keep the old matches and mark them as out of date, so that the next heartbeat tries again.
   const checked = failure === undefined ? version : undefined
   effects.change({ kind: 'patternChecked', groupId, pattern, version: checked })
   if (failure !== undefined || (known !== undefined && isSameSet(known, topics))) return

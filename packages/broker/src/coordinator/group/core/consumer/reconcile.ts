@@ -1,6 +1,7 @@
-// Moves one member towards its target assignment. The member first revokes partitions, while still
-// at its old epoch. It then advances to the epoch of the target assignment, and receives each new
-// partition as soon as no other member holds that partition (invariant GRP-2).
+// Moves one member toward its target assignment, in three steps:
+// - The member revokes the partitions that it must give up. It stays at its old epoch meanwhile.
+// - The member advances to the epoch of the target assignment.
+// - The member receives each new partition once no other member holds it (invariant GRP-2).
 
 import type { GroupContext } from '../context.ts'
 import type { ConsumerGroup } from './group.ts'
@@ -19,7 +20,10 @@ import type { MemberAssignment } from './records.ts'
 /** The epoch and the partitions that a member reports in its request. */
 export interface Report {
   readonly epoch: number
-  /** Undefined if the member did not report its partitions; no partition then counts as revoked. */
+  /**
+   * The partitions that the member claims to own. If the request omits them, this is undefined, and
+   * we assume that the member has not given up any partition.
+   */
   readonly owned: PartitionSet | undefined
 }
 
@@ -40,8 +44,8 @@ export function reconcile(
       addAt(has(target, topicId, partition) ? assigned : revoking, topicId, partition, epoch)
     }
   }
-  // Wait for a revocation only if the member may own the partitions. A member that missed the
-  // response that assigned them never owned them, and has nothing to revoke.
+  // Wait for the member to revoke these partitions, unless it reports that it does not own them.
+  // That can happen if the member never received the response with their assignment.
   if (mayOwn(owned, revoking)) {
     return { epoch: current.epoch, previousEpoch, state: 'unrevoked', assigned, revoking }
   }

@@ -27,8 +27,8 @@ export interface MemberMetadata {
   readonly clientId: string
   readonly clientHost: string
   /**
-   * Identifies the run of the embedded cluster during which the member joined; the id changes each
-   * time that cluster starts. Set only for a member that runs in the same process as the cluster.
+   * Set only if this consumer runs in the same process as an embedded cluster. Such a cluster gets
+   * a new run id each time it starts. This is the run id that it had when the consumer joined.
    */
   readonly runId: string | undefined
   readonly topics: ReadonlySet<string>

@@ -75,8 +75,8 @@ function hashText(text: string, multiplier: number): number {
 }
 
 /**
- * Removes the members that ran inside the same application as an embedded cluster and joined before
- * that cluster restarted. Those members are gone, so no rebalance should wait for them.
+ * Removes the members that are presumed dead, so that a rebalance does not wait for them. A member
+ * is presumed dead if it shared a process with an embedded cluster that has since restarted.
  */
 function removeOrphans(draft: Draft, requesterId: string): void {
   const orphans = [...draft.group.members].filter(([memberId, member]) => {

@@ -66,7 +66,10 @@ export interface ConsumerHeartbeatRequest {
    * starts. Set only if the client runs in the same process as the cluster.
    */
   readonly runId: string | undefined
-  /** Whether the client may describe a topic. The client's pattern matches only such topics. */
+  /**
+   * Whether the client has the Describe permission for a topic. A regex subscription skips the
+   * topics for which the client lacks that permission.
+   */
   readonly mayDescribe: (topic: string) => boolean
 }
 

@@ -1,19 +1,19 @@
 // Assigns the partitions of one topic to the members of a share group that subscribe to it.
 
 /**
- * The maximum number of (member, partition) pairs per topic. Up to this limit every member gets
- * every partition, so that no record waits while a member is idle. The number is limited because,
- * for each pair, the partition's leader has an entry in a share session and does work in every
- * fetch.
+ * The limit on a topic's partition count times its member count. Up to this limit, every member is
+ * assigned every partition, so that no record waits while a member is idle. A limit is needed
+ * because each pair of a member and a partition costs the partition leader a share session entry
+ * and some work in every fetch.
  */
 export const maxPairsPerTopic = 4_096
 
 /**
- * The partitions of the member at `position` among `memberCount` members, in ascending order. Each
- * member gets all partitions, unless members times partitions exceeds `maxPairsPerTopic`. In that
- * case, each member gets a window of consecutive partitions. The windows overlap, so that every
- * partition still has a consumer if one member has failed and has not been removed from the group
- * yet.
+ * Returns the partitions to assign to the member with index `position`, in ascending order.
+ *
+ * Normally each member gets all partitions. If that would exceed `maxPairsPerTopic`, each member
+ * gets a range of consecutive partitions instead. The ranges overlap, so that every partition is
+ * still consumed while one member has failed but has not been removed yet.
  */
 export function sharedPartitions(
   partitionCount: number,

@@ -1,5 +1,5 @@
-// The state of one share group. Assignments are not stored: they are a function of the members and
-// of the topics recorded with the group epoch, so every coordinator computes the same assignments.
+// The state of one share group. The log holds the group's members and its subscribed topics, but no
+// assignments. Every coordinator computes the same assignments from the members and the topics.
 
 import { assert } from '@klamm/base'
 import { namesBytes } from '../consumer/group.ts'
@@ -14,8 +14,9 @@ const overheadBytes = 512
 const noEpoch: ShareGroupEpoch = { epoch: 0, wallMs: 0, topics: new Map() }
 
 /**
- * Compaction keeps only the latest record of each key, so while the log is loaded, a record may be
- * replayed before a record that it depends on.
+ * The state of one share group, built from its log records. `replay` must tolerate a record that
+ * arrives before a record that it depends on, because compaction may have removed the earlier
+ * version of that other record.
  */
 export class ShareGroup {
   readonly groupId: string
@@ -104,7 +105,7 @@ export class ShareGroup {
     const { topics } = this.#epoch
     const names = [...this.subscribers().keys()]
     const isComplete = names.length === topics.size && names.every(name => topics.has(name))
-    assert(isComplete, 'the topics recorded with the group epoch differ from the subscribed topics')
+    assert(isComplete, 'the stored topic list of the share group differs from its subscriptions')
   }
 }
 

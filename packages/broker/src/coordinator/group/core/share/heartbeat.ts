@@ -26,8 +26,8 @@ const leaveEpoch = -1
 const maxTopicsPerGroup = 10_000
 
 /**
- * The maximum length of a topic name. The limit is enforced for subscriptions because every join
- * and leave writes all subscribed topic names to the log again.
+ * The maximum length of a topic name. We reject a subscription to a longer name, because the group
+ * writes all subscribed names to the log each time a member joins or leaves.
  */
 const maxTopicNameLength = 249
 

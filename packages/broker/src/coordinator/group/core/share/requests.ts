@@ -12,8 +12,8 @@ import { nextEpoch, shareHeartbeat, validateShareHeartbeat } from './heartbeat.t
 import type { DescribedShareGroup, ShareHeartbeatReply } from './types.ts'
 
 /**
- * The result of looking up a share group by id. `other` means that the id belongs to a group of
- * another type, or has committed offsets.
+ * The result of looking up a share group by id. 'other' means that the id is already in use, either
+ * by a group of another type or for storing consumer offsets.
  */
 type ShareGroupLookup = ShareGroup | 'other' | undefined
 

@@ -12,8 +12,8 @@ export interface ShareHeartbeatRequest {
   readonly clientId: string
   readonly clientHost: string
   /**
-   * Identifies the current run of an embedded cluster; the id changes each time that cluster
-   * starts. Set only if the client runs in the same process as the cluster.
+   * Set only if the client runs in the same process as an embedded cluster. The cluster gets a new
+   * run id each time it starts.
    */
   readonly runId: string | undefined
 }
@@ -80,8 +80,10 @@ export type ShareGroupRecord =
 export interface EmptyShareGroupRequest {
   readonly groupId: string
   /**
-   * `check` only checks that the group is empty; `create` also creates the group if it is missing;
-   * `delete` also deletes the group.
+   * What to do after checking that the group has no members:
+   * - 'check': nothing more.
+   * - 'create': create the group if it does not exist.
+   * - 'delete': delete the group.
    */
   readonly action: 'check' | 'create' | 'delete'
 }

@@ -66,10 +66,13 @@ function previousOwners(cohorts: readonly Cohort[]): Map<string, RankedMember[]>
 type CoAssignedTopics = readonly [SubscribedTopic, ...SubscribedTopic[]]
 
 /**
- * The members that can receive a partition, in assignment order, each with the partition numbers
- * that it previously owned. Only the previous owners and the first N members are candidates, where
- * N is the partition count. This limit avoids visiting all subscribers for every set of topics that
- * are assigned together, which would take time proportional to members times topics.
+ * Returns the members that may receive a partition of the topics in `family`, in the order in which
+ * partitions are handed out. Each entry includes the partition numbers that the member owned
+ * before.
+ *
+ * N partitions need at most N members, so this returns only the previous owners and the first N
+ * subscribers in that order. Visiting every subscriber would make the assignor's running time
+ * proportional to members times topics.
  */
 function candidates(
   family: CoAssignedTopics,

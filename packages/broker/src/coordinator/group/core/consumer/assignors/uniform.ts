@@ -1,7 +1,10 @@
-// The `uniform` assignor. Members keep their partitions, and each unassigned partition goes to the
-// least loaded subscriber. Partitions then move away from the most loaded member until the owner of
-// each partition has at most one partition more than any other subscriber of that topic. If all
-// subscriptions are equal, this moves as few partitions as possible.
+// The `uniform` assignor, which works in three steps:
+// - Members keep the partitions that they already have.
+// - Each unassigned partition goes to the subscriber with the fewest partitions.
+// - A partition moves if its owner has at least two partitions more than another subscriber of its
+//   topic. The most loaded members give up partitions first.
+//
+// If all members have the same subscription, this moves as few partitions as possible.
 
 import { Heap, present } from '@klamm/base'
 import type { Topic } from '../../context.ts'
@@ -18,16 +21,16 @@ import {
 const maxCandidates = 16
 
 /**
- * Limits the work of balancing, which blocks the event loop. To move a partition away from a
- * member, the assignor checks every other distinct subscription for a recipient, and checks which
- * of the member's topics that recipient subscribes to. Balancing stops after this many checks, and
- * the next assignment continues from the partly balanced result.
+ * Limits how long balancing can block the event loop. When members have different subscriptions,
+ * finding a new owner for a partition takes many comparisons between subscriptions. The assignor
+ * stops after this many comparisons and returns a partly balanced assignment. Its next run
+ * continues from that assignment.
  */
 const maxComparisons = 10_000_000
 
 /**
- * The remaining work budget for balancing partitions between members; see `maxComparisons`. If all
- * members have the same subscription, none of the budget is used.
+ * How many more subscription comparisons the assignor may make before it stops balancing. No
+ * comparisons are counted if all members have the same subscription.
  */
 interface ComparisonBudget {
   left: number
@@ -109,7 +112,7 @@ class CohortMembers {
     for (;;) {
       const { holder, load } = present(
         this.#byLoad.peek(),
-        'a set of members with the same subscription is empty',
+        'the assignor found a subscription that has no members',
       )
       if (holder.load === load) return holder
       this.#byLoad.pop()
@@ -191,9 +194,9 @@ function balance(
 }
 
 /**
- * Chooses the topic from which to move a partition. Prefers the topic that is spread least evenly
- * between the two members: topics differ in traffic, so equal partition counts alone would not
- * balance the load.
+ * Chooses the topic of the partition that moves from `donor` to `recipient`. Prefers the topic in
+ * which the donor's partition count exceeds the recipient's by the most. Some topics carry more
+ * traffic than others, so each topic should be spread evenly too.
  */
 function topicToMove(
   donor: MemberLoad,
