@@ -61,10 +61,12 @@ export const maxForwardedBytes = 64 * 1024 * 1024
 export const maxRequestBytesInFlightPerConnection = 64 * 1024 * 1024
 
 /**
- * Limit on the in-flight request bytes of an inter-broker connection. It is only a backstop:
- * normally the sender limits the number of its requests (`maxPeerRequestsInFlight`) and their size
- * (`maxForwardedBytes`), because pausing the connection would also block the Raft messages that
- * those requests may be waiting for.
+ * The maximum total size of the requests in progress on one connection between brokers, in bytes.
+ * Beyond this, the receiver stops reading from the connection.
+ *
+ * This is a last resort, because it also blocks Raft messages, and the requests in progress may be
+ * waiting for those messages. Normally the sender stays below this limit, because it enforces
+ * `maxPeerRequestsInFlight` and `maxForwardedBytes`.
  */
 export const maxPeerRequestBytesInFlight = 256 * 1024 * 1024
 
@@ -103,9 +105,9 @@ export const maxPeerRequestsInFlight = 10_000
 export const maxPeerBytesQueued = 256 * 1024 * 1024
 
 /**
- * How long another broker may send no data while a request to it is pending, in ms. The broker is
- * pinged after `peerSilenceMs` and considered dead after `peerDeadMs`. A broken network link would
- * otherwise go unnoticed for minutes.
+ * Timeouts for a broker that sends nothing while we wait for its response, in ms. After
+ * `peerSilenceMs`, we ping the broker. After `peerDeadMs`, we consider it dead. Without these
+ * timeouts, a broken network link would go unnoticed for minutes.
  */
 export const peerSilenceMs = 3_000
 export const peerDeadMs = 10_000
@@ -121,31 +123,35 @@ export const peerConnectTimeoutMs = 3_000
 export const maxBytesWaitingForDisk = 256 * 1024 * 1024
 
 /**
- * Limits on the record processing that runs on the event loop, in bytes of decompressed output.
- * `perTask` is the limit for one batch, and `perIteration` is the limit for all requests in one
- * event loop iteration. Work beyond these limits runs in a worker thread. Processing 4 MiB takes
- * about 10 ms.
+ * Limits how much record processing runs on the event loop. Further work runs in a worker thread.
+ * The unit is decompressed bytes, and 4 MiB take about 10 ms.
+ * - `perTask` limits the work on one batch.
+ * - `perIteration` limits the work for all requests in one event loop iteration.
  */
 export const inlineRecordBytes = {
   perTask: 4 * 1024 * 1024,
   perIteration: 8 * 1024 * 1024,
   /**
-   * When fewer than this many bytes remain of the record-processing budget (`perIteration`), a
-   * timer is set that refills the budget in the next event loop iteration.
+   * The `perIteration` budget is refilled by a timer. The broker starts that timer only when the
+   * remaining budget falls below this value, so that light traffic does not start one in every
+   * iteration.
    */
   refillBelow: 7 * 1024 * 1024,
 } as const
 
 /**
- * Bytes that one request may decompress, in addition to its `decompressionCredit`. Once they are
- * used up, the request's remaining partitions get a retriable error.
+ * The number of bytes that every request may decompress. Large requests get an extra allowance,
+ * which `decompressionCredit` defines. If a request reaches its limit, its remaining partitions get
+ * a retriable error.
  */
 export const maxDecompressedBytesPerRequest = 256 * 1024 * 1024
 
 /**
- * Extra decompression budget, in bytes, that grows with the request so that large legitimate
- * requests succeed. Produce gets `perRequestByte` for each byte of the request, and ListOffsets
- * gets `perPartition` for each partition.
+ * The number of bytes that a request may decompress in addition to
+ * `maxDecompressedBytesPerRequest`. This allowance grows with the request, so that legitimate large
+ * requests succeed.
+ * - A Produce request gets `perRequestByte` bytes for each byte of its own size.
+ * - A ListOffsets request gets `perPartition` bytes for each partition that it lists.
  */
 export const decompressionCredit = { perRequestByte: 32, perPartition: 1024 * 1024 } as const
 
@@ -156,9 +162,9 @@ export const decompressionCredit = { perRequestByte: 32, perPartition: 1024 * 10
 export const maxRecordWorkMs = 30_000
 
 /**
- * Maximum bytes of produced batches that wait for validation, over all connections, including
- * closed ones. Further batches that would have to wait get a retriable error. Each batch counts as
- * its size plus some overhead.
+ * The maximum total size of the produced batches that are queued for validation, in bytes. The
+ * total covers all connections, even those that have closed. Each batch counts as its size plus
+ * `queuedBatchOverheadBytes`. A batch that does not fit in the queue gets a retriable error.
  */
 export const maxQueuedProduceBytes = 256 * 1024 * 1024
 export const queuedBatchOverheadBytes = 2 * 1024
@@ -177,8 +183,9 @@ export const verificationTimeoutMs = 5_000
 export const maxPendingVerifications = 8_000
 
 /**
- * Maximum number of producers for which one broker remembers a batch that failed transaction
- * verification. Each entry uses 150 bytes.
+ * When a transactional batch is rejected because its transaction could not be verified, the broker
+ * remembers the batch's sequence number. This is the maximum number of such entries on one broker.
+ * Each entry uses 150 bytes.
  */
 export const maxRejectedSequences = 10_000
 
@@ -189,8 +196,9 @@ export const maxRejectedSequences = 10_000
 export const markerTimeoutMs = 4_000
 
 /**
- * The maximum number of batches per partition for which the leader caches the actual max timestamp,
- * because the one in the batch header was too high. Each entry uses about 50 bytes.
+ * A batch header can claim a higher max timestamp than any of the batch's records has. When a
+ * lookup by timestamp finds such a batch, the leader caches the true value. This is the maximum
+ * number of cached values per partition. Each value uses about 50 bytes.
  */
 export const maxCorrectedTimestamps = 10_000
 
@@ -207,10 +215,11 @@ export const maxGroupsBytes = 256 * 1024 * 1024
 export const maxBytesPerGroup = 32 * 1024 * 1024
 
 /**
- * Total memory on one broker for the group data that remains after members leave: the groups
- * themselves and their committed offsets. Beyond this, new groups and offsets are rejected. It is
- * separate from `maxGroupsBytes`, so that abandoned groups cannot prevent members from joining
- * existing groups.
+ * The memory limit on one broker for the groups themselves and their committed offsets, in bytes.
+ * Beyond this, new groups and offsets are rejected.
+ *
+ * This data remains after all members have left. It has a limit of its own, so that abandoned
+ * groups cannot use up the memory that members need to join existing groups (`maxGroupsBytes`).
  */
 export const maxRetainedGroupsBytes = 512 * 1024 * 1024
 
@@ -221,9 +230,9 @@ export const maxRetainedGroupsBytes = 512 * 1024 * 1024
 export const maxShareStateBytes = 256 * 1024 * 1024
 
 /**
- * Maximum characters in the regular expression of a subscription, with counted repetitions
- * expanded. The expression is compiled on the event loop, and matching a name takes time in
- * proportion to this size.
+ * The maximum length of a subscription's regular expression, in characters. A repetition such as
+ * `a{100}` counts as if it were written out. The limit protects the event loop, which compiles the
+ * expression. The time to match a topic name also grows in proportion to this length.
  */
 export const maxPatternSize = 4_096
 

@@ -46,8 +46,9 @@ export interface FollowerId {
 /** The memory budget shared by all responses; implemented by ResponseMemory. */
 export interface ReadMemory {
   /**
-   * Bytes available for another response. If 0, the response may hold one batch; if undefined,
-   * nothing may be read for now.
+   * The number of bytes that the next response may read. A response may always contain one batch,
+   * even if this value is 0. Undefined means that memory is so short that nothing may be read for
+   * now.
    */
   readonly availableBytes: number | undefined
   /** Charges the memory budget for bytes that were read for a response that is about to be sent. */
@@ -66,11 +67,20 @@ export interface ReplicationThrottle {
 export interface FetchReaderOptions {
   readonly clock: Clock
   readonly lookup: PartitionLookup
-  /** Confirms that this broker has not lost leadership without noticing; see `BrokerServices`. */
+  /**
+   * Asks the controller whether this broker may have lost a leadership without noticing. Resolves
+   * with true only if the controller confirms that it has not. See `BrokerServices`.
+   */
   readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>
-  /** Returns the error for a topic that the client may not read right now; otherwise undefined. */
+  /**
+   * Checks whether the client may read the topic right now. Returns the error to send if the client
+   * may not, and undefined if it may.
+   */
   readonly refusal: (topicName: string) => ErrorName | undefined
-  /** The partitions to read. The reader assigns `onWake` to be notified when more are added. */
+  /**
+   * The partitions to read. The list can grow while the fetch waits. `FetchReader` sets the
+   * `onWake` callback in order to learn of added partitions.
+   */
   readonly fetch: Pick<FetchContext, 'partitions' | 'onWake'>
   readonly limits: ReadPlanOptions
   readonly maxWaitMs: number
@@ -78,7 +88,10 @@ export interface FetchReaderOptions {
   readonly replicaLagTimeMaxMs: () => number
   /** Undefined if the fetch is from a consumer. */
   readonly follower: FollowerId | undefined
-  /** The replication throttle, which applies only to fetches from followers. */
+  /**
+   * Tracks the follower fetches that are waiting for data. The broker uses it to end the wait when
+   * a follower asks for an immediate response.
+   */
   readonly throttle: ReplicationThrottle
   /** The registry of waiting follower fetches, through which a follower can end its wait early. */
   readonly parkedFetches: ParkedFetches
@@ -112,9 +125,9 @@ export class FetchReader {
   /** While the fetch is waiting for data, calling this function ends the wait. */
   #endWait: (() => void) | undefined
   /**
-   * Set when the fetch must stop waiting for records and respond now. This happens when a
-   * partition's log start offset advances, so that followers learn of it, or when the follower asks
-   * for an early response because it wants to add partitions to its next fetch.
+   * True if the fetch must respond now, even without records. There are two causes:
+   * - A partition's log start offset has advanced, and followers need the new value.
+   * - The follower has asked for an immediate response, so that it can fetch more partitions.
    */
   #isReleased = false
   /** Time until a throttled follower may receive data again. */
@@ -130,14 +143,15 @@ export class FetchReader {
     this.#partitionReads = options.fetch.partitions.map(request => this.#begin(request))
   }
 
-  /** Resolves with one result per partition to read, in order. */
+  /** Reads the partitions, and resolves with one result for each, in order. */
   async answer(): Promise<readonly FetchedData[]> {
     const { clock, signal, confirmNotFenced } = this.#options
     const deadlineMs = clock.monotonicMs() + this.#maxWaitMs()
     let isCertain: boolean | undefined
     for (;;) {
       const remainingMs = deadlineMs - clock.monotonicMs()
-      // If too little data was read, it is not kept in memory during the wait.
+      // If there is not yet enough data for a response, `#tryRead` discards what it has read. A
+      // waiting fetch therefore holds no records in memory.
       const data = this.#tryRead(remainingMs > 0, isCertain)
       if (data === 'too little')
         await this.#waitForUpdate(Math.min(remainingMs, this.#throttleWaitMs))
@@ -222,10 +236,11 @@ export class FetchReader {
   }
 
   /**
-   * Extends `#partitionReads` with the partitions that had nothing new when the request arrived,
-   * and so were not read, but have changed since. A follower's replication progress needs no update
-   * here: a request in a fetch session counts as a fetch of every partition in the session, even of
-   * those that are not read.
+   * Adds to `#partitionReads` the partitions that the fetch session skipped at first, but that have
+   * changed since the request arrived.
+   *
+   * Unlike `#begin`, this method does not update a follower's replication progress. The request has
+   * already been counted as a fetch of all partitions in the session, including the skipped ones.
    */
   #addWoken(): void {
     const { fetch, lookup } = this.#options
@@ -296,9 +311,9 @@ export class FetchReader {
   }
 
   /**
-   * Redirects the client to the leader through the preferred read replica field (KIP-392), which
-   * clients obey. If they received an error instead, many clients would keep fetching from this
-   * broker for minutes, and KafkaJS would reset its offset.
+   * Redirects the client to the leader, by naming the leader as the preferred read replica
+   * (KIP-392). Returning an error would work less well. After an error, many clients keep fetching
+   * from the same broker for minutes, and KafkaJS resets its offset.
    */
   #redirectToLeader({ topicId, topicName, partitionIndex }: FetchPartition, partition: Partition) {
     // The leader may have changed since the fetch arrived.
@@ -386,11 +401,13 @@ function isOutOfRange({ error }: FetchedData): boolean {
 }
 
 /**
- * Replaces OFFSET_OUT_OF_RANGE with NOT_LEADER_OR_FOLLOWER, without a leader hint, for a broker
- * that could not confirm its leadership. On an isolated former leader, an offset may be out of
- * range only because the new leader has more records. A client that received OFFSET_OUT_OF_RANGE
- * would reset its offset and might commit the result; only clients that track leader epochs would
- * notice the mistake (KIP-320).
+ * Replaces OFFSET_OUT_OF_RANGE with NOT_LEADER_OR_FOLLOWER, and removes the hint about who the
+ * leader is. Used when this broker could not confirm that it is still the leader.
+ *
+ * Suppose that this broker is isolated, and a new leader has accepted more records. A consumer's
+ * offset can then be valid, yet lie beyond the end of this broker's log. OFFSET_OUT_OF_RANGE would
+ * make the consumer reset its offset, and perhaps commit the wrong offset. Only clients that track
+ * leader epochs would notice the mistake (KIP-320).
  */
 function withoutStaleError(data: FetchedData): FetchedData {
   if (!isOutOfRange(data)) return data

@@ -1,6 +1,6 @@
-// Decides which partitions in a fetch response are idle (have nothing new for the client), so that
-// the fetch session can skip them in later fetches. Each idle partition is registered with its
-// replica, which notifies the session of the next change.
+// Decides which partitions a fetch session can skip in later fetches, because they have nothing new
+// for the client. Such partitions are called idle. When an idle partition changes, the local
+// replica notifies the session, and the session reads the partition again.
 
 import type { IdleFetch, IdleWatcher } from '../partition/core/idle-fetch.ts'
 import type { ReadableLog } from '../partition/core/readable-log.ts'
@@ -11,11 +11,12 @@ import type { FetchedData, FetchReaderOptions } from './fetch-reader.ts'
 type Reader = Pick<FetchReaderOptions, 'follower' | 'leaderOnly' | 'limits'>
 
 /**
- * Checks whether the partition is idle, meaning that repeating the request would return nothing
- * new. If so, registers `fetch` to be notified of the partition's next change, and returns the
- * watcher that it was registered with. Otherwise returns undefined. `sent` is the response data for
- * the partition, and must have no error and no records. The partition is not idle if its offsets
- * have changed since `sent` was read.
+ * Starts watching the partition if repeating the request would return nothing new. `fetch.wake` is
+ * then called when the partition next changes. Returns an `IdleWatcher` through which the caller
+ * can stop watching, or undefined if the partition cannot be skipped.
+ *
+ * `sent` is the response that the client gets for this partition. It must contain no error and no
+ * records.
  */
 export function watchIfIdle(
   { follower, leaderOnly, limits }: Reader,
@@ -28,9 +29,9 @@ export function watchIfIdle(
   if (partition === undefined || log === undefined || !hasOffsetsOf(log, sent)) return undefined
   if (problemWithLeaderEpoch(request.currentLeaderEpoch, log.leaderEpoch)) return undefined
   const { fetchOffset } = request
-  // If the fetch offset is above the high watermark, the fetch session must keep reading the
-  // partition on every fetch. The log may be truncated above the high watermark, and the session
-  // would not be notified.
+  // Do not skip the partition if the fetch offset is above the high watermark. That part of the log
+  // can be truncated, which would make the offset invalid. The fetch session is not notified of a
+  // truncation, so it can find out only by reading the partition.
   if (fetchOffset < readableEnd(log, limits.isolation) || fetchOffset > log.highWatermark) {
     return undefined
   }
@@ -42,9 +43,10 @@ export function watchIfIdle(
   }
   const progress = leader?.followers.get(follower.replicaId)
   if (progress === undefined || !leader?.isFollowerIdle(follower.replicaId)) return undefined
-  // The leader's stored progress for this follower may come from another fetch by the same broker,
-  // for example with a different broker epoch. The follower's next fetch in this session would then
-  // change that progress, so the session must keep processing the partition.
+  // A follower's fetch also updates what the leader knows about that follower. So the partition can
+  // be skipped only if repeating the fetch would not change `progress`. For example, `progress` may
+  // hold a different broker epoch, from a fetch outside this session. The next fetch in this
+  // session must then be processed, in order to overwrite that epoch.
   if (progress.brokerEpoch !== follower.brokerEpoch || !follower.hasDiskSpace) return undefined
   if (request.logStartOffset !== log.logStartOffset) return undefined
   idleFetches.addFollower(fetch, progress)

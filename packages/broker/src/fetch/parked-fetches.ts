@@ -1,15 +1,18 @@
-// The follower fetches that are parked on this broker, waiting for data. A follower has only one
-// fetch in flight at a time. If meanwhile the follower is assigned more partitions, or one of its
-// partitions becomes ready to fetch again, it requests an immediate response so that its next fetch
-// can include those partitions.
+// Tracks the follower fetches that are waiting for data on this broker, so that they can be ended
+// early.
+//
+// A follower has only one fetch in flight to a leader. Suppose that, during the wait, the follower
+// is assigned a new partition or resumes a paused one. It cannot fetch that partition until the
+// waiting fetch returns. So the follower sends a separate request that makes the waiting fetch
+// respond now.
 
 export class ParkedFetches {
   /** The callbacks that end the waiting fetches, by the follower's broker id. */
   readonly #parked = new Map<number, Set<() => void>>()
 
   /**
-   * Registers `release`, to be called when the follower requests an immediate response. Returns a
-   * function that unregisters the callback.
+   * Registers a waiting fetch. `release` is called if the follower asks this broker to stop waiting
+   * and respond. Returns a function that unregisters the fetch.
    */
   park(replicaId: number, release: () => void): () => void {
     let parked = this.#parked.get(replicaId)

@@ -1,8 +1,10 @@
-// Finds records by timestamp for ListOffsets. The index determines which batches to read. However,
-// a batch header may declare a higher max timestamp than any readable record in the batch has,
-// either because the log starts inside the batch or because the batch was stored without
-// validation. A lookup may therefore read many batches. It yields to the event loop between
-// batches, and caches their actual max timestamps so that a retried request makes more progress.
+// Finds records by timestamp for ListOffsets.
+//
+// A lookup picks a batch by the max timestamp in the batch header, and then reads the records. The
+// header's value can be too high: the newest record may lie before the log start offset, or the
+// batch may have been stored without validation. The lookup must then try the next batch, and may
+// end up reading many. It therefore yields to the event loop between batches. It also caches the
+// true max timestamps, so that a retried request can skip the batches that were already read.
 
 import { KafkaError, type TimestampedOffset } from '@klamm/protocol'
 import { inlineRecordBytes, maxCorrectedTimestamps } from '../limits.ts'
@@ -17,14 +19,14 @@ import type { BatchInfo } from '../storage/segments/segment-store.ts'
 const stepBatches = 4_096
 
 /**
- * The CPU cost of reading one batch index row. Each event loop iteration has a CPU budget, counted
- * in bytes of decompression work: reading a row is charged like decompressing this many bytes.
+ * The broker limits the record processing in each event loop iteration, and measures this work in
+ * decompressed bytes. Reading one row of a log's batch index counts as this many bytes.
  */
 const indexEntryCostBytes = 128
 
 /**
- * Reading a batch deducts the batch's size plus this fixed overhead from the event loop iteration's
- * CPU budget, which is measured in bytes of decompression work.
+ * The broker limits the record processing in each event loop iteration, and measures this work in
+ * decompressed bytes. Reading a batch counts as the size of the batch plus this many bytes.
  */
 const readCostBytes = 4_096
 
@@ -38,8 +40,9 @@ const maxCandidates = 64
 const noRecords = -2
 
 /**
- * A cache of the actual max timestamps of batches, by base offset. The cached values remain valid
- * because a leader's log is never truncated.
+ * Caches the true max timestamp of batches whose header claims a higher one. The inner map is keyed
+ * by base offset. A cache belongs to one `PartitionLeader`. It cannot become stale, because the log
+ * is never truncated while the broker is the leader.
  */
 const actualMaxTimestamps = new WeakMap<PartitionLeader, Map<number, number>>()
 
@@ -113,7 +116,10 @@ export class TimestampLookup {
     return undefined
   }
 
-  /** The batches not yet read that may have a greater timestamp than `best`, greatest first. */
+  /**
+   * Returns the unread batches that may contain a better match than `best`. The batch with the
+   * greatest max timestamp comes first.
+   */
   async #candidates(best: TimestampedOffset | undefined, opened: ReadonlySet<number>) {
     let candidates: BatchInfo[] = []
     for await (const batches of this.#indexChunks(0)) {
@@ -175,9 +181,9 @@ export class TimestampLookup {
     this.#checkLeader()
     const { record } = outcome
     if (timestampOf(record) < timestamp) this.#cacheMaxTimestamp(batch, timestampOf(record))
-    // Refund the cost of the matching batch to the request's decompression budget. Every successful
-    // lookup reads one matching batch, so charging for that batch would limit the number of
-    // partitions that one request can query.
+    // The record was found, so do not charge this batch to the request's decompression budget. The
+    // request has to read one such batch for each partition. If these batches were charged, a
+    // request for many partitions would run out of budget.
     else budget.remainingBytes = remainingBytes
     return record
   }
@@ -189,8 +195,9 @@ export class TimestampLookup {
     const found = this.#partition.read(startOffset, 1, logEndOffset, true)
     if (found === undefined) throw new KafkaError('KAFKA_STORAGE_ERROR', 'the log is corrupt')
     this.#work.spendInline(readCostBytes + sizeInBytes)
-    // If retention or compaction removed the batch, the read returned a later batch. Limiting the
-    // end offset excludes that batch's records from the search.
+    // Retention or compaction may have removed the requested batch. In that case `found` contains a
+    // later batch. End the search at the requested batch's last offset, so that later records
+    // cannot match.
     const endOffset = Math.min(lastOffset + 1, this.#endOffset)
     const [batch = new Uint8Array()] = found.chunks
     return { kind: 'search', batch, timestamp, startOffset, endOffset }

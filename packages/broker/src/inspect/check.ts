@@ -78,7 +78,8 @@ function checkReplica({ segments }: StoredData, replica: StoredReplica) {
       addTo(damaged, index.baseOffset(n), index.lastOffset(n))
     }
   }
-  // Compaction also leaves offset gaps, so report gaps only for a log that failed recovery.
+  // A gap in the offsets does not always mean lost data, because compaction leaves gaps too. So
+  // report gaps only if the log could not be recovered.
   const missing = error === undefined ? [] : gapsOf(replica)
   const of = (spans: readonly Span[], message: string): DirectoryProblem[] =>
     spans.map(({ first, last }) => {

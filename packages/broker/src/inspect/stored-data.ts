@@ -1,6 +1,8 @@
-// The contents of a data directory, opened read-only while no broker is running. Corrupt parts are
-// skipped and described in `damages`. The directory's own batch index is not used; instead, all
-// index records are read and verified, and a temporary index is built from them.
+// Opens a data directory for reading while no broker is running. Corrupt parts are skipped and are
+// described in `damages`.
+//
+// The batch index that the broker saved in the directory is not used. Instead, this module builds a
+// temporary index from the segments, and verifies the index data in each segment as it reads.
 
 import { type StorageEngine, StorageError, silentLogger } from '@klamm/base/env'
 import { MetadataImage } from '../metadata/index.ts'
@@ -21,7 +23,10 @@ export interface StoredReplica extends RecoveredLog {
   readonly partition: number
 }
 
-/** Recovery requires a segment size, but the value matters only when segments are created. */
+/**
+ * A placeholder. The recovery code takes a segment size, but uses it only to create segments, and
+ * inspection creates none.
+ */
 const segmentBytes = 0
 
 export class StoredData implements AsyncDisposable {

@@ -1,5 +1,6 @@
-// The producer and transaction state of one log. It is updated batch by batch, and rebuilt by
-// replaying the log's index after a restart or a truncation, from a snapshot if there is one.
+// The producer and transaction state of one log. Each appended batch updates this state. After a
+// restart or a truncation, the state is rebuilt by replaying the batch headers. If a snapshot
+// exists, the replay starts from the snapshot.
 
 import { isControlBatch, isTransactionalBatch } from '@klamm/protocol/batch-header'
 import type { BatchInfo, PartitionLog, StoredBatchHeader } from '../storage/segments/store-api.ts'
@@ -8,12 +9,17 @@ import { OpenTransactions } from './core/open-transactions.ts'
 import { ProducerStates } from './core/producer-state.ts'
 
 /**
- * A snapshot of the producer state at some offset. It lists the offsets of the few batches from
- * which that state can be rebuilt. It does not copy those batches, because retention and compaction
- * may remove some of them, and the rebuilt state must refer only to batches that still exist.
+ * A snapshot of the producer state at some offset. The snapshot stores only the offsets of a few
+ * batches. Restoring the snapshot replays those batches from the log.
+ *
+ * Retention or compaction may remove some of the batches later. Replaying from the log ensures that
+ * the restored state never refers to a batch that no longer exists.
  */
 export interface ProducersSnapshot {
-  /** Base offsets of the last batches and the last transaction marker of each producer. */
+  /**
+   * The offsets of the batches to replay in order to rebuild the producer state. For each producer,
+   * these are up to five recent batches and the last transaction marker.
+   */
   readonly sourceOffsets: readonly number[]
   /** Base offsets of the batches of open transactions. */
   readonly openOffsets: readonly number[]
@@ -40,9 +46,9 @@ export class DerivedProducers {
     this.#log = log
     const { logStartOffset, logEndOffset, checkpointedHighWatermark } = log
     if (snapshot !== undefined) this.#restore(snapshot.state, wallMs)
-    // The log keeps the headers of some deleted batches to preserve producer state. Apply these
-    // headers as non-transactional: their commit or abort marker may have been deleted too, so the
-    // transaction would appear to be open forever.
+    // When the log deletes old batches, it keeps the headers that the producer state depends on.
+    // Replay these headers first, but as if they were not transactional. Their commit or abort
+    // marker may be gone, and a transaction without a marker would stay open forever.
     else for (const batch of log.retainedHeaders()) this.#applyToProducers(batch, false, wallMs)
     for (const batch of log.batches(snapshot?.offset ?? logStartOffset, logEndOffset)) {
       this.#replay(batch, wallMs)
@@ -90,8 +96,8 @@ export class DerivedProducers {
   }
 
   /**
-   * Must be called when the log start offset advances, because DeleteRecords may have deleted part
-   * of an open transaction.
+   * Call this when the log start offset advances. DeleteRecords may have deleted the first batches
+   * of an open transaction, in which case the transaction's first offset must be updated.
    */
   startAdvanced(): void {
     const { logStartOffset } = this.#log
@@ -105,9 +111,9 @@ export class DerivedProducers {
     const log = this.#log
     const open = new Set(snapshot.openOffsets)
     const offsets = new Set([...snapshot.sourceOffsets, ...open])
-    // The log retains the headers of some deleted batches. Skip those that the snapshot does not
-    // list: they belong to expired producers and may not be the last batches of those producers, so
-    // applying them could restore an outdated sequence number.
+    // The log keeps the headers of some deleted batches. Replay such a header only if `snapshot`
+    // lists its offset. The other headers belong to expired producers, which may have written later
+    // batches. Replaying one of those headers could restore an outdated sequence number.
     for (const batch of log.retainedHeaders()) {
       if (offsets.has(batch.baseOffset)) this.#applyToProducers(batch, false, wallMs)
     }

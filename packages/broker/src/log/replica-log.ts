@@ -57,15 +57,15 @@ export class ReplicaLog {
   #onDurable: (durableEndOffset: number) => void = () => undefined
   #truncationCount = 0
   /**
-   * A snapshot that cannot be saved yet because its offset is not committed, and the number of
-   * batches applied since the previous snapshot.
+   * A snapshot that is waiting to be saved until the high watermark reaches its offset.
+   * `batchCount` is the number of batches that were applied between the previous snapshot and this
+   * one.
    */
   #pending: { readonly snapshot: Snapshot; readonly batchCount: number } | undefined
   /**
-   * Determines when the next snapshot of the producer state is due. `batchCount` is the number of
-   * batches that had been applied when the last snapshot was taken. `size` is the number of offsets
-   * in that snapshot, which stores the offsets of the batches to replay instead of the state
-   * itself.
+   * Statistics of the last snapshot, which `#takeSnapshot` uses to decide when the next one is due.
+   * - `batchCount` is the total number of batches that had been applied at that time.
+   * - `size` is the number of batch offsets that the snapshot contains.
    */
   #lastSnapshot = noSnapshot
 
@@ -140,7 +140,10 @@ export class ReplicaLog {
     return abortedTransactionsOf(this.batches(from, to))
   }
 
-  /** Sets the single listener that is called when the durable end or start offset advances. */
+  /**
+   * Sets the listener that is called when `durableEndOffset` or `durableStartOffset` advances.
+   * Replaces any previous listener.
+   */
   onDurable(listener: (durableEndOffset: number) => void): void {
     this.#onDurable = listener
   }
@@ -158,9 +161,11 @@ export class ReplicaLog {
   }
 
   /**
-   * Checkpoints the high watermark (see PartitionLog), and snapshots the producer state, the open
-   * transactions and the leader epoch cache. A snapshot is saved only once its offset is committed,
-   * because a truncation below the saved snapshot would force a replay of the whole log.
+   * Checkpoints the high watermark. If a snapshot is due, also takes a snapshot of the producer
+   * state, the open transactions and the leader epoch cache.
+   *
+   * A snapshot is not saved until the high watermark reaches its offset. Before that, a truncation
+   * could invalidate the snapshot, and the whole log would have to be replayed.
    */
   checkpointHighWatermark(highWatermark: number): void {
     this.#log.checkpointHighWatermark(highWatermark)
@@ -232,8 +237,9 @@ export class ReplicaLog {
   }
 
   /**
-   * Base offsets of the batches whose headers mark the start of an epoch or hold producer state.
-   * Compaction keeps these headers, without records if necessary.
+   * Returns the base offsets of the batches whose headers compaction must keep, even if it removes
+   * all their records. The leader epoch cache and the producer state are rebuilt from these
+   * headers.
    */
   neededHeaders(): ReadonlySet<number> {
     const offsets = new Set<number>()
@@ -248,13 +254,17 @@ export class ReplicaLog {
   }
 
   /**
-   * Returns the base offset of each producer's last batch, if that producer also has an earlier
-   * batch in the log. Expired producers are included. Compaction keeps the headers of these last
-   * batches. Otherwise, recovery and followers would rebuild an outdated sequence number from the
-   * earlier batch and reject the producer's next batch. The log is scanned up to `endOffset`, which
-   * must be committed, because an uncommitted batch may still be truncated. The generator yields
-   * after every `stepBatches` batches; while it is suspended, the log may change in any way except
-   * by truncation.
+   * Finds the last batch of each producer that has more than one batch in the log, including
+   * expired producers. Returns the base offsets, so that compaction can keep the headers of these
+   * batches.
+   *
+   * Suppose that compaction removed a producer's last batch but left an earlier one. A broker that
+   * replays the log would then expect an outdated sequence number, and would reject the producer's
+   * next batch.
+   *
+   * The scan stops at `endOffset`, which must not exceed the high watermark, because later batches
+   * may still be truncated. The generator yields after every `stepBatches` batches. While it is
+   * suspended, the log may change but must not be truncated.
    */
   *lastProducerHeaders(
     endOffset: number,
@@ -291,8 +301,8 @@ export class ReplicaLog {
 
   /** Resolves when `durableStartOffset` reaches the current log start offset. */
   whenStartDurable(): Promise<void> {
-    // Setting the same offset changes nothing, but the promise resolves only when the previous
-    // change is durable.
+    // This call does not change the offset. It is made only for its promise, which resolves once
+    // the last real change of the offset is durable.
     return this.#log.setLogStartOffset(this.logStartOffset)
   }
 
@@ -304,7 +314,10 @@ export class ReplicaLog {
     return this.#log.batches(from, to)
   }
 
-  /** The headers that are retained for batches below the log start offset; see `PartitionLog`. */
+  /**
+   * The headers of deleted batches that the log has kept, because the producer state is rebuilt
+   * from them. See `PartitionLog`.
+   */
   retainedHeaders(): Iterable<BatchInfo> {
     return this.#log.retainedHeaders()
   }
@@ -328,17 +341,20 @@ export class ReplicaLog {
     const batches = this.batches(snapshot?.offset ?? logStartOffset, logEndOffset)
     if (snapshot === undefined) return epochCacheOf(batches, logStartOffset)
     const epochs = new EpochCache(snapshot.state.epochs, snapshot.state.epochBeforeStart)
-    // Drop the deleted epochs before adding batches: a log that was emptied may continue with a
-    // lower epoch.
+    // The snapshot may list epochs whose records have since been deleted. Remove those epochs
+    // first. If all records were deleted, the next batch may have a lower epoch than the snapshot's
+    // last one, and `assign` would reject that epoch.
     epochs.truncateFromStart(logStartOffset, snapshot.offset)
     for (const batch of batches) epochs.assign(batch.partitionLeaderEpoch, batch.baseOffset)
     return epochs
   }
 
   /**
-   * Takes a snapshot of the producer state and the leader epoch cache. A snapshot lists the offsets
-   * of the batches from which the producer state can be rebuilt. To keep the amortized cost per
-   * batch constant, does nothing until more batches have been added than the last snapshot listed.
+   * Takes a snapshot of the producer state and the leader epoch cache, if one is due.
+   *
+   * A large snapshot is expensive, so it is taken less often. If the last snapshot had N entries,
+   * the next one is due after more than N batches have been added. This keeps the average cost per
+   * batch constant.
    */
   #takeSnapshot(): void {
     const derived = this.#derived
@@ -364,8 +380,9 @@ export class ReplicaLog {
   }
 
   /**
-   * The batches before `offset` that hold producer state. They are needed to detect a retry and
-   * accept the next batch after a restart (IDEM-2).
+   * Returns the offsets of the producers' recent batches and markers that lie before `offset`. The
+   * log must keep their headers when it deletes the records. After a restart, the broker needs
+   * those headers to recognize a retry and to know the next sequence number (invariant IDEM-2).
    */
   #producerBatchOffsetsBefore(offset: number): number[] {
     const offsets: number[] = []

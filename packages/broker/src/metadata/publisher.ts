@@ -3,8 +3,8 @@
 import type { MetadataChanges } from './index.ts'
 
 /**
- * A broker component that is notified synchronously of every metadata change. The failure of
- * another broker must never cause `publish` to throw.
+ * A broker component that is notified synchronously of every metadata change. `publish` must not
+ * throw just because another broker has failed.
  */
 export interface MetadataPublisher {
   readonly name: string

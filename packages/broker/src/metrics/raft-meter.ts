@@ -39,7 +39,10 @@ export class RaftMeter {
     this.#recent = new SlidingWindow(intervalMs, clock.monotonicMs(), () => new Sums())
   }
 
-  /** Stops timing the pending proposals, because the next leader decides whether they commit. */
+  /**
+   * Call this when the node's Raft role changes. It stops measuring the commit latency of pending
+   * entries, because it is now up to the next leader whether they are committed.
+   */
   roleChanged(isLeader: boolean): void {
     this.#isLeader = isLeader
     this.#proposedMs.clear()

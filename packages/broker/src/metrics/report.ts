@@ -31,8 +31,8 @@ export interface BrokerReport {
   /** The groups that this broker coordinates. */
   readonly groups: readonly GroupReport[]
   /**
-   * The partitions that store scheduled jobs and that this broker leads. Absent if the broker runs
-   * an earlier release.
+   * One report for each partition of scheduled jobs that this broker leads. Brokers that run an
+   * earlier release omit this field.
    */
   readonly schedules?: readonly ScheduleReport[]
   /** The share partitions in memory. Absent if the broker runs an earlier release. */
@@ -88,8 +88,8 @@ export interface ScheduleReport {
   /** Number of due jobs that cannot be written to their target topic. */
   readonly blocked: number
   /**
-   * How long the oldest due job has been waiting to reach its target topic. Excludes the jobs that
-   * their target topic cannot currently accept, which are counted in `blocked`.
+   * How long the oldest due job has been waiting to be written to its target topic. The jobs that
+   * are counted in `blocked` are ignored.
    */
   readonly overdueMs: number
   /** Number of due jobs written to their target topics in this leader epoch. */

@@ -1,9 +1,8 @@
-// Request latency metrics, by API and by stage:
-//
-//   received ── queue ── begun ── handler ── returned ── waiting ── answered ── sending ── sent
-//
-// The handler stage is the event loop time before the request first waits for the disk, followers
-// or new records. Requests slower than the threshold are logged once each.
+// Measures request latency for each API, and logs slow requests. The latency has four stages:
+// - queue: from the arrival of the request (`receivedMs`) until its handler starts (`begunMs`)
+// - handler: until the handler returns or first has to wait (`returnedMs`)
+// - waiting: for the disk, followers or new records, until the response is ready (`answeredMs`)
+// - sending: until the response has been sent
 
 import type { Clock, Logger } from '@klamm/base/env'
 import { apiNameOf, peekRequestHeader, SaslAuthenticate } from '@klamm/protocol'
@@ -19,8 +18,8 @@ export interface RequestTimes {
   readonly isToken: boolean
   readonly requestBytes: number
   /**
-   * When the request's last byte arrived. The timestamp may be later than the actual arrival if the
-   * request sat in the buffer of a busy connection while more data arrived.
+   * The approximate time at which the request finished arriving. If the request had to wait in the
+   * connection's buffer, this may be the time at which later data arrived on that connection.
    */
   readonly receivedMs: number
   readonly begunMs: number

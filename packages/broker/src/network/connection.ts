@@ -42,8 +42,8 @@ export interface ConnectionOptions {
   readonly stream: ByteStream
   readonly listener: ListenerKind
   /**
-   * The name of the listener whose endpoints are advertised in responses on this connection. If
-   * undefined, the endpoints of any listener may be used.
+   * The name of the listener that accepted this connection. When a response lists broker addresses,
+   * it uses each broker's listener of this name. If undefined, any listener's address may be used.
    */
   readonly listenerName: string | undefined
   /** A fixed identity, or the SASL session that will establish it. */
@@ -85,9 +85,10 @@ export interface IdleLimits {
 }
 
 /**
- * The abort reason that all connections share. A fetch session retains the abort signal of its
- * connection, and thus the reason. If each connection had its own Error, the captured stack would
- * keep the connection, its socket and its read buffer from being garbage-collected.
+ * All connections abort their signal with this one Error, to avoid a memory leak. A fetch session
+ * can outlive its connection, and keeps the connection's abort signal and its reason. A new Error
+ * would capture a stack that refers to the connection. The connection, its socket and its read
+ * buffer could then not be garbage-collected.
  */
 const connectionClosed = new Error('the connection closed')
 
@@ -400,8 +401,9 @@ export class Connection {
     if (this.#claim === undefined) return
     const receivingBytes = this.#isDisconnected ? 0 : this.#frames.bufferedBytes
     this.#requestMemory?.setHeldBytes(this.#claim, receivingBytes, this.#requestBytesInFlight)
-    // Release the reserved memory only after the last request has finished: an in-flight request
-    // keeps the socket alive, and the socket holds the preallocated buffer.
+    // After a disconnect, the preallocated buffer stays in memory until the last request has
+    // finished, because that request keeps the socket alive. So release the buffer's reservation
+    // only then.
     if (this.#isDisconnected && this.#requestsInFlight === 0)
       this.#requestMemory?.releaseBuffer(this.#claim)
   }

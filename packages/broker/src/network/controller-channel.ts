@@ -202,10 +202,12 @@ function isRetriable(error: unknown): boolean {
 }
 
 /**
- * Whether the controller may have received the request. That is possible only if the connection was
- * closed; all other network errors occur before the request is sent. Kafka's brokers resend the
- * request in either case (NodeToControllerChannelManager), so in Kafka a resent CreateTopics
- * request can fail because its first attempt already created the topic.
+ * Whether the controller may have received the request despite the error. This is possible only if
+ * the connection closed. All other network errors occur before the request is sent.
+ *
+ * If the request may have arrived and is not idempotent, it is not resent. Kafka does resend it
+ * (NodeToControllerChannelManager). There, a resent CreateTopics request can fail because the first
+ * attempt has already created the topic.
  */
 function mayHaveArrived(error: unknown): boolean {
   return error instanceof NetworkError && error.code === 'closed'

@@ -44,7 +44,8 @@ function principalIn(bytes: Uint8Array | null) {
   if (bytes === null) return anonymous
   try {
     const { type, name, alias } = decodePrincipal(bytes)
-    // The broker principal is invalid here: brokers forward only client requests.
+    // Reject a forwarded request that claims to come from a broker. Brokers forward only the
+    // requests of clients.
     if (type !== brokerPrincipal.type) return { type, name, alias }
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error

@@ -20,8 +20,8 @@ import type { ListenerKind } from './listener-kind.ts'
 export interface BrokerListenerOptions {
   readonly kind: ListenerKind
   /**
-   * The name of this listener. Responses such as Metadata give the client each broker's address on
-   * the listener of the same name. If undefined, they may give the address of any listener.
+   * The name of this listener. When a response such as Metadata lists broker addresses, it uses
+   * each broker's listener of this name. If undefined, any listener's address may be used.
    */
   readonly name: string | undefined
   readonly network: Network
@@ -52,8 +52,9 @@ export interface BrokerListenerOptions {
 export const refusalDelayMs = 1_000
 
 /**
- * Rate-limited connections that are waiting to be closed may use at most this fraction of
- * max.connections. Further rate-limited connections are closed immediately.
+ * A connection that exceeds the connection rate limit is closed after a delay. The number of
+ * connections that wait in this way is limited to this fraction of max.connections. Beyond that,
+ * they are closed immediately.
  */
 const maxDelayedFraction = 0.1
 

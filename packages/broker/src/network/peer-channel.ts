@@ -230,8 +230,8 @@ export class PeerChannel implements AsyncDisposable {
   }
 
   /**
-   * Starts the timer that detects an unresponsive peer. The timer also runs after a one-way frame:
-   * a peer that sends nothing back is pinged.
+   * Starts the timer that detects an unresponsive peer. If the peer stays silent, the timer pings
+   * it. This is why the method can also be called after sending a message that has no response.
    */
   #expectResponse(): void {
     this.#silentSinceMs ??= this.#options.clock.monotonicMs()

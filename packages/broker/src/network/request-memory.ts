@@ -33,9 +33,9 @@ interface Turn {
   bytes: number
   checks: number
   /**
-   * Whether the connection has received the whole frame for which it may exceed the request memory
-   * limit. Only one connection at a time has that permission. The permission passes to the next
-   * queued connection once this flag is set and the broker finishes any request of this connection.
+   * True once the connection has received its whole request frame. The connection's turn, during
+   * which it may exceed the memory limit, then ends as soon as the broker finishes one of its
+   * requests.
    */
   isComplete: boolean
 }
@@ -52,14 +52,16 @@ export interface RequestMemoryOptions {
 const checkMs = 2_000
 
 /**
- * While request memory is exhausted, one connection may exceed the limit to finish its frame. That
- * connection is closed if it receives fewer than this many bytes per `checkMs` (256 KiB/s).
+ * When request memory is exhausted, one connection at a time may exceed the limit to finish
+ * receiving a request. That connection must receive at least this many bytes in every `checkMs`
+ * interval, or it is closed. This amounts to 256 KiB/s.
  */
 const minTurnBytes = 512 * 1024
 
 /**
- * The maximum number of check intervals (`checkMs`) for which a connection may exceed the request
- * memory limit. This allows 30 s for one request and its response.
+ * When request memory is exhausted, one connection at a time may exceed the limit to finish a
+ * request. That connection is closed if it is still not done after this many checks. Checks are
+ * `checkMs` apart, so the connection has about 30 s.
  */
 const maxTurnChecks = 15
 
@@ -71,33 +73,31 @@ const stalledMs = 10_000
 
 /**
  * Limits the memory that client requests use. It counts the bytes actually received, not the frame
- * lengths that clients announce. So thousands of connections that announce 50 MiB and send one byte
- * per second hold only a few bytes each.
+ * lengths that clients announce. A client that announces 50 MiB but sends one byte per second
+ * therefore holds almost no memory.
  *
- * When the memory is exhausted, connections are paused and queued, first come, first served. A
- * connection that holds at most `freeRequestBytesPerConnection` is exempt, so ordinary requests
- * never queue behind large ones.
+ * When the memory is exhausted, connections are paused and wait in a FIFO queue. A connection that
+ * holds at most `freeRequestBytesPerConnection` is never paused, so small requests do not wait.
  *
- * Liveness: requests in progress finish or time out, but partial frames could fill the memory and
- * cause a deadlock. So the first queued connection with a partial frame gets a "turn": it may
- * exceed the limit to finish that frame. The turn ends once the frame is complete and the broker
- * has finished any one request of that connection.
+ * If half-received frames filled the memory, no request could complete and no memory would be
+ * freed. To avoid this deadlock, the first waiting connection with a partial frame gets a "turn".
+ * During its turn, it may exceed the limit to finish that frame. The turn ends when the frame has
+ * arrived and the broker has then finished a request from that connection.
  *
  * Invariant: memory use is at most the sum of:
- * - `limitBytes`;
- * - one frame, for the connection that has the turn;
- * - a few MiB of preallocated buffers (see `reserveBuffer`);
- * - for each connection, `freeRequestBytesPerConnection` and one stream chunk, which has already
- *   arrived when the connection is paused.
+ * - `limitBytes`
+ * - one frame, for the connection that has the turn
+ * - a few MiB of preallocated buffers (see `reserveBuffer`)
+ * - `freeRequestBytesPerConnection` for each connection
+ * - one stream chunk for each connection, because a connection is paused only after a chunk arrives
  *
- * Slow senders are disconnected in three cases:
- * - A connection is closed if its turn lasts more than 30 s, or if its client sends less than
- *   256 KiB/s during the turn.
- * - If that connection's frame was incomplete, other slow senders probably hold memory too, and
- *   giving hundreds of them a turn each would take minutes. So the connections with the oldest
- *   large partial frames are closed, until such frames hold at most half of the memory.
- * - While any connection is queued, a connection that is not queued is closed if its large partial
- *   frame has made no progress for 10 s.
+ * Slow senders are disconnected:
+ * - The connection that has the turn is closed after 30 s, or if it receives less than 256 KiB/s.
+ * - If a turn is cut short before its frame has arrived, there are probably more slow senders.
+ *   Giving each of them a turn could take minutes. So the connections with the oldest large partial
+ *   frames are closed too, until such frames hold at most half of the memory.
+ * - While other connections are waiting, a connection that is free to read is closed if its large
+ *   partial frame makes no progress for 10 s.
  */
 export class RequestMemory {
   readonly #limitBytes: number
@@ -138,7 +138,10 @@ export class RequestMemory {
     return { holder, receivingBytes: 0, inProgressBytes: 0, lastBytesMs: 0, preallocatedBytes: 0 }
   }
 
-  /** Updates the bytes that the connection holds. */
+  /**
+   * Reports how much memory the connection now uses for a partly received request and for the
+   * requests that are being processed.
+   */
   setHeldBytes(claim: RequestClaim, receivingBytes: number, inProgressBytes: number): void {
     const received = receivingBytes - claim.receivingBytes
     const begun = inProgressBytes - claim.inProgressBytes
@@ -171,10 +174,12 @@ export class RequestMemory {
   }
 
   /**
-   * Reserves memory to preallocate a buffer for the whole frame, until `releaseBuffer` is called.
-   * If this returns false, the frame is read in chunks that are joined afterwards. A client could
-   * use up all reservations by announcing large frames and never sending them. That does little
-   * harm: other clients' requests are then read in chunks, which is only a little slower.
+   * Asks for permission to allocate one buffer for the whole frame in advance. The memory stays
+   * reserved until `releaseBuffer` is called. If this method returns false, the connection collects
+   * the frame in chunks and joins them afterwards.
+   *
+   * A client could use up all reservations by announcing large frames and never sending them. The
+   * harm is small, because collecting chunks is only a little slower.
    */
   reserveBuffer(claim: RequestClaim, frameBytes: number): boolean {
     if (claim.preallocatedBytes > 0) return true
@@ -195,22 +200,25 @@ export class RequestMemory {
     claim.preallocatedBytes = 0
   }
 
-  /** Dequeues a connection that has paused for a reason other than a lack of request memory. */
+  /**
+   * Removes a connection from the queue of those waiting for memory. Call this when the connection
+   * has stopped reading for some other reason.
+   */
   leave(claim: RequestClaim): void {
     this.#queue.delete(claim)
     const turn = this.#turn
-    // Only one connection at a time may exceed the request memory limit. If this connection has
-    // that permission and has received its whole frame, it keeps the permission until the broker
-    // has finished one of its requests. Otherwise many connections in turn could each add a whole
-    // frame beyond the limit.
+    // If this connection has the turn to exceed the memory limit, pass the turn on, unless the
+    // connection has already received its whole frame. That frame still occupies memory. If the
+    // turn moved on now, one connection after another could add a frame beyond the limit.
     if (turn?.claim !== claim || turn.isComplete) return
     this.#turn = undefined
     this.#giveTurn()
   }
 
   /**
-   * Releases the memory of a closed connection's partial frame. The connection must still report
-   * its in-flight requests through `setHeldBytes`.
+   * Call this when a connection closes. It releases the memory of any partly received request.
+   * Requests that are still being processed keep their memory, until the connection reports their
+   * completion through `setHeldBytes`.
    */
   end(claim: RequestClaim): void {
     this.leave(claim)
@@ -242,7 +250,8 @@ export class RequestMemory {
   #giveTurn(): void {
     if (this.#turn !== undefined || !this.#isExhausted) return
     for (const claim of this.#queue) {
-      // Skip a connection without a partial frame: it is only waiting for its own responses.
+      // This connection is not in the middle of receiving a request, so it need not exceed the
+      // limit. Its memory is freed anyway when the broker finishes its requests.
       if (claim.receivingBytes === 0) continue
       this.#queue.delete(claim)
       this.#turn = { claim, bytes: 0, checks: 0, isComplete: false }
@@ -255,9 +264,8 @@ export class RequestMemory {
   #resumeAll(): void {
     this.#isExhausted = false
     const waiting = [...this.#queue]
-    // Also resume the one connection that was allowed to exceed the request memory limit. That
-    // permission covers only one frame, so `mayRead` may have paused the connection after the
-    // frame, without adding it to `#queue`.
+    // The connection that has the turn to exceed the limit is not in `#queue`, but it may be paused
+    // too. `mayRead` pauses it as soon as its frame has arrived. So resume it as well.
     if (this.#turn !== undefined) waiting.unshift(this.#turn.claim)
     this.#turn = undefined
     this.#queue.clear()
@@ -272,7 +280,10 @@ export class RequestMemory {
     })
   }
 
-  /** Closes slow senders that keep other connections waiting. */
+  /**
+   * Closes connections that hold request memory but send too slowly, while other connections are
+   * waiting for that memory.
+   */
   #check(): void {
     const nowMs = this.#clock.monotonicMs()
     const turn = this.#turn

@@ -6,37 +6,43 @@ import { type Clock, NextTurn } from '@klamm/base/env'
 import { clientTimeSliceMs } from '../limits.ts'
 
 /**
- * Client requests may use only `clientTimeSliceMs` of processing time per event loop iteration. For
- * every this many bytes in a request, 1 ms of its processing time is not counted. This discount is
- * safe because a large request takes time to arrive, and other connections are served meanwhile.
- * Appending records takes far less time than the discount, so producers never reach the limit.
+ * Large requests get some free processing time, which does not count toward `clientTimeSliceMs`. A
+ * request gets 1 ms for each multiple of this size. This is safe because a large request takes time
+ * to arrive, and the broker serves other connections meanwhile. Appending records needs far less
+ * than the free time, so producers do not use up the time slice.
  */
 const bytesPerUncountedMs = 100 * 1024
 
 /**
- * `#workedMs` adds up the time spent on client requests. Once it reaches this many ms, a callback
- * is scheduled that resets it to 0 in the next event loop iteration. A smaller total is not reset
- * and carries over to later iterations.
+ * The minimum time spent on client requests, in ms, that triggers a reset of `#workedMs` in the
+ * next event loop iteration. Each reset needs a scheduled callback, so smaller amounts are left to
+ * accumulate.
  */
 const countedMs = 1
 
 /**
- * Shared by all client connections. Under ordinary load, requests start as they arrive. Once the
- * time limit of an event loop iteration is used up, connections with further requests are queued,
- * and later iterations serve them round-robin, one request at a time. Every connection makes
- * progress, and the busiest connection waits longest.
+ * Shares the event loop among all client connections. In each event loop iteration, client requests
+ * may run for `clientTimeSliceMs`. Under ordinary load, they start as they arrive. Once the time is
+ * used up, connections that have more requests must wait in a queue. Later iterations serve the
+ * queue round-robin, one request at a time. Every connection makes progress, and the busiest
+ * connection waits longest.
  *
- * Only the synchronous part of a handler counts toward the limit, minus an allowance that depends
- * on the request size (see `bytesPerUncountedMs`). Encoding the response is not counted, although
- * it can take as long as the handler.
+ * Only the synchronous part of a handler is timed. Encoding the response is not timed, although it
+ * can take as long as the handler. Large requests get some extra time (see `bytesPerUncountedMs`).
  *
  * Invariant: while the queue is not empty, a callback is scheduled for the next iteration.
  */
 export class RequestTurns {
   readonly #nextTurn: NextTurn
-  /** Resume callbacks of the queued connections, in arrival order. */
+  /**
+   * The connections that are waiting to start a request, in arrival order. Each is represented by
+   * the callback that it passed to `mayBegin`.
+   */
   readonly #queue = new Set<() => void>()
-  /** The resume callback of the connection that may start one request now. */
+  /**
+   * Identifies the connection that has just been taken from the queue, by its callback. That
+   * connection's next call to `mayBegin` returns true.
+   */
   #permitted: (() => void) | undefined
   #workedMs = 0
 

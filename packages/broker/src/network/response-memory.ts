@@ -4,25 +4,31 @@
 import { assert } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
 
-/** When memory becomes available, one waiting callback is called per this many free bytes. */
+/**
+ * When memory is freed, not all waiting fetches are woken at once. Each woken fetch is assumed to
+ * need this many bytes.
+ */
 const bytesPerWaiter = 1024 * 1024
 
 /**
- * Counts unsent response bytes and compares them with a limit, `limitBytes`. It counts the bytes in
- * a stream whose `write` returned false, those queued behind an earlier response, and those read
- * from the log in this event loop iteration. Bytes below a stream's high-water mark are not
- * counted, because a stream does not report when they are sent.
+ * Tracks how much memory unsent responses use, and limits fetches accordingly. It counts:
+ * - data in a stream whose `write` returned false
+ * - responses that are queued behind an earlier response
+ * - records that were read from the log in this event loop iteration
  *
- * How much a fetch returns depends on the count:
- * - Below the limit, a fetch may use the remaining memory, and returns at least one batch.
- * - At or above the limit, a fetch returns only one batch (KIP-74: consumers must make progress).
- *   This slows down all consumers until memory is freed, so BrokerListener disconnects the clients
- *   that have stopped reading their responses.
- * - At twice the limit, a fetch reads nothing and waits. Fetched data therefore never exceeds twice
- *   the limit plus one batch.
+ * Data below a stream's high-water mark is not counted, because the stream does not report when it
+ * has been sent.
  *
- * Responses of other APIs are bounded per connection: after a few of them are queued, the client
- * must read them before any more of its requests are processed (see Connection).
+ * The total determines how much a fetch returns:
+ * - Below `limitBytes`, a fetch may use the remaining memory, and returns at least one batch.
+ * - From `limitBytes` on, a fetch returns only one batch, so that consumers still make progress
+ *   (KIP-74). A few clients that stop reading could keep all consumers this slow, so
+ *   `BrokerListener` disconnects such clients.
+ * - From twice `limitBytes` on, a fetch reads nothing and waits. Fetched data therefore never
+ *   exceeds twice the limit plus one batch.
+ *
+ * Other APIs are limited by `Connection` instead. Once a few responses are queued on a connection,
+ * the broker processes no more of its requests until the client has read them.
  */
 export class ResponseMemory {
   readonly #limitBytes: number
@@ -47,8 +53,8 @@ export class ResponseMemory {
   }
 
   /**
-   * Bytes available for the next response. If 0, the response may hold one batch; if undefined, the
-   * fetch must wait.
+   * The number of bytes that the next fetch may read. Even if this is 0, the fetch may return one
+   * batch, so that its consumer makes progress. Undefined means that the fetch must wait.
    */
   get availableBytes(): number | undefined {
     const { takenBytes } = this
@@ -57,14 +63,16 @@ export class ResponseMemory {
   }
 
   /**
-   * Counts bytes that were just read from the log for a fetch response, until that response is
-   * queued on the client's connection.
+   * Adds bytes that a fetch has just read from the log to the memory in use. This covers the short
+   * time until the response is queued on the client's connection, which then reports the bytes
+   * itself.
    */
   read(bytes: number): void {
     if (bytes === 0) return
     if (this.#justReadBytes === 0) {
-      // By the next event loop iteration, the connections have reported these bytes through
-      // `changed`, so they must no longer be counted here.
+      // By the next event loop iteration, the responses are queued on their connections and are
+      // included in `#queuedBytes`. Reset `#justReadBytes` then, so that they are not counted
+      // twice.
       this.#clock.setTimer(0, () => {
         this.#justReadBytes = 0
         this.#wake()

@@ -137,9 +137,12 @@ export class LogOffsets {
   }
 
   /**
-   * Fetches the names of the topics that a broker knows by these ids. ListOffsets identifies topics
-   * only by name, so without this check a leader whose metadata lags would return the offsets of a
-   * deleted topic that had the same name.
+   * Asks a broker for the name of each topic id. The result omits ids that the broker does not
+   * know.
+   *
+   * ListOffsets identifies a topic only by name. Suppose that a topic was deleted and recreated,
+   * and the broker still has the old metadata. The broker would then return the offsets of the
+   * deleted topic. Looking up the id first detects this case.
    */
   async #fetchTopicNames(
     brokerId: number,

@@ -1,6 +1,6 @@
-// Implements the client-facing operations on share groups. The group coordinator stores the members
-// and the share coordinator stores the start offsets; `ShareGroups` calls the two coordinators in
-// the right order (decision 46).
+// Implements the operations that clients perform on share groups. The data of a share group is in
+// two places: the group coordinator stores the members, and the share coordinator stores the start
+// offsets. `ShareGroups` calls the two coordinators in the right order (decision 46).
 
 import type { Clock } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
@@ -146,9 +146,10 @@ export class ShareGroups {
       return { topicId, partitionCount, isCreatedLater: false }
     })
     const states = offsets.map(each => ({ ...initialState, ...each }))
-    // First store a start offset for every partition of the topics that are new to the group.
-    // Otherwise the partitions that `offsets` omits would have no state. The share coordinator
-    // treats such a partition as newly added to its topic, and starts it at offset 0.
+    // `offsets` may cover only some partitions of a topic that is new to the group. So first store
+    // a start offset for every partition of such a topic. Otherwise the share coordinator would
+    // assume that the omitted partitions were added to the topic later, and would start them at
+    // offset 0.
     await this.#initialize(groupId, topics, signal, states)
     return this.#resetOrDeleteState(groupId, 'reset', () => states, signal)
   }
@@ -179,9 +180,12 @@ export class ShareGroups {
   }
 
   /**
-   * Resets or deletes the share state of an empty group. If a member joins after the check that the
-   * group is empty, its first heartbeat sends `initialize`, which advances the state epoch. The
-   * change is therefore either fenced, or applied before that member starts consuming.
+   * Resets or deletes the share state of a group. The group must be empty.
+   *
+   * A member may join just after the group was found empty. While handling that member's first
+   * heartbeat, the broker sends `initialize` to the share coordinator, which advances the state
+   * epoch. If our request arrives after `initialize`, it carries an outdated epoch and is rejected.
+   * If it arrives before `initialize`, it takes effect before the member starts consuming.
    */
   async #resetOrDeleteState(
     groupId: string,
@@ -210,11 +214,14 @@ export class ShareGroups {
   }
 
   /**
-   * Stores start offsets for the topics that have none. Each partition gets its offset from `given`
-   * if listed there, and otherwise a default based on share.auto.offset.reset. Storing the default
-   * first and correcting it afterwards could lose data: if the topic has `klamm.queue.group`, its
-   * partition leaders treat all records below the group's start offset as processed and delete
-   * them.
+   * Stores a start offset for every partition of the topics that are new to the group. A partition
+   * that is listed in `given` starts at the given offset. The other partitions start at a default
+   * offset that depends on share.auto.offset.reset.
+   *
+   * It would be unsafe to store the default offset first and the given offset afterwards, because
+   * the default may be higher. If a topic is configured as the group's queue (`klamm.queue.group`),
+   * the partition leaders delete all records below the start offset. They could delete records that
+   * the group still needs.
    */
   async #initialize(
     groupId: string,
@@ -257,8 +264,8 @@ export class ShareGroups {
         : []
     return [
       ...partitionsOf(topics.filter(({ isCreatedLater }) => isCreatedLater)),
-      // If the start offset is -1, the partition leader resolves `startWallMs` to an offset when it
-      // loads the state.
+      // A start offset of -1 means that the offset is not known yet. When the partition leader
+      // loads the state, it looks up the offset for the timestamp `startWallMs`.
       ...existing.map((state, i) => ({ ...state, startOffset: ends[i] ?? -1, startWallMs })),
     ]
   }

@@ -25,11 +25,11 @@ export interface LagSources {
 }
 
 /**
- * Returns a share group's lag by topic and partition. The result includes the topics for which the
- * group has start offsets. If the group's share.auto.offset.reset is `earliest`, the result also
- * includes the topic with the group's name and the topics in its `klamm.priority.topics`, provided
- * that their `klamm.queue.group` names the group. Topics for which `isWanted` returns false are
- * omitted.
+ * Returns a share group's lag by topic and partition, for the topics that `isWanted` accepts.
+ *
+ * The result covers the topics for which the group has start offsets. If the group's
+ * share.auto.offset.reset is `earliest`, the result also covers the group's queue topics, even if
+ * the group has never consumed from them.
  */
 export async function shareLags(
   { shareGroups, logOffsets, image }: LagSources,
@@ -39,8 +39,10 @@ export async function shareLags(
 ): Promise<Map<TopicImage, PartitionLag[]>> {
   const stored = grouped(await shareGroups.storedStates(groupId, signal), ({ topicId }) => topicId)
   const { offsetReset, priorityTopics } = shareGroups.configOf(groupId)
-  // The lag of a queue topic (one with `klamm.queue.group`) is measured from its first record, even
-  // before any consumer has joined.
+  // A queue has a lag even before any consumer has joined, and that lag is measured from the first
+  // record. Two kinds of topic can be a queue of this group: the topic that has the same name as
+  // the group, and the group's priority topics. The topic config `klamm.queue.group` must also name
+  // the group.
   const queueTopics = (offsetReset === 'earliest' ? [groupId, ...priorityTopics] : [])
     .filter(name => nameOf(image.configs.of('topic', name).get('klamm.queue.group')) === groupId)
     .map(name => image.topics.byName(name))

@@ -10,13 +10,16 @@ export interface SharePartitionKey {
 }
 
 /**
- * A loaded share partition state. The leader that loaded the state may write it until the share
- * partition is loaded again or its offsets are reset.
+ * The state of a share partition, as loaded by a partition leader. The leader may call write()
+ * until the state is loaded again or the share partition's offsets are reset.
  */
 export interface LoadedShareState {
-  /** The start offset may be below the log start offset, or above the log end offset. */
+  /** `state.startOffset` may be below the log start offset or above the log end offset. */
   readonly state: ShareState
-  /** The duration of the leader's `DeliveryLease`, as stored by the last call to write(). */
+  /**
+   * A leader may deliver records only for a limited time, called its lease. This is the lease
+   * duration that the last call to write() stored.
+   */
   readonly leaseMs: number
   /**
    * Replaces the whole state, and resolves when the write is committed. `state` is encoded before
@@ -30,10 +33,13 @@ export interface LoadedShareState {
 
 export interface SharePersister {
   /**
-   * Reads the share partition's state. Any leader that loaded the state earlier can no longer write
-   * it (invariant SHR-5). Rejects with KafkaError: FENCED_LEADER_EPOCH if a later leader has loaded
-   * the state, UNKNOWN_TOPIC_OR_PARTITION if the group has no state for the topic, or
-   * COORDINATOR_NOT_AVAILABLE.
+   * Reads the share partition's state. From then on, a leader that loaded the state earlier can no
+   * longer write it. This is invariant SHR-5 in docs/invariants.md.
+   *
+   * Rejects with a KafkaError:
+   * - FENCED_LEADER_EPOCH if a newer leader has already loaded the state
+   * - UNKNOWN_TOPIC_OR_PARTITION if the group has no state for the topic
+   * - COORDINATOR_NOT_AVAILABLE
    */
   load(key: SharePartitionKey, leaderEpoch: number): Promise<LoadedShareState>
 }

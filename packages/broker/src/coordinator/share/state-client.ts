@@ -37,9 +37,10 @@ export class StateClient {
   }
 
   /**
-   * Rejects with `signal.reason` if aborted. Otherwise rejects with a KafkaError: either the error
-   * that the coordinator returned, or COORDINATOR_NOT_AVAILABLE if the request timed out. A request
-   * that timed out may still take effect.
+   * Sends a request to the share coordinator, with retries. Rejects with:
+   * - `signal.reason` if the signal is aborted
+   * - a KafkaError if the coordinator returns an error that cannot be retried
+   * - the KafkaError COORDINATOR_NOT_AVAILABLE on timeout. The request may still take effect.
    */
   async request(request: StateRequest, signal: AbortSignal): Promise<StateReply> {
     const { clock, timeoutMs } = this.#options

@@ -1,5 +1,5 @@
-// Serializes the records of a share coordinator shard, including the offset ranges that they
-// contain.
+// Encodes and decodes the records that the share coordinator writes to its internal topic. Also
+// encodes and decodes the offset ranges inside those records.
 
 import { assert, concatBytes, present } from '@klamm/base'
 import {
@@ -46,8 +46,9 @@ const hasError = 8
 const headBits = 4
 
 /**
- * A sentinel that replaces a number too large for 32 bits: the length of an offset range, or the
- * gap between that range and the previous one. The actual value follows as an int64.
+ * The length of an offset range, and the gap between two ranges, are normally written in 32 bits.
+ * If a value is too large for that, this marker is written instead, followed by the value as an
+ * int64.
  */
 const longMarker = 0xffff_ffff
 

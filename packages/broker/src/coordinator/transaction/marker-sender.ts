@@ -59,18 +59,21 @@ interface LeaderPartitions {
 }
 
 /**
- * The timeout of a WriteTxnMarkers request. It is longer than the partition leader's own timeout,
- * so that the leader responds first and reports which partitions to retry. This also keeps
- * abandoned requests from piling up on the connection, which is shared with Raft and replication.
+ * The timeout of a WriteTxnMarkers request. The partition leader gives up after `markerTimeoutMs`,
+ * and then reports which partitions to retry. The sender waits a little longer, in order to receive
+ * that report. If the sender gave up first, abandoned requests would pile up on the connection,
+ * which Raft and replication also use.
  */
 const requestTimeoutMs = markerTimeoutMs + 1_000
 const retryDelayMs = { first: 5, max: 500 } as const
 
 /**
- * The maximum number of partitions per WriteTxnMarkers request. The limit exists because a leader
- * appends all markers of a request without yielding to the event loop, and closes the connection if
- * the request exceeds `maxListedItems`. A single transaction with more partitions than this is sent
- * in a request of its own.
+ * Markers of several transactions are combined into one WriteTxnMarkers request, up to this many
+ * partitions. A transaction is never split, so a larger transaction gets a request of its own.
+ *
+ * Requests must stay small for two reasons. The leader appends all markers of a request without
+ * yielding to the event loop. The leader also closes the connection if a request lists more than
+ * `maxListedItems` items.
  */
 const maxPartitionsPerRequest = 2_000
 
@@ -146,12 +149,14 @@ export class MarkerSender implements AsyncDisposable {
   }
 
   /**
-   * Groups the partitions that still need the transaction marker by leader. A partition that is
-   * missing from this broker's metadata was deleted, and is dropped. This holds even if an earlier
-   * coordinator added the partition to the transaction: this broker has applied the metadata log up
-   * to its own election as coordinator, so it has seen the partition's creation. A topic that was
-   * deleted and re-created still gets the marker, because it may have accepted batches of the
-   * transaction.
+   * Looks up the leader of each partition that still needs the marker, and groups the partitions by
+   * leader. Topics are looked up by name. A recreated topic therefore still gets the marker, which
+   * it needs if it has accepted batches of this transaction.
+   *
+   * A partition that is missing from this broker's metadata has been deleted, and needs no marker.
+   * It cannot be a new partition that this broker has yet to learn about, even if a previous
+   * coordinator added it to the transaction. The partition was then created before this broker was
+   * elected coordinator, and this broker has applied all metadata up to that election.
    */
   #route(job: Job): Map<number, LeaderPartitions['topics'][number][]> {
     const { topics } = this.#options.image()
@@ -175,8 +180,8 @@ export class MarkerSender implements AsyncDisposable {
   }
 
   async #flush(): Promise<void> {
-    // Wait for more markers to be queued: one commit of the coordinator's log may end many
-    // transactions.
+    // Many transactions can end at once when the coordinator's log commits a group of records.
+    // Yield first, so that all their markers are queued and can be sent together.
     await Promise.resolve()
     const queued = this.#queued
     this.#queued = new Map()

@@ -26,20 +26,25 @@ import { MarkerSender, type MarkerSenderOptions } from './marker-sender.ts'
 import { transactionCodec } from './transaction-codec.ts'
 
 /**
- * The interface that the API handlers call. Every method runs its operation synchronously, and
- * resolves when the response may be sent. If this broker cannot process the request, the method
- * rejects with a KafkaError: NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS,
- * COORDINATOR_NOT_AVAILABLE (the operation may still take effect), INVALID_REQUEST for an empty
- * transactional id, or UNSUPPORTED_VERSION while transactions are not enabled.
+ * The transaction coordinator, as seen by the API handlers. Every method runs its operation
+ * synchronously, and resolves when the response may be sent. If this broker cannot process the
+ * request, the method rejects with one of these KafkaErrors:
+ * - NOT_COORDINATOR or COORDINATOR_LOAD_IN_PROGRESS
+ * - COORDINATOR_NOT_AVAILABLE. The operation may still take effect.
+ * - INVALID_REQUEST if the transactional id is empty
+ * - UNSUPPORTED_VERSION if transactions are not enabled
  */
 export interface TransactionCoordinator {
   initProducerId(request: InitRequest, signal: AbortSignal): Promise<ProducerReply>
   addPartitions(request: PartitionsRequest, signal: AbortSignal): Promise<ProducerReply>
   verifyPartitions(request: PartitionsRequest, signal: AbortSignal): Promise<VerifyReply>
   /**
-   * Resolves when the decision to commit or abort has been committed to the log; the markers are
-   * written afterwards. The error NETWORK_EXCEPTION means that the request may be a late duplicate,
-   * and that the caller must close the client's connection.
+   * Commits or aborts a transaction. Resolves once the decision is replicated in the coordinator's
+   * log. The markers are written afterwards.
+   *
+   * The error NETWORK_EXCEPTION means that the request arrived on a connection that the producer
+   * has since replaced, so it may be a delayed duplicate. The caller must then close that
+   * connection instead of responding.
    */
   endTransaction(request: EndRequest, signal: AbortSignal): Promise<ProducerReply>
   describe(transactionalId: string, signal: AbortSignal): Promise<Transaction | undefined>
@@ -121,8 +126,8 @@ export class TransactionService implements TransactionCoordinator, AsyncDisposab
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    // Dispose the runtime and the marker sender concurrently, because a shard cannot close until
-    // its marker requests have ended.
+    // Disposing `runtime` waits for all pending marker writes to end, and disposing `#markers`
+    // cancels those writes. So start both together, rather than waiting for `runtime` first.
     await Promise.all([this.runtime[Symbol.asyncDispose](), this.#markers[Symbol.asyncDispose]()])
   }
 

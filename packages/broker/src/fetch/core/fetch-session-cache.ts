@@ -82,9 +82,9 @@ export interface FetchContext {
   /** The top-level error. Unless it is NONE, `partitions` is empty. */
   readonly error: ErrorName
   /**
-   * The partitions to read, in order. The fetch session leaves out idle partitions (those with
-   * nothing new for the client). Such a partition is appended to this list as soon as it changes,
-   * for example when records arrive.
+   * The partitions to read, in order. At first, the list omits partitions that have nothing new for
+   * the client. The list can grow while the fetch waits. For example, if records arrive for an
+   * omitted partition, that partition is appended.
    */
   readonly partitions: readonly FetchPartition[]
   /**
@@ -105,9 +105,9 @@ export interface FetchContext {
 }
 
 /**
- * If `partitions[index]` has nothing new for the client, registers `fetch` to be notified of the
- * partition's next change, and returns the watcher that it was registered with. Otherwise returns
- * undefined.
+ * Starts watching `partitions[index]` if the partition has nothing new for the client. `fetch.wake`
+ * is then called when the partition next changes. Returns an `IdleWatcher` through which the caller
+ * can stop watching, or undefined if the partition cannot be skipped.
  */
 type WatchAt = (index: number, fetch: IdleFetch) => IdleWatcher | undefined
 
@@ -232,11 +232,13 @@ export class FetchSessionCache {
   }
 
   /**
-   * Frees a slot for a new session. Evicts a session that is stale or whose client has
-   * disconnected. Otherwise evicts the least valuable candidate, unless it is worth more than the
-   * new session. Candidates are sessions older than `evictionMs` and, if the new session is for a
-   * follower, all consumer sessions. Follower sessions are worth more than consumer sessions, and
-   * large sessions more than small ones.
+   * Tries to evict a session to make room for a new one, and returns whether it succeeded.
+   *
+   * A session that is stale, or whose client has disconnected, is evicted first. Otherwise the
+   * candidates are the sessions older than `evictionMs`. If the new session is for a follower, all
+   * consumer sessions are candidates too. The lowest-ranked candidate is evicted, unless it
+   * outranks the new session. Follower sessions outrank consumer sessions. Among sessions of the
+   * same kind, the one with more partitions ranks higher.
    */
   #evictFor(request: SessionRequest, nowMs: number): boolean {
     const { evictionMs } = this.#options
@@ -292,7 +294,7 @@ class FullFetch implements FetchContext {
     nowMs: number,
     watch: WatchAt,
   ): FetchSessionResponse {
-    assert(answers.length === this.partitions.length, 'full fetch must have 1 result per partition')
+    assert(answers.length === this.partitions.length, 'a full fetch needs one result per partition')
     const session = this.#open(nowMs)
     const included: number[] = []
     for (const [i, request] of this.partitions.entries()) {
@@ -315,8 +317,9 @@ class IncrementalFetch implements FetchContext {
   readonly #cached: CachedPartition[]
   readonly #session: FetchSession
   /**
-   * The session's epoch when this fetch began. If the epoch has changed by the time of the
-   * response, the client sent the request twice.
+   * The session's epoch when this fetch began. Every request advances the epoch. If the epoch is
+   * different when this fetch responds, the client has sent another request in the meantime, and
+   * this fetch fails.
    */
   readonly #epoch: number
 

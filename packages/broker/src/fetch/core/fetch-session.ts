@@ -1,7 +1,7 @@
-// An incremental fetch session (KIP-227). It remembers a client's last request and response for
-// each partition, so that requests and responses carry only changes. It also tracks which
-// partitions are idle (have nothing new for the client), so that a fetch can skip them. The cache
-// is in `fetch-session-cache.ts`.
+// An incremental fetch session (KIP-227). The session remembers the client's last request and the
+// last response for each partition, so that later requests and responses carry only changes. The
+// session also tracks which partitions have nothing new for the client. These partitions are called
+// idle, and a fetch skips them. `fetch-session-cache.ts` holds all sessions of a broker.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { IdleFetch, IdleWatcher, SessionActivity } from '../../partition/core/idle-fetch.ts'
@@ -101,11 +101,11 @@ export class CachedPartition implements IdleFetch {
    * `answer` as the last ones sent.
    */
   updateResponseData(answer: PartitionResponseSummary): boolean {
-    // Resend the high watermark, last stable offset and log start offset when the leader epoch
-    // changes, because a follower discards the response to a fetch from an earlier epoch. Also
-    // resend them while the follower's log start offset is behind, because the follower needs the
-    // leader's value to join the ISR. Consumers send -1 as their log start offset, so they never
-    // count as behind.
+    // The first two conditions resend the partition's offsets even if they have not changed:
+    // - The leader epoch has changed. A follower discards the response to a fetch from an earlier
+    //   epoch, so it may have missed the offsets.
+    // - The follower's log start offset is below the leader's. The follower cannot join the ISR
+    //   until it adopts the leader's log start offset. Consumers send -1 and are not affected.
     const { currentLeaderEpoch, logStartOffset } = this.request
     const hasNews =
       currentLeaderEpoch !== this.#leaderEpoch ||
@@ -133,8 +133,8 @@ export interface Connection {
 }
 
 /**
- * The request parameters, other than the partitions, that affect each partition's response. If any
- * value differs from the previous request's, all partitions are read again.
+ * The properties of a fetch request that can affect the response for every partition. If one of
+ * them changes between two requests of a session, the session reads all its partitions again.
  */
 export interface FetchConditions {
   /** The broker id of the follower, or -1 for a consumer. */
@@ -145,8 +145,8 @@ export interface FetchConditions {
   readonly isolationLevel: number
   readonly rackId: string
   /**
-   * ACLs match on the client's host and on `alias` (a second name of the client's principal), in
-   * addition to the principal that owns the session.
+   * The client's host. ACLs can match on the host, so a different host may change what the client
+   * is allowed to read. The same applies to `alias`, an alternative name of the client's principal.
    */
   readonly host: string
   readonly alias: string | undefined
@@ -169,9 +169,9 @@ function sameConditions(a: FetchConditions, b: FetchConditions): boolean {
 }
 
 /**
- * If the partition has nothing new for the client, registers `fetch` to be notified of the
- * partition's next change, and returns the watcher that it was registered with. Otherwise returns
- * undefined.
+ * Starts watching a partition if it has nothing new for the client. `fetch.wake` is then called
+ * when the partition next changes. Returns an `IdleWatcher` through which the caller can stop
+ * watching, or undefined if the partition cannot be skipped.
  */
 export type WatchIfIdle = (fetch: IdleFetch) => IdleWatcher | undefined
 
@@ -186,8 +186,10 @@ export interface SessionOptions {
 }
 
 /**
- * Invariants: each partition is either active (the next fetch reads it) or idle (it has a watcher
- * that wakes it on a change). Reading an idle partition would return nothing new (REP-17).
+ * Each partition in the session is either active or idle. The next fetch reads the active
+ * partitions. It skips the idle ones, because reading them would return nothing new (invariant
+ * REP-17). An idle partition becomes active again as soon as it changes.
+ *
  * Partitions that just returned data are read last, so that a few busy partitions do not starve the
  * others.
  */
@@ -201,11 +203,15 @@ export class FetchSession implements SessionActivity {
   lastFetchMs = Number.NEGATIVE_INFINITY
   responseCount = 0
   /**
-   * Called on a change to a partition that was skipped for having nothing new. The fetch in
-   * progress sets this callback so that it can read that partition too.
+   * The session skips partitions that have nothing new for the client. When such a partition
+   * changes, the session calls this callback, so that the fetch in progress can read the partition
+   * after all.
    */
   onWake: ((partition: CachedPartition, hasNews: boolean) => void) | undefined
-  /** The connection last used. A client that reconnects can continue the session. */
+  /**
+   * The connection on which the session's latest request arrived. It can change, because a client
+   * may continue its session after reconnecting.
+   */
   connection: Connection
   /** The epoch expected in the next request. */
   #epoch = nextSessionEpoch(initialEpoch)
@@ -282,8 +288,8 @@ export class FetchSession implements SessionActivity {
   }
 
   /**
-   * Starts a fetch; call this after `update`. Partitions that have nothing new are not read, but
-   * they are treated as having been fetched at `nowMs` too.
+   * Starts a fetch. Call `update` first. Every partition in the session counts as fetched at
+   * `nowMs`, including the partitions that the fetch skips because they have nothing new.
    */
   beginFetch(conditions: FetchConditions, nowMs: number): void {
     if (!sameConditions(conditions, this.#conditions)) this.#wakeAll()

@@ -9,33 +9,34 @@ export const defaultWaitMs = 500
 const longestWaitMs = 3_000
 
 /**
- * A fetch of fewer partitions than this always uses the shorter wait, `defaultWaitMs`, so that the
- * follower notices a lost request sooner.
+ * If a follower's fetch lists fewer partitions than this, it never waits longer than
+ * `defaultWaitMs`. With a short wait, the follower notices sooner when a request is lost.
  */
 const manyPartitions = 50
 
 /**
- * Returns the max wait that a follower requests after it has received no data for `quietMs`.
- * `asked` is the number of partitions in the request, and `followed` is the number of partitions
- * that the follower replicates from this leader.
+ * Returns the `maxWaitMs` that a follower should put in its next fetch request.
+ * - `asked` is the number of partitions in the request.
+ * - `followed` is the number of partitions that the follower replicates from this leader.
+ * - `quietMs` is the time since the follower last received data.
  */
 export function wantedWaitMs(
   { asked, followed }: { readonly asked: number; readonly followed: number },
   quietMs: number,
 ): number {
-  // Use the short wait if the request omits partitions (for example throttled ones), because the
-  // omitted partitions cannot be fetched until this request completes.
+  // The request may omit some partitions, for example throttled ones. The follower cannot fetch
+  // those partitions until this request completes, so keep the wait short in that case.
   if (asked < manyPartitions || asked < followed) return defaultWaitMs
-  // Use the short wait for one more fetch after the last data arrived, because the response to that
-  // fetch carries the new high watermark, from which the follower learns that the last records are
-  // committed.
+  // Keep the wait short if data arrived recently. The follower still has to learn that those
+  // records are committed. It learns that from the high watermark in the next response, and a long
+  // wait would delay that response.
   return quietMs < defaultWaitMs ? defaultWaitMs : longestWaitMs
 }
 
 /**
- * The longest time that a leader lets an idle follower's fetch wait. When records arrive, the
- * follower's lag is measured from the start of the waiting fetch, so the wait must be a small
- * fraction of the allowed lag.
+ * Returns how long, at most, a leader holds the fetch of a follower that has nothing to replicate.
+ * If records arrive during the wait, the follower's lag is measured from the time when the fetch
+ * began. The wait therefore counts as lag, and must be much shorter than replica.lag.time.max.ms.
  */
 export function grantedWaitMs(replicaLagTimeMaxMs: number): number {
   return Math.max(defaultWaitMs, replicaLagTimeMaxMs / 10)

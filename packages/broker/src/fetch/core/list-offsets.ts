@@ -36,15 +36,13 @@ export interface OffsetQuery {
 
 /**
  * How to respond to a ListOffsets query:
+ * - `offset`: return `offset`, which is -1 if there is none, with timestamp -1.
+ * - `lookup`: search for the first record whose timestamp is at least `timestamp`.
+ * - `lookupMax`: search for the record with the greatest timestamp.
  *
- * - `offset`: return this offset (-1 if there is none) and timestamp -1;
- * - `lookup`: return the first record before `endOffset` whose timestamp is at least `timestamp`,
- *   or -1 if there is none;
- * - `lookupMax`: return the record with the greatest timestamp among those before `endOffset`, or
- *   -1 if there is none.
- *
- * If `mayLag` is true, records from `endOffset` on may have been visible under an earlier leader,
- * so a lookup that finds no match returns OFFSET_NOT_AVAILABLE instead of -1.
+ * Both searches stop before `endOffset`, and return -1 if they find nothing. However, if `mayLag`
+ * is true, clients may have seen records beyond `endOffset` under a previous leader. The match
+ * could be among those records, so `lookup` returns OFFSET_NOT_AVAILABLE instead of -1.
  */
 export type OffsetResolution =
   | { readonly kind: 'offset'; readonly offset: number }
@@ -58,9 +56,11 @@ export type OffsetResolution =
   | { readonly kind: 'error'; readonly error: ErrorName }
 
 /**
- * Decides how to respond to a ListOffsets query. `clientHighWatermark` is undefined while the
- * leader's high watermark may be lower than a high watermark that clients saw earlier (KIP-207).
- * `log` is undefined if this broker does not know the partition's leader.
+ * Decides how to respond to a ListOffsets query. `log` is undefined if this broker does not know
+ * the partition's leader.
+ *
+ * A newly elected leader may have a lower high watermark than the previous leader reported to
+ * clients (KIP-207). Until the new leader has caught up, `clientHighWatermark` is undefined.
  */
 export function listOffset(
   question: OffsetQuery,

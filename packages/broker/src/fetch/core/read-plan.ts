@@ -35,13 +35,12 @@ export interface ReadRequest {
 }
 
 /**
- * What to do for one partition:
- *
- * - `read`: read whole batches, starting with the one that contains `fromOffset` and ending before
- *   `endOffset`, up to `maxBytes`. If `atLeastOne` is set, read the first batch even if it is
- *   larger. Then report the size to `ReadPlan.read`;
- * - `nothing`: respond without data;
- * - `askLeader`: redirect to the leader, which alone knows whether the offset exists;
+ * What the caller must do for one partition:
+ * - `read`: read whole batches, from the batch that contains `fromOffset` up to `endOffset`
+ *   (exclusive). Read at most `maxBytes`. If `atLeastOne` is set, read the first batch even if it
+ *   exceeds `maxBytes`. Then pass the number of bytes read to `ReadPlan.read`.
+ * - `nothing`: respond without data.
+ * - `askLeader`: redirect the client, because only the leader knows whether the offset exists.
  * - `error`: respond with the error.
  */
 export type ReadStep =
@@ -92,8 +91,9 @@ export class ReadPlan {
       return { kind: 'error', error }
     }
     const { fetchOffset } = request
-    // An offset between the high watermark and the log end is valid but not readable yet. The high
-    // watermark lags on a new leader (KIP-207), and it always lags on a follower.
+    // Compare with the log end offset, not with the high watermark. A client may have a valid
+    // offset above this broker's high watermark, because the high watermark lags behind on a
+    // follower and on a new leader (KIP-207).
     if (fetchOffset < log.logStartOffset || fetchOffset > log.logEndOffset) {
       this.#mustRespond = true
       return log.isLeader ? { kind: 'error', error: 'OFFSET_OUT_OF_RANGE' } : { kind: 'askLeader' }

@@ -1,6 +1,6 @@
-// Derives the aborted transactions of a fetch response from the batch index, in which the entry of
-// each batch records whether the batch's transaction was aborted. There is no separate index of
-// aborted transactions; see design decision 33.
+// Finds the aborted transactions that a fetch response must list. Unlike Kafka, the broker has no
+// separate index of aborted transactions. Instead, each entry in the log's batch index has an
+// `isAborted` flag. See docs/decisions/0033-aborted-transactions-in-the-batch-index.md.
 
 /** A transaction whose records a read_committed consumer must skip. */
 export interface AbortedTransaction {

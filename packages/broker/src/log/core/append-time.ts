@@ -1,7 +1,9 @@
-// Tracks the append time of batches whose records have no timestamp. Retention and compaction use
-// the append time of such a batch in the way that Kafka uses the modification time of a segment
-// file. Each replica stores its own append time, negated, in the max timestamp field of the batch
-// index. Any negative value in that field already means "no timestamp", so neither the storage
+// Retention and compaction need the age of a batch, even if its records have no timestamp. Kafka
+// uses the modification time of the segment file in that case. This broker uses the time at which
+// the replica appended the batch.
+//
+// The append time is stored as a negative number in the max timestamp field of the batch's index
+// entry. Any negative value in that field already means "no timestamp", so neither the storage
 // format nor the bytes of the batch have to change.
 
 interface Timed {
@@ -18,15 +20,17 @@ export function withAppendTime<H extends Timed>(header: H, appendedMs: number): 
 }
 
 /**
- * The time from which the age of an index entry is measured: its max timestamp, or its append time
- * if it has no timestamp. Undefined if the entry has neither, which happens in data directories
- * written by earlier releases.
+ * Returns the time from which a batch's age is measured. This is the batch's max timestamp, or the
+ * time of the append if the records have no timestamp. Returns undefined if neither is known,
+ * because earlier releases did not store the append time.
  */
 export function batchTimeOf({ maxTimestamp }: Timed): number | undefined {
   return maxTimestamp === -1 ? undefined : Math.abs(maxTimestamp)
 }
 
-/** The max timestamp of an index entry as reported to clients: -1 if it has none. */
+/**
+ * Returns a batch's max timestamp as clients should see it, or -1 if its records have no timestamp.
+ */
 export function maxTimestampOf({ maxTimestamp }: Timed): number {
   return Math.max(-1, maxTimestamp)
 }

@@ -1,5 +1,6 @@
-// The header fields of batches and transaction markers from which producer and transaction state
-// is built. The state machines in this folder never read records.
+// Types that describe a batch or a transaction marker in the log. They contain only the header
+// fields that are needed to track producers and transactions. The state machines in this folder
+// never read the records inside a batch.
 
 /** A data batch in the log, reduced to the fields that producer state needs. */
 export interface LoggedBatch {

@@ -1,6 +1,8 @@
-// The leader epoch cache of one log: maps each epoch to its start offset. It is derived only from
-// the batches in the log, so it can be rebuilt at any time. An epoch without records has no entry
-// (`truncation.ts` describes how a leader responds to a query for such an epoch).
+// The leader epoch cache of one log. It maps each leader epoch to the offset at which the epoch
+// starts. The cache is derived only from the batches in the log, so it can be rebuilt at any time.
+//
+// An epoch in which no records were written has no entry. `truncation.ts` describes how a leader
+// answers a query for such an epoch.
 
 import { assert } from '@klamm/base'
 
@@ -70,10 +72,11 @@ export class EpochCache {
   }
 
   /**
-   * The end offset of `epoch` in this log, as returned by OffsetForLeaderEpoch (KIP-279). For an
-   * epoch without an entry, returns the end of the nearest earlier epoch that has an entry. Returns
-   * undefined if `epoch` is greater than all entries, and the first entry's start offset if it is
-   * smaller than all entries.
+   * Returns the offset at which `epoch` ends in this log, for OffsetForLeaderEpoch (KIP-279). If
+   * the cache does not contain `epoch`, the result is:
+   * - undefined, if the cache has no later epoch
+   * - the start of the oldest cached epoch, if the cache has no earlier epoch
+   * - otherwise, the end of the closest earlier epoch
    */
   endOffsetFor(epoch: number, logEndOffset: number): EpochEnd | undefined {
     const entries = this.#entries
@@ -119,8 +122,9 @@ export class EpochCache {
   }
 
   /**
-   * Whether both caches describe the same records. Information about deleted records is ignored:
-   * the epoch before the log start, and the start offset of the first epoch.
+   * Whether both caches have the same epochs and start offsets. The comparison ignores
+   * `epochBeforeStart` and the first epoch's start offset, because these values depend on which old
+   * records have been deleted.
    */
   equals(other: EpochCache): boolean {
     const [a, b] = [this.#entries, other.#entries]
@@ -140,7 +144,8 @@ export class EpochCache {
   }
 
   #describeOutOfOrder(epoch: number): string {
-    return `epoch ${epoch} after ${this.#entries.map(e => `${e.epoch}@${e.startOffset}`).join(' ')}`
+    const known = this.#entries.map(e => `epoch ${e.epoch} from offset ${e.startOffset}`)
+    return `got leader epoch ${epoch}, but the log already has ${known.join(', ')}`
   }
 }
 

@@ -1,6 +1,6 @@
-// The transactions of one partition that are open, or whose commit or abort marker is not yet below
-// the high watermark. They determine the partition's last stable offset. Like the producer state,
-// this state is derived from the log. A transaction uses no memory once its marker is replicated.
+// Tracks the transactions that determine a partition's last stable offset. A transaction is tracked
+// from its first batch until the high watermark passes its commit or abort marker. After that, it
+// uses no memory. Like the producer state, this state is derived from the log.
 
 interface OpenTransaction {
   /** The base offsets of the transaction's batches; never empty. */
@@ -64,9 +64,9 @@ export class OpenTransactions {
     if (firstOffset === undefined) return offsets
     this.#open.delete(producerId)
     const decided = this.#decided
-    // Drop the transactions that both started and ended while this transaction was open. They
-    // cannot affect the last stable offset, because this transaction starts earlier and its marker
-    // is replicated later.
+    // Forget the transactions that started after this one and have already ended. This transaction
+    // holds the last stable offset at a lower value than they would, and for longer, so they make
+    // no difference.
     while ((decided.at(-1)?.firstOffset ?? -1) > firstOffset) decided.pop()
     decided.push({ firstOffset, markerOffset })
     return offsets

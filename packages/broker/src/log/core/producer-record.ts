@@ -98,14 +98,14 @@ export class ProducerRecord {
   }
 
   /**
-   * The base offsets of the batches and the transaction marker that must be replayed to rebuild
-   * this state.
+   * Lists the offsets of the log entries from which this producer's state can be rebuilt. These
+   * entries are the producer's recent batches and its last transaction marker.
    */
   get sourceOffsets(): number[] {
     const offsets = this.#batches.map(({ baseOffset }) => baseOffset)
-    // If the producer's current epoch has no batch, return the offset of its last batch from an
-    // earlier epoch. Replaying that batch to rebuild the producer state makes `hasSeenSequence`
-    // true again.
+    // The producer may have no batch in its current epoch. In that case, list its last batch from
+    // an earlier epoch. Without that batch, the rebuilt state would wrongly report
+    // `hasSeenSequence` as false.
     if (offsets.length === 0 && this.hasSeenSequence) offsets.push(this.#lastSequencedOffset)
     if (this.#lastMarkerOffset >= 0) offsets.push(this.#lastMarkerOffset)
     return offsets

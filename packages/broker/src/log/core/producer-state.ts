@@ -55,18 +55,19 @@ export interface ProducerSnapshot {
 }
 
 /**
- * The maximum producer epoch. It cannot be bumped, so a transaction marker is allowed to carry this
- * epoch even if the producer already has it.
+ * The maximum producer epoch. Under transaction protocol v2, a marker that ends a transaction must
+ * have a higher epoch than the transaction. This epoch is exempt, because there is no higher one.
  */
 const maxProducerEpoch = 32_767
 
 const accept: SequenceVerdict = { kind: 'accept' }
 
 /**
- * The state includes appended batches that are not yet durable: with several batches in flight, the
- * second is checked against the first while the first is still being flushed.
+ * The state of all producers of one partition. A batch is included as soon as it is appended,
+ * before it is durable. This lets the broker check a producer's next batch while the previous batch
+ * is still being flushed.
  *
- * Invariants: the remembered batches of a producer's epoch have consecutive sequences, and all lie
+ * Invariants: a producer's remembered batches have consecutive sequence numbers, and they all lie
  * before `endOffset`.
  */
 export class ProducerStates {
@@ -115,8 +116,10 @@ export class ProducerStates {
   }
 
   /**
-   * Checks a data batch without changing any state. If `mayHaveLostState` is true, a producer that
-   * is unknown here may still have written to this partition before.
+   * Checks whether a data batch may be appended. Changes no state.
+   *
+   * Pass true for `mayHaveLostState` if the partition may have forgotten some producers. An unknown
+   * producer is then allowed to start at any sequence number.
    */
   check(
     batch: ProducedBatch,
@@ -137,9 +140,10 @@ export class ProducerStates {
   }
 
   /**
-   * Checks a transaction marker. With transaction version 2 the coordinator bumps the epoch for the
-   * marker, so a marker with the producer's current epoch is stale if a transaction is open
-   * (KIP-890, KIP-1228).
+   * Checks whether a transaction marker may be appended. Under transaction protocol v2, the
+   * coordinator bumps the producer epoch before it writes a marker. So a marker with the same epoch
+   * as the open transaction must belong to an earlier transaction, and is rejected (KIP-890,
+   * KIP-1228).
    */
   checkMarker(marker: MarkerToAppend): ErrorName {
     const producer = this.#producers.get(marker.producerId)
@@ -206,16 +210,16 @@ export class ProducerStates {
   }
 
   /**
-   * The base offsets of the batches and transaction markers needed to rebuild all producers,
-   * unsorted.
+   * Returns the offsets of the batches and transaction markers from which the state of all
+   * producers can be rebuilt. The offsets are not sorted.
    */
   sourceOffsets(): number[] {
     return [...this.#producers.values()].flatMap(producer => producer.sourceOffsets)
   }
 
   /**
-   * Sets `endOffset` to the end offset of a snapshot. Needed because restoring a snapshot replays
-   * only the batches that the snapshot lists.
+   * Advances `endOffset` after a snapshot was restored. Restoring replays only a few selected
+   * batches, so `endOffset` may still be lower than it was when the snapshot was taken.
    */
   skipTo(endOffset: number): void {
     this.#endOffset = Math.max(this.#endOffset, endOffset)
@@ -265,11 +269,13 @@ export class ProducerStates {
 }
 
 /**
- * Checks the epoch and sequence number of a batch. Sequences start at 0 in every epoch and have no
- * gaps. A producer that the partition does not know may start at any sequence if `mayHaveLostState`
- * is true, because the partition may have forgotten it, for example through expiry. Otherwise a
- * first sequence above 0 is rejected: it means that an earlier batch failed, and appending this
- * batch would make the retry of the earlier one fail permanently (KAFKA-15591).
+ * Checks the epoch and sequence number of a batch. Sequence numbers start at 0 in every epoch and
+ * have no gaps.
+ *
+ * If `mayHaveLostState` is true, an unknown producer may start at any sequence number, because its
+ * state may have expired. If it is false, a first sequence number above 0 means that an earlier
+ * batch failed. Accepting this batch would leave a gap. The retry of the earlier batch would then
+ * be rejected as out of order forever (KAFKA-15591).
  */
 function problemWithSequence(
   producer: ProducerRecord | undefined,

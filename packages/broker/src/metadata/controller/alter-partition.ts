@@ -1,11 +1,11 @@
-// AlterPartition: a partition leader proposes a new ISR (KIP-497, KIP-841, KIP-903).
+// Handles AlterPartition, in which a partition leader proposes a new ISR (KIP-497, KIP-841,
+// KIP-903).
 //
-// A leader resends its proposal when a connection breaks, so a proposal may arrive late, twice or
-// after its own retry. A duplicate of an accepted proposal is harmless: its partition epoch is
-// stale. The epoch is also bumped when a proposal is rejected for an ineligible replica. The leader
-// then abandons the ISR expansion and commits records that the replica lacks. Without the bump, a
-// duplicate could be accepted once the replica is eligible again, and the replica could be elected
-// leader without those records.
+// A leader resends a proposal if its connection breaks, so a duplicate may arrive at any time.
+// Accepting a proposal bumps the partition epoch, which makes duplicates stale. Rejecting a
+// proposal for an ineligible replica also bumps the epoch. Otherwise a duplicate could add the
+// replica to the ISR later, when the leader has already advanced the high watermark without that
+// replica. The replica could then be elected leader although it lacks committed records.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { ElectionConfig } from '../image/effective-config.ts'
@@ -110,8 +110,9 @@ function epochBumpRecord(topicId: TopicId, partitionIndex: number): PartitionCha
 }
 
 /**
- * Validates the leader epoch and the partition epoch of a proposal. If either is newer than the
- * epoch in this controller's metadata, this controller is no longer the active controller.
+ * Validates the leader epoch and the partition epoch of a proposal. An epoch that is newer than
+ * this controller's own value must come from a newer controller, so the result is then
+ * NOT_CONTROLLER.
  */
 function problemWithEpochs(
   brokerId: number,

@@ -64,10 +64,12 @@ export function validateManualAssignment(
 }
 
 /**
- * Builds the record for a new partition. The initial ISR consists of the replicas on active
- * brokers, and the first of them is the leader. If that ISR is smaller than min.insync.replicas, no
- * record can be committed. The replicas outside the ISR are then not missing any committed record,
- * so they are listed in `lastKnownElr` and can take over if the leader loses its disk (design
+ * Builds the metadata record that creates a partition. The replicas on active brokers form the
+ * initial ISR, and the first of them becomes the leader.
+ *
+ * If this ISR is smaller than min.insync.replicas, the partition cannot commit any messages. The
+ * replicas outside the ISR are empty, but they therefore lack nothing that was committed. They are
+ * put in `lastKnownElr`, so that one of them can take over if the leader loses its disk (design
  * decision 21).
  */
 export function newPartition(

@@ -13,9 +13,12 @@ export interface BrokerTransitions {
    * shows it as fenced.
    */
   readonly joining?: number
-  /** A broker in `leaving` that may have lost data (unclean shutdown): it also leaves every ELR. */
+  /**
+   * A broker that may have lost data in an unclean shutdown. It must also be listed in `leaving`.
+   * It is removed from the eligible leader replicas (ELR) of every partition.
+   */
   readonly lost?: number
-  /** A broker in `leaving` whose disks are empty. */
+  /** A broker that has lost all its data. It must also be listed in `leaving`. */
   readonly emptied?: number
 }
 

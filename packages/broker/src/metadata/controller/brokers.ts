@@ -160,9 +160,12 @@ function haveSameDirs(request: RegisterBrokerRequest, existing: BrokerImage): bo
 }
 
 /**
- * Returns the partition changes for a restarted broker. The broker leads no partition and is in no
- * ISR until it has caught up. Unless the broker proves a clean shutdown by sending its previous
- * broker epoch, it may have lost the tail of its logs (KIP-966).
+ * Returns the partition changes for a broker that has restarted. The broker loses its leaderships,
+ * and leaves every ISR until it has caught up.
+ *
+ * After a clean shutdown, a broker registers with its previous broker epoch. If that epoch is
+ * missing or wrong, the controller assumes that the broker may have lost its newest records
+ * (KIP-966).
  */
 function transitionsOfRestart(
   request: RegisterBrokerRequest,

@@ -58,13 +58,16 @@ import type {
 } from './types.ts'
 
 /**
- * The controller for one term. It is created from the image that includes the term's first
- * committed entry, and discarded on resignation together with any uncommitted decisions. Nothing is
- * ever rolled back: the committed image is kept elsewhere.
+ * The active controller for one Raft term. It works on its own `MetadataImage`, an immutable view
+ * of the cluster metadata. It starts from the image that includes the term's first committed entry.
  *
- * Operations read `image` and update only the heartbeat state; only `replay` changes the image.
+ * When the node resigns, it discards this object and with it all uncommitted changes. No rollback
+ * is needed, because the committed metadata is kept in a separate image.
  *
- * Invariant: the image equals the one every broker has after applying the log up to `position`.
+ * Only `replay` changes the image. The other methods change only the heartbeat state.
+ *
+ * Invariant: the image equals the image that any broker has after applying the log up to
+ * `position`.
  */
 export class Controller {
   readonly #options: ControllerOptions
@@ -72,9 +75,9 @@ export class Controller {
   #image: MetadataImage
 
   /**
-   * Every registered broker gets a full session timeout starting at `nowMs`, because only the
-   * previous controller knew when each broker last sent a heartbeat. The exception is the broker
-   * that was the previous controller, for which `predecessor` gives the time of the last contact.
+   * A new controller does not know when each broker last sent a heartbeat. So every registered
+   * broker gets a full session timeout, starting at `nowMs`. The exception is the broker that ran
+   * the previous controller, because `predecessor` says when that broker was last heard from.
    */
   constructor(
     image: MetadataImage,
@@ -89,9 +92,10 @@ export class Controller {
       const isPredecessor = id === predecessor?.brokerId
       const sinceMs = isPredecessor ? sessionStartMs(predecessor, options, nowMs) : nowMs
       this.#heartbeats.touch(id, epoch, -1, sinceMs)
-      // Any controlled shutdown in progress began at or before this offset, so wait for brokers to
-      // reach this offset. Waiting for the current log end offset instead might never finish,
-      // because the log keeps growing.
+      // A controlled shutdown completes once all active brokers have applied the metadata record
+      // that began it. The offset of that record is unknown here, so use the current offset as an
+      // upper bound. The offset must be fixed now, because brokers might never catch up with a log
+      // that keeps growing.
       if (inControlledShutdown) this.#heartbeats.shuttingDown(id, image.position.offset)
       this.#heartbeats.recordLeadershipLoss(id, image.position.offset)
     }
@@ -111,9 +115,12 @@ export class Controller {
   }
 
   /**
-   * Remembers the metadata log offsets at which a broker began a controlled shutdown, was fenced or
-   * lost the leadership of a partition. Brokers must have applied the log up to those offsets
-   * before a shutdown can complete or a broker can be unfenced.
+   * Remembers the metadata offsets of events that brokers must have applied before the controller
+   * takes a further step:
+   * - A broker begins a controlled shutdown. It may stop only after all active brokers have applied
+   *   this record.
+   * - A broker is fenced or loses a leadership. It may be unfenced only after it has applied this
+   *   record itself.
    */
   #trackBrokerOffsets(record: MetadataRecord, { topics }: MetadataImage, offset: number): void {
     if (record.kind === 'unregisterBroker') this.#heartbeats.forget(record.brokerId)
@@ -242,7 +249,10 @@ export class Controller {
     return expireSessions(this.#state(), nowMs)
   }
 
-  /** Fences a broker whose process has exited. Replies with true if it was still unfenced. */
+  /**
+   * Fences a broker whose process has exited. The reply is true if the broker was unfenced until
+   * this call.
+   */
   brokerEnded(brokerId: number, brokerEpoch: number): Outcome<boolean> {
     return brokerEnded(this.#state(), brokerId, brokerEpoch)
   }
@@ -278,9 +288,10 @@ export class Controller {
 }
 
 /**
- * The session start time for the broker that was the previous controller. The session is measured
- * from the last contact with that broker, but the broker gets at least a third of the session
- * timeout to send a heartbeat. If its process has exited, the session is treated as expired.
+ * Returns the time at which to start the heartbeat session of the broker that ran the previous
+ * controller. Normally this is the time of the last contact with that broker. The time is moved
+ * forward if less than a third of the session timeout would remain. If the broker's process has
+ * exited, returns -Infinity, so that the session expires immediately.
  */
 function sessionStartMs(
   { lastContactMs }: Predecessor,

@@ -1,25 +1,30 @@
-// Moves load off a broker with a full disk, which can neither accept produced records nor
-// replicate. Such a broker is called cordoned: it reports cordoned log directories in its
-// heartbeats (KIP-1066). As long as other brokers have free space, a cordoned broker gets no new
-// replicas, its leaderships are transferred where possible, and it is removed from every ISR that
-// is large enough without it.
+// Moves load off a broker whose disk is full. Such a broker can neither accept produced records nor
+// replicate. It reports the full disk in its heartbeats, and is then called cordoned (KIP-1066).
+//
+// As long as other brokers have free space:
+// - a cordoned broker gets no new replicas
+// - its leaderships move to other brokers where possible
+// - it leaves every ISR that still meets min.insync.replicas without it
 
 import type { PartitionChangeRecord } from '../records/records.ts'
 import { changePartition, without } from './partition-change.ts'
 import { type ControllerState, ElectionConfigs } from './state.ts'
 
 /**
- * How long a broker must be cordoned (report a full disk) before load is moved off it, in ms.
- * Several brokers may share one disk; the delay gives all of them time to report that it is full,
- * so that no load is moved from one of them to another.
+ * After a broker reports a full disk, the controller waits this many ms before moving load off it.
+ * Several brokers may share one disk, and the delay gives all of them time to report. Otherwise
+ * load could move to a broker whose disk is just as full.
  */
 const graceMs = 5_000
 
 /**
- * Moves the broker's leaderships to ISR members with free space, and removes the broker from the
- * ISRs of those partitions. The broker is removed from its other ISRs only once each time its disk
- * fills up. A caught-up replica may rejoin the ISR, so repeating the removal would make it leave
- * and rejoin with every heartbeat.
+ * Returns the partition changes that move load off a broker whose disk is full. Where possible, the
+ * broker hands over its leaderships to in-sync replicas that have free disk space, and leaves the
+ * ISR.
+ *
+ * Partitions that the broker merely follows are handled only once, soon after the disk fills up. A
+ * follower that is caught up can rejoin the ISR. If every heartbeat removed it again, it would
+ * leave and rejoin endlessly.
  */
 export function cordonRecords(
   state: ControllerState,
@@ -52,8 +57,7 @@ export function cordonRecords(
 /** Whether the broker's disk space allows it to take replicas or leaderships. */
 export function hasDiskSpace({ heartbeats, image }: ControllerState, brokerId: number): boolean {
   if (!heartbeats.isCordoned(brokerId)) return true
-  // This broker has reported a full disk (it is cordoned). Allow it to take replicas and
-  // leaderships anyway if every active broker has a full disk.
+  // The broker's disk is full. Accept the broker anyway if no active broker has free space.
   return ![...image.cluster.brokers.keys()].some(id => {
     return image.cluster.isActive(id) && !heartbeats.isCordoned(id)
   })

@@ -125,9 +125,10 @@ function change(
 }
 
 /**
- * Whether the broker has applied two metadata records: its own registration (whose offset is the
- * broker's epoch), and the latest record that fenced it or took a partition leadership away from
- * it. Until it has applied both, the broker could act as a stale leader.
+ * Whether the broker's metadata is recent enough that it cannot act as a stale leader. The broker
+ * must have applied two metadata records:
+ * - its own registration. The broker epoch is the offset of that record.
+ * - the latest record that fenced the broker or took a leadership away from it
  */
 function isCaughtUp(
   { heartbeats }: ControllerState,

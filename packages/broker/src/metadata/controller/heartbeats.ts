@@ -16,8 +16,8 @@ interface Session {
    */
   shutdownOffset: number | undefined
   /**
-   * Offset at which the broker was last fenced or lost a partition leadership; -1 if neither has
-   * happened in this heartbeat session.
+   * The offset of the latest metadata record that fenced the broker or took a leadership away from
+   * it. The value is -1 if there has been no such record during this session.
    */
   lossOffset: number
   /** When the broker began to report a full disk; undefined if it has free space. */
@@ -67,7 +67,10 @@ export class BrokerHeartbeats {
     if (!isCordoned) session.isCordonApplied = false
   }
 
-  /** Returns true only on the first call after the broker reported a full disk. */
+  /**
+   * Notes that the controller has reacted to the broker's full disk. Returns true the first time,
+   * and false on later calls until the disk has been freed and has filled up again.
+   */
   markCordonApplied(brokerId: number): boolean {
     const session = this.#sessions.get(brokerId)
     if (session === undefined || session.isCordonApplied) return false
@@ -76,14 +79,15 @@ export class BrokerHeartbeats {
   }
 
   /**
-   * Whether the broker is cordoned (reports a full disk), and has been since `sinceMs` or earlier.
+   * Whether the broker reports a full disk. If `sinceMs` is given, the disk must have been full
+   * since that time or longer.
    */
   isCordoned(brokerId: number, sinceMs = Number.POSITIVE_INFINITY): boolean {
     const since = this.#sessions.get(brokerId)?.cordonedSinceMs
     return since !== undefined && since <= sinceMs
   }
 
-  /** Records that the broker's controlled shutdown began at `offset`. */
+  /** Remembers the offset in the metadata log at which the broker's controlled shutdown began. */
   shuttingDown(brokerId: number, offset: number): void {
     const session = this.#sessions.get(brokerId)
     if (session !== undefined) session.shutdownOffset ??= offset
@@ -101,8 +105,9 @@ export class BrokerHeartbeats {
   }
 
   /**
-   * A metadata offset at or after the latest record that fenced the broker or took a partition
-   * leadership away from it; -1 if there was none during the broker's current heartbeat session.
+   * The metadata offset that the broker must reach to know that it was fenced or has lost a
+   * leadership. Returns -1 if neither has happened during the broker's current session. After a
+   * controller failover, the exact offset is unknown, and the result is an upper bound.
    */
   lossOffset(brokerId: number): number {
     return this.#sessions.get(brokerId)?.lossOffset ?? -1
@@ -142,10 +147,12 @@ export class BrokerHeartbeats {
   }
 
   /**
-   * Returns the sorted ids of unfenced brokers whose session has expired. Must be called four times
-   * per session timeout (see `nextDeadlineMs`). A longer gap between calls means that this
-   * controller was paused and may not have read all heartbeats, so all sessions are extended by the
-   * length of the pause.
+   * Returns the sorted ids of the unfenced brokers whose session has expired.
+   *
+   * The caller must call this method at least every quarter of the session timeout, as
+   * `nextDeadlineMs` specifies. If a call comes much later, this process must have been stalled,
+   * and heartbeats may still be waiting unread. All sessions are then extended by the length of the
+   * stall.
    */
   expired(cluster: ClusterImage, nowMs: number): number[] {
     const pauseMs = nowMs - this.#checkedMs

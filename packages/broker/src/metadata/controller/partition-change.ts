@@ -45,15 +45,19 @@ export interface PartitionTarget {
   /** A replica that may have lost the tail of its log: it is not in `isr`, and leaves the ELR. */
   readonly lost?: number
   /**
-   * A replica whose log is lost entirely. It also leaves the last known ELR: if it were elected,
-   * the other replicas would truncate their whole logs. Ignored if it is the only replica.
+   * A replica that has lost its whole log. It is removed from `lastKnownElr`, so that it is not
+   * elected as a last resort. As the leader, it would make the other replicas truncate their whole
+   * logs. This field is ignored if the partition has only one replica.
    */
   readonly emptied?: number
   /**
-   * A replica whose log is corrupt. It is treated like `emptied`, even if it is the only replica.
-   * Its broker epoch is unchanged, so the leader could still propose the replica for the ISR based
-   * on the replica's earlier progress. The leader epoch is bumped to make the leader discard that
-   * progress.
+   * A replica whose log is corrupt. It is removed from `elr` and `lastKnownElr`, even if it is the
+   * partition's only replica.
+   *
+   * The leader epoch is also bumped, which makes the leader forget how far the replica had caught
+   * up. Otherwise the leader could propose the replica for the ISR. The controller would accept
+   * that proposal, because the replica's broker has not restarted and still has the same broker
+   * epoch.
    */
   readonly damaged?: number
 }
@@ -78,8 +82,8 @@ export function partitionAfterChange(
   const elr = eligibleAfter(before, assigned, lost)
   const lastKnownElr = lastKnownAfter(before, assigned, lost).filter(id => id !== emptied)
   const elected = elect({ ...assigned, elr, lastKnownElr }, context)
-  // If the ISR is large enough, the leader can commit records that only ISR members have, so the
-  // ELR and the last known ELR are cleared.
+  // Once the ISR meets min.insync.replicas, the high watermark can advance again. Replicas outside
+  // the ISR may then lack committed records, so they are no longer eligible to become the leader.
   if (elected.isr.length >= minIsr) return { ...elected, elr: [], lastKnownElr: [] }
   if (elected.leader === noLeader) return elected
   const isUnproven = (id: number) => !elected.isr.includes(id) && !elected.elr.includes(id)
@@ -142,9 +146,10 @@ function withCompletedReassignment(partition: PartitionImage): PartitionImage {
 }
 
 /**
- * Computes the new ELR. Nothing is committed while the ISR is smaller than min.insync.replicas, so
- * a replica that leaves the ISR holds all committed records for as long as the ISR stays that
- * small.
+ * Computes the eligible leader replicas (ELR). These replicas are not in the ISR but still have all
+ * committed records. The high watermark does not advance while the ISR is smaller than
+ * min.insync.replicas. So a replica that leaves the ISR stays eligible for as long as the ISR is
+ * that small.
  */
 function eligibleAfter(
   before: PartitionImage,
@@ -160,9 +165,10 @@ function eligibleAfter(
 }
 
 /**
- * Computes the new last known ELR: the last leader, which had the longest log, followed by the
- * replicas that would be in the ELR if they had shut down cleanly. If the last leader's disk is
- * lost permanently, those replicas are the only candidates for leadership (design decision 21).
+ * Computes `lastKnownElr`, the list of fallback leaders for when no replica is certain to have all
+ * committed records. The most recent leader comes first, because it had the longest log. Next come
+ * the replicas that had all committed records until they shut down uncleanly. Those replicas are
+ * the only candidates left if the leader's disk is lost for good (design decision 21).
  */
 function lastKnownAfter(
   before: PartitionImage,
@@ -188,8 +194,9 @@ function elect(partition: PartitionImage, context: ElectionContext): PartitionIm
     leader: unclean,
     isr: [unclean],
     elr: [],
-    // If the new leader is not in the last known ELR, clear that list: the other replicas will
-    // truncate to the new leader's log, even if that log lacks records.
+    // A new leader from outside `lastKnownElr` may be missing committed records. The replicas in
+    // that list will truncate their logs to match the new leader. They are then no better
+    // candidates than any other replica, so clear the list.
     lastKnownElr: lastKnownElr.includes(unclean) ? lastKnownElr : [],
     leaderRecoveryState: 'recovering',
   }
@@ -208,9 +215,11 @@ function cleanLeader(partition: PartitionImage, context: ElectionContext): numbe
 }
 
 /**
- * Chooses a leader that may lack records. The first replica of the last known ELR had all records
- * when it stopped, but may have lost some since. If the ISR and ELR are empty, that replica is
- * elected even when unclean elections are disabled (KIP-966's balanced recovery).
+ * Chooses a leader when no available replica is certain to have all committed records.
+ *
+ * The first choice is `lastKnownElr[0]`. That replica had all records when it stopped, but may have
+ * lost some since. If the ISR and the eligible leader replicas (ELR) are both empty, it is elected
+ * even if unclean elections are disabled. KIP-966 calls this balanced recovery.
  */
 function uncleanLeader(partition: PartitionImage, context: ElectionContext): number | undefined {
   const { replicas, isr, elr, lastKnownElr } = partition

@@ -75,9 +75,11 @@ function reassign(
 }
 
 /**
- * The target replicas come first in the list, so the preferred leader changes immediately; the
- * replicas to be removed follow. The new reassignment replaces any reassignment in progress.
- * Replicas that the old reassignment added are dropped unless the new reassignment includes them.
+ * Computes the replica lists at the start of a reassignment. The requested replicas come first, so
+ * the preferred leader changes immediately. The replicas that will be removed come last.
+ *
+ * If another reassignment is in progress, this one replaces it. A replica that the old reassignment
+ * was adding is kept only if it is in `replicas`.
  */
 function targetFor(partition: PartitionImage, replicas: readonly number[]) {
   const { addingReplicas } = partition
@@ -115,8 +117,9 @@ function cancel(
 }
 
 /**
- * Whether `replicas` contains none of the replicas that hold the committed records: the ISR and ELR
- * or, if both are empty, the last known ELR.
+ * Whether changing the replica list to `replicas` would remove every replica that has the committed
+ * records. Those are the members of `isr` and `elr`. If both lists are empty, the members of
+ * `lastKnownElr` count instead.
  */
 function removesAllUpToDateReplicas(
   partition: PartitionImage,

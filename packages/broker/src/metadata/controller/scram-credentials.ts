@@ -14,7 +14,7 @@ const noSuperUser = 'super.users must be set before the first user is created.'
 
 /** Without a SASL listener, creating the first user would lock out all clients permanently. */
 const noSaslListener =
-  'listeners must include a SASL_SSL or SASL_PLAINTEXT listener before the first user is created.'
+  'Add a SASL_SSL or SASL_PLAINTEXT listener to the broker config before creating the first user.'
 
 /** SASL_PLAINTEXT and SASL_SSL, as Kafka numbers them. */
 const saslProtocols: readonly number[] = [2, 3]
@@ -27,9 +27,12 @@ const minIterations = 4_096
 const maxIterations = 16_384
 
 /**
- * Returns one result per user, in order of first appearance. The alterations of one user are
- * applied atomically. `newDecoyKey` is the key from which fake salts for unknown users are derived;
- * it is stored only when the first user is created (see `UsersImage`).
+ * Applies the alterations atomically for each user. Returns one result per user, in the order in
+ * which the users first appear.
+ *
+ * When an unknown user tries to log in, the broker sends a fake salt, so that clients cannot find
+ * out which users exist. The fake salts are derived from a random key. `newDecoyKey` becomes that
+ * key if the cluster has none yet.
  */
 export function alterScramCredentials(
   state: ControllerState,

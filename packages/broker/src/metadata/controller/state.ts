@@ -12,8 +12,8 @@ export interface ControllerState {
   readonly image: MetadataImage
   readonly options: ControllerOptions
   /**
-   * The broker sessions. Unlike `image`, they are updated directly by the operations that handle
-   * broker registrations, heartbeats and session expiry.
+   * The heartbeat sessions of the brokers. They exist only in memory, so controller operations
+   * modify them directly. In contrast, `image` changes only when metadata records are replayed.
    */
   readonly heartbeats: BrokerHeartbeats
 }

@@ -61,7 +61,7 @@ export interface CreatedTopic extends ItemResult {
   readonly name: string
   /** All zeros unless the topic was created. */
   readonly topicId: TopicId
-  /** -1 unless the topic was created or passed validation. */
+  /** The number of partitions, or -1 if the request for this topic failed. */
   readonly partitionCount: number
   readonly replicationFactor: number
   /** The topic's config overrides; other values come from the broker configs. */

@@ -109,7 +109,7 @@ export class ClusterDelta {
     const brokers = this.#mutable()
     assert(
       brokers.get(brokerId)?.epoch === brokerEpoch,
-      "cannot unregister the broker: it is not registered with the record's broker epoch",
+      'cannot unregister the broker: it is unknown, or its broker epoch does not match',
     )
     brokers.delete(brokerId)
   }

@@ -78,8 +78,9 @@ export class MetadataImage implements MetadataAspects {
   }
 
   /**
-   * Records that rebuild this image when replayed into an empty one, in an order that depends only
-   * on the content. Used for snapshots and for the image hash.
+   * Converts this metadata image to a list of metadata records. Replaying the list into an empty
+   * image reproduces this image. Equal images produce their records in the same order. The list is
+   * used for snapshots and to compute the hash of the image.
    */
   toRecords(): MetadataRecord[] {
     const records: MetadataRecord[] = []

@@ -22,13 +22,16 @@ export interface DeletedReplica {
   readonly reason: 'topicDeleted' | 'reassigned'
 }
 
-/** Every changed partition of this broker is in one of the lists, sorted by topic id and index. */
+/**
+ * The effects of a metadata change on this broker's partitions. Every changed partition is in one
+ * of the lists. Each list is sorted by topic id and partition number.
+ */
 export interface LocalChanges {
   /** Replicas to delete. Process these first: the other lists may reuse a topic name. */
   readonly deleted: readonly DeletedReplica[]
   /**
-   * Partitions that this broker leads. `previous` shows whether the leader epoch changed, or only
-   * the ISR or the replicas.
+   * The changed partitions that this broker leads. Compare `partition` with `previous` to find out
+   * whether the leader epoch has changed, or only the ISR or the replica list.
    */
   readonly leading: readonly LocalPartition[]
   /** Partitions for which this broker is a follower of `partition.leader`. */

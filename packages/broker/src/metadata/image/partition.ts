@@ -1,4 +1,4 @@
-// The metadata of one partition, and how records change it.
+// The metadata of one partition, and the functions that apply metadata log records to it.
 
 import { assert } from '@klamm/base'
 import {
@@ -20,9 +20,9 @@ export interface PartitionImage {
   /** Eligible leader replicas: outside the ISR, but holding all committed records (KIP-966). */
   readonly elr: readonly number[]
   /**
-   * Replicas that had all committed records when they stopped, but may have lost some records
-   * since. The last leader comes first, and is elected when the ISR and ELR are empty. An unclean
-   * election also considers the other replicas, in this order.
+   * Fallback candidates for leadership. These replicas had all committed records when they stopped,
+   * but may have lost some since. The list starts with the most recent leader, which is elected if
+   * `isr` and `elr` are both empty. An unclean election also tries the rest of the list, in order.
    */
   readonly lastKnownElr: readonly number[]
   readonly addingReplicas: readonly number[]

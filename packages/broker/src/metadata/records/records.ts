@@ -199,8 +199,9 @@ export interface ScramCredentialRecord {
 }
 
 /**
- * The random key for deriving the fake salts of unknown users, in base64; see `UsersImage`. Written
- * once, with the first user.
+ * Stores a random key, in base64. When an unknown user tries to log in, the broker derives a fake
+ * SCRAM salt from this key, to hide that the user does not exist. This record is written once, when
+ * the cluster's first user is created.
  */
 export interface DecoyKeyRecord {
   readonly kind: 'decoyKey'

@@ -37,8 +37,8 @@ type Kind = MetadataRecord['kind']
 type RecordOf<K extends Kind> = Extract<MetadataRecord, { readonly kind: K }>
 
 /**
- * The layout of one record type: `[code, version, ...fields]`, with the fields in the order in
- * which `fields` lists them.
+ * Describes how one type of metadata record is encoded. A record becomes the array `[code, version,
+ * ...values]`. The values appear in the same order as the properties of `fields`.
  */
 interface RecordTable<R> {
   /** The type id of the equivalent Kafka record, if there is one. */
@@ -247,7 +247,9 @@ export function batchToPlain(records: readonly MetadataRecord[]): Plain {
   return records.map(toPlain)
 }
 
-/** Decodes the records of one Raft entry. Throws InvariantError like `fromPlain`. */
+/**
+ * Decodes the metadata records of one Raft entry. Throws InvariantError if the entry is invalid.
+ */
 export function batchFromPlain(value: unknown): readonly MetadataRecord[] {
   assert(Array.isArray(value), 'a metadata log entry must be a list of records')
   return value.map(fromPlain)

@@ -77,7 +77,10 @@ export class FollowerProgress {
     return Math.max(this.#lastFetchMs, this.#idleFetch?.session.lastFetchMs ?? this.#lastFetchMs)
   }
 
-  /** Set while the follower's fetch session skips this partition, from `beginIdle` to `endIdle`. */
+  /**
+   * Defined only while the follower has all records and its fetch session skips this partition.
+   * `beginIdle` sets it, and `endIdle` clears it.
+   */
   get idleFetch(): IdleFetch | undefined {
     return this.#idleFetch
   }
@@ -91,9 +94,9 @@ export class FollowerProgress {
     const { brokerEpoch, fetchOffset, leaderEndOffset, nowMs } = fetch
     assert(brokerEpoch >= this.#brokerEpoch, "a follower's broker epoch must not decrease")
     this.endIdle()
-    // Under load the leader's log end advances while a fetch is in transit. So if the follower has
-    // now reached the offset at which the leader's log ended during the previous fetch, the
-    // follower counts as caught up at the time of the previous fetch.
+    // Under load, new records keep arriving, so a healthy follower may never reach the leader's
+    // current log end offset. The follower may still have everything that the leader had at the
+    // time of the previous fetch. In that case, it counts as caught up as of that time.
     if (fetchOffset >= leaderEndOffset) this.#lastCaughtUpMs = nowMs
     else if (this.hasFetched && fetchOffset >= this.#lastFetchLeaderEndOffset) {
       this.#lastCaughtUpMs = this.#lastFetchMs
@@ -128,8 +131,9 @@ export class FollowerProgress {
   }
 
   /**
-   * The controller removed the follower from the ISR, so the high watermark must not wait for the
-   * follower until it has caught up again.
+   * Call this when the controller has removed the follower from the ISR. It forgets when the
+   * follower was last caught up, so that the high watermark does not wait for this follower until
+   * it catches up again.
    */
   removedFromIsr(): void {
     this.endIdle()

@@ -1,4 +1,5 @@
-// The stored state of all share partitions of one shard, by group, topic and partition.
+// Holds the share partition states that one shard of the share coordinator stores. A state is
+// looked up by group, topic and partition.
 
 import type { PartitionId, PartitionState, StateRecord, StoredState } from './types.ts'
 

@@ -43,20 +43,22 @@ export const initialState: StoredState = {
 }
 
 /**
+ * A request to the share coordinator. Its effect depends on `action`:
  * - `describe` returns all partitions of the group, without their per-record delivery state.
- * - `initialize` stores the partitions of topics that the group has no state for, and returns what
- *   `describe` would have returned before this request.
- * - `load` returns the state of each partition with a new state epoch, which fences earlier loads.
+ * - `initialize` stores the given partitions, but skips a topic if the group already has state for
+ *   that topic. The reply lists the partitions that the group had before the request.
+ * - `load` returns the state of each partition and issues a new state epoch. After that, the
+ *   coordinator rejects writes to the partition that carry an older state epoch.
  * - `write` replaces the state of each partition.
  * - `reset` sets the start offset of each partition and drops its per-record delivery state.
- * - `delete` deletes all state of each partition's topic.
+ * - `delete` deletes the group's state for every topic that appears in `partitions`.
  */
 export interface StateRequest {
   readonly groupId: string
   readonly action: StateAction
   /**
-   * A state epoch. `reset` and `delete` fail with FENCED_STATE_EPOCH if a later state epoch has
-   * been issued for the group.
+   * For `reset` and `delete`, the state epoch that the sender received from an earlier `describe`.
+   * The request fails with FENCED_STATE_EPOCH if the group has been given a newer epoch since then.
    */
   readonly epoch: number
   readonly partitions: readonly PartitionState[]
@@ -67,7 +69,7 @@ export interface PartitionResult extends PartitionState {
 }
 
 export interface StateReply {
-  /** The last state epoch issued by this partition of the share coordinator's internal topic. */
+  /** The newest state epoch that the responding shard of the share coordinator has issued. */
   readonly epoch: number
   /** For `load` and `write`, one result per requested partition, in order. */
   readonly partitions: readonly PartitionResult[]

@@ -30,13 +30,19 @@ export interface DecisionContext {
 }
 
 export type Decision =
-  /** Append `next`, which may be unchanged, and respond with its producer id and epoch. */
+  /**
+   * The coordinator appends `next` to its log, even if the state has not changed. It then responds
+   * with the producer id and epoch of `next`.
+   */
   | { readonly kind: 'accept'; readonly next: Transaction }
   /** The request is not allowed in the current state of its transactional id. */
   | { readonly kind: 'reject'; readonly error: ErrorName }
   /** The request is invalid in any state, or exceeds a limit. */
   | { readonly kind: 'invalid'; readonly error: ErrorName }
-  /** Append `next`, if set, and retry the request once the transaction's markers are written. */
+  /**
+   * The request must wait until the transaction markers are written, and is then processed again.
+   * If `next` is set, the coordinator first appends `next` to its log.
+   */
   | { readonly kind: 'hold'; readonly next?: Transaction }
   | { readonly kind: 'needsProducerId' }
 
@@ -109,9 +115,9 @@ export const decisions = {
     if (known.state === 'Ongoing') {
       return accept({ ...known, state: isCommit ? 'PrepareCommit' : 'PrepareAbort', version: 1 })
     }
-    // A retried EndTxn succeeds even if the transaction is still in a Prepare state, because the
-    // coordinator also responds to the original request in that state, without waiting for the
-    // markers.
+    // The transaction is no longer ongoing, so treat this request as a retry. A first EndTxn
+    // request succeeds without waiting for the markers to be written. A retry therefore need not
+    // wait either, and succeeds even in a Prepare state.
     return endedWith(known, isCommit) ? accept(known) : reject('INVALID_TXN_STATE')
   },
 
@@ -137,9 +143,11 @@ export const decisions = {
 }
 
 /**
- * Initializes an unknown transactional id with epoch 0, regardless of the producer id and epoch in
- * the request. Those fields cannot be used to detect a retry, because some clients send id 0 and
- * epoch 0 from every instance.
+ * Initializes an unknown transactional id with a new producer id and epoch 0.
+ *
+ * The producer id and epoch in the request are ignored. Some clients send id 0 and epoch 0 from
+ * every producer. Two requests with equal values may therefore come from different producers, and
+ * the second request must not be treated as a retry of the first.
  */
 function initNewTransactionalId(
   { transactionalId, timeoutMs }: InitRequest,
@@ -169,14 +177,15 @@ function endWithPreviousEpoch(
   context: DecisionContext,
 ): Decision {
   const cause = known.previous?.cause
-  // If an EndTxn request bumped the epoch, this request is a retry of that one. Accept the retry
-  // even if it uses another transaction protocol version: after a restart, Flink repeats a commit
-  // that was made under protocol v2 with an older request (EndTxn API version 4) that implies
-  // protocol v1.
+  // Under transaction protocol v2, EndTxn bumps the epoch. If the last bump came from EndTxn, a
+  // request that still carries the old epoch must be a retry. The retry may use protocol v1, so the
+  // version is not checked. For example, Flink commits with protocol v2, but after a restart it
+  // repeats the commit with protocol v1.
   if (cause === 'end')
     return endedWith(known, isCommit) ? accept(known) : reject('INVALID_TXN_STATE')
-  // After a transaction timeout has bumped the epoch, only a v2 producer can continue, because only
-  // a v2 EndTxn response carries the new epoch.
+  // If a transaction timeout bumped the epoch, the producer may abort and then continue with the
+  // new epoch. This requires transaction protocol v2, because under v1 the EndTxn response does not
+  // carry the new epoch.
   if (cause !== 'timeout' || isCommit || version === 1) return reject('PRODUCER_FENCED')
   return isPreparing(known) ? hold : withUsableEpoch(known, context)
 }

@@ -1,5 +1,5 @@
-// The state of one transactional id, which is also its record in __transaction_state, and the
-// transitions between states. A `Transaction` is immutable.
+// Defines `Transaction`, the immutable state of one transactional id, and the transitions between
+// states. The coordinator stores each `Transaction` as a record in __transaction_state.
 
 import type { Producer } from '../../runtime/core/outcome.ts'
 
@@ -18,7 +18,10 @@ export const transactionStates = [
 
 export type TransactionState = (typeof transactionStates)[number]
 
-/** The states that may follow each state (TXN-7). A record may also repeat the current state. */
+/**
+ * For each transaction state, the states that may come next. Staying in the same state is also
+ * allowed. See invariant TXN-7 in docs/invariants.md.
+ */
 export const nextStates: Readonly<Record<TransactionState, readonly TransactionState[]>> = {
   Empty: ['Ongoing', 'CompleteAbort'],
   Ongoing: ['PrepareCommit', 'PrepareAbort'],

@@ -1,10 +1,10 @@
-// The transaction coordinator's state machine for one partition of its internal topic. It turns the
-// results of decisions.ts into records, responses, timers and transaction marker requests, and
-// holds the requests that arrive while markers are being written.
+// The transaction coordinator's state machine for one partition of __transaction_state. The
+// functions in decisions.ts decide each request. This class then produces the records, responses,
+// timers and marker requests. It also holds requests that arrive while markers are being written.
 //
-// Success or fencing is reported to a producer only after a record has been replicated, even if
-// nothing changed. A deposed coordinator cannot replicate records, so it never reports either from
-// outdated state.
+// Before telling a producer that it succeeded or was fenced, the coordinator appends a record and
+// waits for its replication, even if the state has not changed. A coordinator that has lost its
+// leadership cannot replicate the record, so it cannot give such a response from outdated state.
 
 import { assert, present, unreachable } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -62,8 +62,8 @@ const nothing: TransactionOutcome = {
 }
 
 /**
- * Expired transactional ids are deleted in batches, with a pause between batches. Each batch frees
- * at most this much memory.
+ * The coordinator deletes expired transactional ids in several rounds, and pauses between rounds. A
+ * round ends once it has freed this many bytes of memory.
  */
 const maxExpiredBytes = 512 * 1024
 const expiryPauseMs = 10
@@ -83,8 +83,8 @@ export class Transactions
    */
   readonly #held = new Map<string, ProducerOperation[]>()
   /**
-   * For each transactional id, the id of the newest client connection that added partitions or
-   * ended a transaction.
+   * Maps each transactional id to the id of its producer's newest connection. Only requests that
+   * add partitions or end a transaction update this map.
    */
   readonly #connections = new Map<string, number>()
   #usedBytes = 0
@@ -179,8 +179,8 @@ export class Transactions
   }
 
   /**
-   * Returns the partitions to which the producer may write in its ongoing transaction. This is the
-   * only producer request that succeeds without appending a record.
+   * Returns the partitions to which the producer may write in its ongoing transaction. Unlike the
+   * other producer requests, a successful verification appends no record to the coordinator's log.
    */
   verify({ request, replyTo }: Operation<'verify'>, at: Instant): TransactionOutcome {
     const { transactionalId } = request
@@ -200,8 +200,9 @@ export class Transactions
   }
 
   /**
-   * Whether a v1 EndTxn comes from a connection that its client has since replaced. Such a request
-   * may be a late duplicate, which would end the next transaction (KAFKA-17754).
+   * Whether this EndTxn request uses transaction protocol v1 and arrived on an old connection,
+   * after the producer had already used a newer connection. Such a request may be a delayed
+   * duplicate. Accepting it could end the producer's next transaction by mistake (KAFKA-17754).
    */
   isOvertaken({ request }: Operation<'end'>): boolean {
     const { transactionalId, version, connectionId } = request
@@ -270,7 +271,7 @@ export class Transactions
       nextStates[state].includes(transaction.state),
       'invalid transaction state transition',
       () => {
-        return `${state} to ${transaction.state}`
+        return `from ${state} to ${transaction.state}`
       },
     )
     if (transaction.state === 'Ongoing') {
@@ -325,8 +326,8 @@ export class Transactions
 
   /**
    * Completes the transaction and resumes the requests that were waiting for its markers. These
-   * requests can run before the CompleteCommit or CompleteAbort record is replicated, because their
-   * own records come after that record in the log.
+   * requests need not wait until the CompleteCommit or CompleteAbort record is replicated. Any
+   * record that they append comes later in the log, so it cannot be replicated first.
    */
   #markersWritten(transactionalId: string, at: Instant): TransactionOutcome {
     const known = present(

@@ -80,8 +80,9 @@ export type ProducerCall =
   | { readonly kind: 'end'; readonly request: EndRequest }
 
 /**
- * A producer's request to the transaction coordinator. The reply `needsProducerId` means that
- * nothing was changed, and that the caller must repeat the request with `unusedProducerId` set.
+ * A producer's request to the transaction coordinator. If the coordinator needs a new producer id,
+ * it changes nothing and replies `needsProducerId`. The caller must then repeat the request and
+ * supply an id in `unusedProducerId`.
  */
 export type ProducerOperation = ProducerCall & {
   readonly replyTo: ReplyTo<ProducerReply | 'needsProducerId'>
