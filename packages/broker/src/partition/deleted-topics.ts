@@ -1,6 +1,6 @@
-// Tracks which producers may have written to a deleted topic. This is needed because an idempotent
-// producer continues its sequence numbers in a new topic of the same name (see
-// docs/decisions/0008-first-sequence-of-an-unknown-producer.md).
+// Tracks which producers may have written to a deleted topic. If the topic is re-created, such a
+// producer continues with its next sequence number. The broker must then accept a first batch whose
+// sequence number is not 0. See docs/decisions/0008-first-sequence-of-an-unknown-producer.md.
 
 import type { MetadataChanges, MetadataImage } from '../metadata/index.ts'
 
@@ -11,8 +11,9 @@ import type { MetadataChanges, MetadataImage } from '../metadata/index.ts'
 const maxNames = 10_000
 
 /**
- * Invariant: for every deleted topic, either its name is in `#names`, or the ids of all producers
- * that wrote to it are below `#unseenBelow`.
+ * Remembers the names of recently deleted topics in `#names`. Other deletions were missed or have
+ * been evicted from that set. Every producer that wrote to one of those other topics has a producer
+ * id below `#unseenBelow`.
  */
 export class DeletedTopics {
   readonly #names = new Set<string>()

@@ -1,5 +1,6 @@
-// The fetch sessions that currently skip one partition because it has nothing new for them. Each
-// session is notified once, of the next change that the session's client has to see.
+// Tracks the fetch sessions that have read all the data of one partition. To save work, such a
+// session stops reading the partition. When the partition changes, for example when records arrive,
+// the session is woken and resumes reading.
 
 import type { TopicTraffic } from '../metrics/topic-traffic.ts'
 import type { FollowerProgress } from './core/follower-progress.ts'
@@ -14,9 +15,9 @@ export class IdleFetches implements IdleWatcher {
   readonly #traffic: TopicTraffic
   #followers: Map<IdleFetch, FollowerProgress> | undefined
   /**
-   * The consumer fetch sessions that are not reading this partition because it has no new data.
-   * Their fetches still count toward the topic's fetch request metric. Each value is the number of
-   * responses that the session had sent when the metric was last updated.
+   * The consumer fetch sessions that are waiting for new data in this partition. The topic's fetch
+   * request metric must grow by one for each response that such a session sends. So the map stores
+   * each session's response count as of the last update of that metric.
    */
   #consumers: Map<IdleFetch, number> | undefined
 
@@ -29,9 +30,9 @@ export class IdleFetches implements IdleWatcher {
    * `PartitionLeader.isFollowerIdle`.
    */
   addFollower(fetch: IdleFetch, follower: FollowerProgress): void {
-    // A follower can have this partition in two fetch sessions, but `FollowerProgress` can track
-    // only one idle session (one that has stopped reading the partition until there is new data).
-    // So make the previous idle session read the partition again.
+    // A follower may have two fetch sessions that both wait for new data in this partition.
+    // `FollowerProgress` can track only one waiting session, and `fetch` is about to become that
+    // one. So if another session is already waiting, make it resume reading the partition.
     follower.idleFetch?.wake(false)
     follower.beginIdle(fetch)
     this.#followers ??= new Map()
@@ -52,10 +53,10 @@ export class IdleFetches implements IdleWatcher {
   }
 
   /**
-   * A follower's fetch session does not read this partition while the follower is fully caught up
-   * and in the ISR, and has free disk space (see `PartitionLeader.isFollowerIdle`). This method
-   * makes the session resume reading once any of these conditions fails, or if `leader` is
-   * undefined. Call it after every input to the leader state machine.
+   * Wakes the fetch session of each follower that is no longer idle, so that the session resumes
+   * reading this partition. An idle follower is in the ISR, is fully caught up and has free disk
+   * space; see `PartitionLeader.isFollowerIdle`. Wakes all followers' sessions if `leader` is
+   * undefined. Call this after every input to the leader state machine.
    */
   checkFollowers(leader: PartitionLeader | undefined): void {
     if (this.#followers === undefined || this.#followers.size === 0) return
@@ -77,8 +78,9 @@ export class IdleFetches implements IdleWatcher {
   }
 
   /**
-   * Updates the topic's fetch request metric with the fetches that did not read this partition
-   * because it had no new data. Kafka counts each fetch once for every partition in the session.
+   * Brings the topic's fetch request metric up to date. Kafka counts a fetch request once for every
+   * partition in its fetch session. This broker does not read a partition that has no new data, so
+   * those requests have not been counted yet.
    */
   countSkipped(): void {
     for (const fetch of this.#consumers?.keys() ?? []) this.#count(fetch)

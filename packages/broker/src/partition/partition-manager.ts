@@ -1,5 +1,6 @@
-// All partitions of this broker. As a metadata publisher it opens, leads, follows and deletes
-// replicas according to the metadata, and quarantines those with a corrupt or incomplete log.
+// Manages all partitions on this broker. When the cluster metadata changes, the manager opens or
+// deletes replicas and makes them leaders or followers. It also quarantines any replica whose log
+// is corrupt or incomplete.
 
 import type { Clock, Logger, StorageError, Timer } from '@klamm/base/env'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -129,9 +130,12 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     const { brokerId, incarnationId } = this.#options
     this.#deletedTopics.update(latest)
     const me = latest.after.cluster.broker(brokerId)
-    // Ignore metadata about an earlier incarnation: this incarnation may have lost the tail of a
-    // log that the earlier incarnation led. A broker that is unregistered while running still
-    // applies updates, so that it stops leading.
+    // Ignore metadata in which this broker's id is registered to another process. After a restart,
+    // such metadata may still name this broker as a leader, although the restart may have lost the
+    // end of the log.
+    //
+    // If this broker is unregistered while it runs, keep applying metadata, so that it stops
+    // leading.
     const isMine = me === undefined ? this.#isRegistered : me.incarnationId === incarnationId
     if (!isMine) {
       if (this.#isRegistered) this.#replaced()
@@ -151,8 +155,8 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     }
     this.#updateConfigs(changes)
     this.#apply(changes)
-    // All partitions were stopped when another process took over this broker's id, so restart the
-    // unchanged partitions too.
+    // Another process had taken over this broker's id, which stopped all partitions. This process
+    // now has the id back, so restart every partition, even if its metadata has not changed.
     if (wasReplaced) this.#apply(allTopicsAsCreated(latest))
     if (!isFirst) return
     this.#finishStartupRecovery()
@@ -183,9 +187,9 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   }
 
   /**
-   * The changes since the last metadata image that was applied. They can span several images,
-   * because `publish` ignores an image in which this broker's id is registered to another process,
-   * such as an earlier incarnation of this broker.
+   * Returns the changes since the last metadata image that `publish` applied. That is not always
+   * the previous image, because `publish` skips images while this broker's id belongs to another
+   * process.
    */
   #changesSinceLast(latest: MetadataChanges): MetadataChanges {
     if (this.#image === undefined) return allTopicsAsCreated(latest)
@@ -250,10 +254,12 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   }
 
   /**
-   * Deletes the logs of unassigned replicas once all data loss has been reported to the controller.
-   * The deletion must wait because it writes to the store. After any new write, recovery can no
-   * longer detect that the store had lost its most recent writes, so a restart would leave that
-   * loss unreported.
+   * Deletes the logs of replicas that are no longer assigned to this broker. Does nothing until the
+   * controller knows of every replica that lost data.
+   *
+   * Suppose that the log store lost its last writes in a crash. Recovery can detect that loss only
+   * until the store is written again, and deleting a log is a write. If the broker deleted a log
+   * and then restarted before reporting the loss, the controller would never learn of the loss.
    */
   #finishStartupRecovery(): void {
     if (this.#isSettled || !this.#quarantined.areReported) return

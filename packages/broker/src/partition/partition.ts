@@ -70,8 +70,8 @@ export interface BatchRejection {
 /** Hooks that a schedule topic (which stores delayed jobs) adds to produce and compaction. */
 export interface ScheduleHooks {
   /**
-   * Compaction must stop at this offset. The on-disk index of the topic's delayed jobs covers only
-   * earlier records, and catches up by reading all later records and tombstones from the log.
+   * Compaction must stop at this offset. The broker builds an index of the delayed jobs from the
+   * log. The index on disk ends at this offset, and must not miss any later record or tombstone.
    */
   readonly compactableEndOffset: number
   /**
@@ -79,7 +79,7 @@ export interface ScheduleHooks {
    * waiting since `sinceMs` should give up. Otherwise returns a promise; await it and call again.
    */
   whenReady(sinceMs: number): Promise<unknown> | undefined
-  /** Returns the batch to append in place of a client's valid batch. Append it in the same tick. */
+  /** Checks a client's batch and rewrites it for the log. Append the result in the same tick. */
   prepare(batch: Uint8Array, header: BatchHeader, wallMs: number): Uint8Array | BatchRejection
   /** The indexes of the records that `prepare` dropped from the batch at this offset. */
   droppedFrom(baseOffset: number): readonly number[]
@@ -139,8 +139,8 @@ export class Partition {
   }
 
   /**
-   * Whether a producer for which this log has no state may have written to the partition before, or
-   * to a deleted topic of the same name.
+   * Call for a producer that this log has no state for. Returns true if the producer may still have
+   * written here before. Writes to a deleted topic of the same name count too.
    */
   mayHaveLostProducer(producerId: number): boolean {
     if (this.log.logEndOffset > 0) return true
@@ -235,10 +235,10 @@ export class Partition {
     if (this.#follower !== undefined && this.#follower.leaderEpoch >= leaderEpoch) return false
     if (this.#leader !== undefined && this.#leader.leaderEpoch >= leaderEpoch) return false
     this.#leaveRole('NOT_LEADER_OR_FOLLOWER')
-    // An unclean election can lose committed records, and followers must then truncate them too. A
-    // replica that was down at the time may return after the partition has left the `recovering`
-    // state. So a replica outside the ISR and ELR may always truncate committed records. This is
-    // safe because the members of those sets hold all committed records.
+    // After an unclean election, followers must truncate committed records that the new leader
+    // lacks. A replica that was down may return after the `recovering` state has ended, and then
+    // cannot tell that such an election took place. So a replica outside the ISR and ELR may always
+    // truncate. That is safe, because the ISR and ELR have every record that is still committed.
     const isInIsrOrElr = [...isr, ...elr].includes(this.#options.brokerId)
     this.#follower = new PartitionFollower({
       leaderEpoch,
@@ -387,9 +387,9 @@ export class Partition {
   }
 
   /**
-   * Calls `answer` when every potential leader has durably deleted the records before `offset`.
-   * Keeps waiting while the ISR is below min.insync.replicas, because an offline replica that still
-   * has the records could then be elected (KIP-966).
+   * Calls `answer` once every replica that could become leader has durably deleted the records
+   * before `offset`. Keeps waiting while the ISR is below min.insync.replicas. In that state, an
+   * offline replica in the ELR could be elected, and may still have the records (KIP-966).
    */
   whenDeleted(offset: number, answer: Completion): () => void {
     if (this.#leader === undefined) {
@@ -482,7 +482,7 @@ export class Partition {
 
   #offsets(): LogOffsets {
     const { logStartOffset, logEndOffset } = this.log
-    // The log start offset can be inside the first batch, and so exceed the durable end offset.
+    // If the log starts in the middle of an unflushed batch, the flushed end is below the start.
     const durableEndOffset = Math.max(this.log.durableEndOffset, logStartOffset)
     return { logStartOffset, highWatermark: this.#highWatermark, durableEndOffset, logEndOffset }
   }

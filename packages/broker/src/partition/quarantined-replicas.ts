@@ -1,7 +1,7 @@
-// Quarantines replicas whose log has missing or corrupt batches, or may have lost its tail. A
-// quarantined replica is neither opened nor written until the controller has recorded the loss and
-// a leader of a later epoch exists to replicate from. So a corrupt log is preserved for as long as
-// no other replica has the data.
+// Quarantines replicas whose log is corrupt or may be incomplete. The broker neither opens nor
+// writes such a log. The quarantine ends once the controller has recorded the data loss and the
+// partition has a leader in a later epoch. Only then is a corrupt log deleted and fetched again
+// from that leader. So the broker never deletes the only copy of the data.
 
 import type { Logger } from '@klamm/base/env'
 import { type LocalPartition, noLeader } from '../metadata/index.ts'
@@ -23,8 +23,8 @@ export interface QuarantinedReplicasOptions {
 
 interface QuarantinedReplica extends ReplicaId {
   /**
-   * The leader epoch in which the data loss was found. Metadata up to this epoch may assume that
-   * this replica still has the lost data.
+   * The leader epoch in which the data loss was found. The controller may have chosen this epoch's
+   * leader and ISR without knowing of the loss, so the replica must wait for a later epoch.
    */
   readonly leaderEpoch: number
   isReported: boolean
@@ -49,7 +49,7 @@ export class QuarantinedReplicas {
     return this.#quarantined.has(logIdOf(replica))
   }
 
-  /** Whether the controller has recorded the data loss of every quarantined replica. */
+  /** Whether the controller has confirmed, for every quarantined replica, that it lost data. */
   get areReported(): boolean {
     for (const { isReported } of this.#quarantined.values()) if (!isReported) return false
     return true

@@ -5,7 +5,7 @@ export interface ReplicaId {
   readonly partitionIndex: number
 }
 
-/** The id of the replica's log in the store. Also the `key` by which fetchers look it up. */
+/** Returns the id under which the replica's log is stored. Fetchers use the same id as `key`. */
 export function logIdOf({ topicId, partitionIndex }: ReplicaId): string {
   return `${topicId}-${partitionIndex}`
 }

@@ -53,7 +53,10 @@ export class Scrub implements AsyncDisposable {
     }
   }
 
-  /** Reads the log up to `end`. If it is corrupt, the replica goes offline, as on any read. */
+  /**
+   * Reads the log up to `end` to detect corruption. A read that finds corrupt data takes the
+   * replica offline.
+   */
   async #check(partition: Partition, end: number, signal: AbortSignal): Promise<void> {
     const { clock, partitions } = this.#options
     const { topicId, partitionIndex, log } = partition

@@ -164,8 +164,8 @@ export function appendAdmitted(
 ): AppendOutcome {
   if (validated.error !== 'NONE') return validated
   const { partition, leader, options } = admitted
-  // A topic that stores scheduled jobs always uses LogAppendTime, and this topic may have been
-  // configured to store them since the batch arrived.
+  // Check the topic's config again. While the batch was waiting, the topic may have become a
+  // schedule topic, and schedule topics always use LogAppendTime.
   const isLogAppendTime = admitted.isLogAppendTime || partition.schedule !== undefined
   const settled = checkLeader(partition, leader, options) ?? checkProducer(admitted, proof)
   if (settled !== undefined) return settled

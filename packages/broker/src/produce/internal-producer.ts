@@ -74,8 +74,8 @@ export class InternalProducer {
     const leader = topic?.partitions[batch.partition]?.leader
     if (topic === undefined || leader === undefined) return 'UNKNOWN_TOPIC_OR_PARTITION'
     if (leader === noLeader) return 'LEADER_NOT_AVAILABLE'
-    // Encode the batch again for each attempt, because a leader on this broker modifies the bytes
-    // in place and retains them.
+    // Encode the batch again for each attempt. If this broker leads the partition, the bytes are
+    // not copied: the append modifies this very buffer and keeps a reference to it.
     const partitionData = [{ index: batch.partition, records: [encode(batch)] }]
     const topicData = [{ name: topic.name, topicId: topic.id, partitionData }]
     const request = { transactionalId: null, acks: -1, timeoutMs: replicationTimeoutMs, topicData }

@@ -43,11 +43,12 @@ export class ProduceQueue {
   }
 
   /**
-   * Appends or rejects the batch, either now or after it has waited in a queue. `done` is called
-   * once, synchronously after the append or rejection. Returns undefined if that has already
-   * happened; otherwise returns a promise that resolves when `done` is called. A queued batch is
-   * appended even if its connection closes, because a producer with acks=0 does not wait for a
-   * response.
+   * Appends or rejects the batch, and calls `done` with the result in the same tick. If the batch
+   * can be handled immediately, returns undefined. Otherwise queues the batch and returns a promise
+   * that resolves when `done` is called.
+   *
+   * A queued batch is appended even if its connection closes, because a producer with acks=0 does
+   * not wait for a response.
    */
   append(
     partition: Partition,

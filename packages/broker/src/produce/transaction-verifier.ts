@@ -42,9 +42,9 @@ export type VerificationError = (typeof knownErrors)[number]
 export interface Verified {
   readonly error: VerificationError
   /**
-   * Whether the verification is still valid. False if a marker of the producer was appended, or the
-   * leader changed, since the request to the coordinator (KAFKA-15626). Call it in the same tick as
-   * the append.
+   * Whether the coordinator's response is still valid. The response becomes invalid if the
+   * partition's leader changes, or if a commit or abort marker is appended for the producer, after
+   * the request was sent (KAFKA-15626). Call this in the same tick as the append.
    */
   holds(): boolean
 }
@@ -73,8 +73,8 @@ export interface TransactionVerifierOptions {
 interface Pending {
   readonly partitions: Set<Partition>
   /**
-   * Resolves with each partition's error, keyed by `nameOf`. A partition without an entry is
-   * treated as having failed with a retriable error.
+   * Resolves to the error code of each partition. `nameOf` builds the map's keys. A partition that
+   * is missing from the map has failed with a retriable error.
    */
   readonly errors: Promise<ReadonlyMap<string, ErrorName>>
 }
@@ -95,8 +95,9 @@ export class TransactionVerifier {
    */
   async verify(partition: Partition, claim: TransactionClaim): Promise<Verified> {
     const first = await this.#attempt(partition, claim)
-    // Under transaction protocol v2, a producer does not wait for the markers of its previous
-    // transaction. Such a marker may have invalidated the verification, so verify once more.
+    // Under transaction protocol v2, a producer can start a transaction before the previous one's
+    // commit or abort marker is written. Any marker that arrives during verification makes the
+    // result invalid, so verify once more.
     const isOvertaken = claim.transactionVersion === 2 && first.error === 'NONE' && !first.holds()
     return isOvertaken ? this.#attempt(partition, claim) : first
   }
@@ -112,7 +113,8 @@ export class TransactionVerifier {
     const coordinator = this.#options.coordinatorOf(claim.transactionalId)
     if (
       coordinator === undefined ||
-      // A former coordinator could confirm a transaction that the new coordinator has ended.
+      // Do not ask an outdated coordinator. It could confirm a transaction that its successor has
+      // already ended.
       coordinator.coordinatorEpoch < log.producers.coordinatorEpochOf(claim.producerId) ||
       this.#waitingCount >= maxPendingVerifications
     ) {
@@ -128,10 +130,11 @@ export class TransactionVerifier {
   }
 
   /**
-   * Returns the transaction's unsent AddPartitionsToTxn request, creating it if needed, so that all
-   * partitions of one Produce request are verified together. Transactions do not share requests,
-   * because one could hold up the others: the coordinator delays adding a partition until the
-   * producer's previous transaction completes.
+   * Returns the unsent AddPartitionsToTxn request for this transaction, and creates the request if
+   * needed. All partitions of one Produce request are thus verified together.
+   *
+   * Each transaction gets its own request. The coordinator delays its response until the producer's
+   * previous transaction completes, which would hold up other transactions in a shared request.
    */
   #pendingFor(brokerId: number, claim: TransactionClaim): Pending {
     const { transactionalId, producerId, producerEpoch, transactionVersion } = claim

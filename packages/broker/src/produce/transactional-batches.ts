@@ -9,10 +9,11 @@ import type { TransactionVerifier, Verified } from './transaction-verifier.ts'
 export class TransactionalBatches {
   readonly #verifier: TransactionVerifier
   /**
-   * For each partition, producer id and epoch (see `keyOf`), the lowest sequence number of a batch
-   * whose transaction verification (KIP-890) failed with a retriable error. A later batch must not
-   * overtake the retry of that batch, even if the partition has no state for the producer
-   * (KAFKA-14920).
+   * The lowest sequence number that was rejected with a retriable error during transaction
+   * verification. There is one entry per partition, producer id and epoch.
+   *
+   * A partition that has no state for a producer may accept any first sequence number. Without this
+   * map, a later batch could then be appended before the rejected batch is retried (KAFKA-14920).
    */
   readonly #rejected = new Map<string, number>()
 
@@ -33,8 +34,9 @@ export class TransactionalBatches {
   }
 
   /**
-   * Converts a verification result to the `TransactionProof` that the append needs, or to a
-   * rejection. Call it in the same tick as the append.
+   * Decides from the transaction coordinator's response whether the batch may be appended. Returns
+   * a `TransactionProof` if so, and a rejection otherwise. Call this in the same tick as the
+   * append, so that the transaction cannot end in between.
    */
   proofOf(admitted: Admitted, verified: Verified): TransactionProof | NotAppended {
     const { baseSequence } = admitted.header

@@ -14,8 +14,9 @@ export interface CampaignsOptions {
 }
 
 /**
- * Delay between attempts, in ms. The delay is long enough for a pre-vote and a vote, whose two
- * flushes take a few ms on an idle disk, and is much shorter than Raft's election timeout.
+ * The delay between attempts to start an election, in ms. An election needs a pre-vote, a vote and
+ * two disk flushes, which take a few ms on an idle disk. The delay is longer than that, but much
+ * shorter than Raft's election timeout.
  */
 const retry = { minMs: 100, spreadMs: 100 }
 

@@ -199,8 +199,8 @@ export class ControllerDriver implements ControllerService {
     }
     const { index, term } = result.position
     active.lastIndex = index
-    // Check that this controller is still active: `propose` runs Raft synchronously, so it may have
-    // ended the leadership (or, in a single-voter quorum, committed the entry).
+    // `propose` runs Raft synchronously, so this node may already have lost the leadership. With a
+    // single voter, the entry may already be committed. Check that the controller is still active.
     if (this.#active === active) {
       active.controller.replay(records, { offset: index, epoch: term })
     }

@@ -57,8 +57,8 @@ export interface QuorumOptions {
 const commitPollMs = 20
 
 /**
- * The maximum number of entries before the snapshot that Raft log compaction retains. Up to this
- * limit, it retains as many entries as are typically written between two snapshots.
+ * Raft log compaction keeps some entries that the snapshot already covers. It keeps about as many
+ * as are written between two snapshots, but never more than this number.
  */
 const maxKeptEntries = 1_000
 const typicalEntryBytes = 1_000
@@ -183,8 +183,8 @@ export class Quorum implements MetadataService, AsyncDisposable {
   /** Handles a Raft frame from another broker. */
   receive(frame: Uint8Array): void {
     const { state, log } = this.#options
-    // A listener may open before `start`. Drop packets that arrive that early, because they could
-    // cause entries to be applied before the snapshot is restored. Raft tolerates the loss.
+    // The broker may accept connections before `start` has restored the snapshot. Drop packets
+    // until then, or Raft could apply entries too early. Raft tolerates lost packets.
     if (!this.#hasStarted && 'snapshot' in state && state.snapshot.index > 0) return
     const packet = packetOf(frame, log)
     if (packet === undefined) return
@@ -195,11 +195,14 @@ export class Quorum implements MetadataService, AsyncDisposable {
   }
 
   /**
-   * Probes a broker after a lost connection, or when its state is unknown. A refused connection
-   * means that the broker's process has exited, so there is no need to wait for a timeout: if that
-   * broker was the quorum leader, an election is started, and if this node is the controller, it
-   * fences that broker. If the probe gets no response, the network may have failed, and the normal
-   * timeouts handle that case.
+   * Checks whether a broker's process has exited, so that the cluster can react without waiting for
+   * a timeout. Call this after losing the connection to the broker, or when it is unknown whether
+   * the broker is running. If the process has exited:
+   * - An election is started if the broker was the quorum leader.
+   * - The broker is fenced if this node is the controller.
+   *
+   * If the broker does not respond at all, the network may have failed, so the normal timeouts
+   * apply.
    */
   async connectionLost(brokerId: number): Promise<void> {
     const brokerEpoch = this.image.cluster.broker(brokerId)?.epoch
@@ -210,8 +213,9 @@ export class Quorum implements MetadataService, AsyncDisposable {
   }
 
   /**
-   * Whether the broker refuses connections, which means that its process has exited. An exiting
-   * process may still accept a connection and then close it, so the probe is retried in that case.
+   * Tries to connect to the given broker. Returns true if the connection is refused, which means
+   * that the broker's process has exited. Tries again if the connection is accepted and then
+   * closed, because that can happen while the process is exiting.
    */
   async #hasExited(brokerId: number): Promise<boolean> {
     const { peers, clock } = this.#options
@@ -280,8 +284,8 @@ export class Quorum implements MetadataService, AsyncDisposable {
   }
 
   /**
-   * Detects brokers that exited at the same time as the previous controller, or while there was no
-   * controller.
+   * Checks whether each unfenced broker is still running. A broker's exit goes unnoticed if it
+   * happens together with the previous controller's exit, or while there is no controller.
    */
   #probeBrokers(): void {
     const { cluster } = this.image
@@ -301,8 +305,9 @@ export class Quorum implements MetadataService, AsyncDisposable {
   }
 
   /**
-   * How long this node waits before starting an election: `electionStaggerMs` for each voter with a
-   * lower id. `ended` is the id of a voter that has exited, which is not counted.
+   * Returns how long this node waits before it starts an election. The node waits
+   * `electionStaggerMs` for each voter with a lower id. `ended` names a voter that has exited, and
+   * that voter is not counted.
    */
   #campaignDelayMs(ended?: number): number {
     const { id } = this.#options

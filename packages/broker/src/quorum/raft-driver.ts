@@ -231,9 +231,9 @@ export class RaftDriver implements AsyncDisposable {
   }
 
   /**
-   * Schedules the node's next wake-up. There is a single timer, which is rescheduled only if it
-   * must fire earlier. So if the node's deadline moves later, which happens often, the timer fires
-   * before the deadline.
+   * Sets the timer for the Raft node's next deadline. The deadline often moves later, so the timer
+   * is reset only if the deadline moves earlier. A timer that fires too early is harmless, because
+   * it only causes an extra `tick`.
    */
   #setTimer(): void {
     if (this.#isStopped) return

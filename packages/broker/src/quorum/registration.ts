@@ -104,9 +104,9 @@ export class Registration implements AsyncDisposable {
   }
 
   /**
-   * Confirms with the controller that this broker is not fenced and knows of every leadership it
-   * has lost. False on timeout: a broker that cannot reach the controller may have lost leadership
-   * without knowing it.
+   * Asks the controller to confirm that this broker is not fenced and has seen every change that
+   * took a partition's leadership from it. Returns false on timeout, because the broker may then
+   * have lost a leadership without knowing.
    */
   async confirmNotFenced(signal: AbortSignal): Promise<boolean> {
     const { clock } = this.#options

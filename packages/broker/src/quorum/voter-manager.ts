@@ -1,8 +1,10 @@
-// Maintains the set of voters; runs on the quorum leader. If a voter returns with a new directory
-// id (because its directory is empty or its Raft state was lost), it becomes a voter again
-// (KIP-853): its old replica is removed, then the new one is added. If there are too few voters,
-// because the cluster grew or a voter was removed, an observer is promoted. A voter is never
-// removed merely for being offline.
+// Runs on the quorum leader and maintains the set of voters (KIP-853):
+// - A voter that has lost its directory or its Raft state returns with a new directory id. The
+//   leader removes the old replica from the voters and then adds the new replica.
+// - There may be too few voters after the cluster grows or a voter is removed. The leader then
+//   promotes an observer.
+//
+// A voter is never removed only because it is offline.
 
 import type { Clock, Logger, Timer } from '@klamm/base/env'
 import type { ConfigChange, ConfigChangeResult, FollowerStatus, Status, VoterId } from '@klamm/raft'

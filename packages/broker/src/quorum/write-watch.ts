@@ -17,9 +17,9 @@ export interface WriteWatchOptions {
 }
 
 /**
- * Stall time is measured by counting checks, one per second, rather than by the clock, so that a
- * process pause or system sleep is not mistaken for a hung disk. Such a pause counts as only one
- * check, and the writes that completed meanwhile are noticed before the next check.
+ * A stalled write is timed by counting checks, not by reading the clock. Otherwise a process pause
+ * or a system sleep would look like a hung disk. A pause of any length counts as one check, and
+ * writes that completed during the pause are noticed before the next check.
  */
 const checkIntervalMs = 1_000
 

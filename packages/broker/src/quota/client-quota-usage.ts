@@ -3,7 +3,7 @@
 import type { TokenBucket } from './token-bucket.ts'
 
 export interface QuotaUsageOptions {
-  /** The token buckets for produced bytes. All of them apply, and other clients may share them. */
+  /** Produced bytes are charged to each of these token buckets. Other clients may share them. */
   readonly produced: readonly TokenBucket[]
   readonly fetched: readonly TokenBucket[]
   /** The token bucket for the event loop time that the client's requests use, in ms. */
@@ -28,9 +28,9 @@ export class ClientQuotaUsage {
   }
 
   /**
-   * Bytes that a fetch can return without exceeding the quota. If the quota is already exceeded,
-   * returns 1, so the fetch gets at most one batch. That bounds the throttle time, no matter how
-   * many clients share the quota.
+   * Returns how many bytes a fetch may return without exceeding the quota. Returns 1 if the quota
+   * is already exceeded, so that the fetch gets at most one batch. This keeps the throttle time
+   * bounded, however many clients share the quota.
    */
   maxFetchBytes(nowMs: number): number {
     let least = Number.POSITIVE_INFINITY
@@ -57,7 +57,9 @@ export class ClientQuotaUsage {
     return this.#throttleMs(waitMs)
   }
 
-  /** Charges created or deleted partitions to the client's controller mutation quota. */
+  /**
+   * Counts the partitions that the client created or deleted against its controller mutation quota.
+   */
   changed(partitionCount: number, nowMs: number): void {
     this.#options.changed?.take(partitionCount, nowMs)
   }

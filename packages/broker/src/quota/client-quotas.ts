@@ -42,7 +42,7 @@ export class ClientQuotas {
   /** Each client's quota usage, by user and then by client id. Cleared when the quotas change. */
   readonly #usages = new Map<string, Map<string, ClientQuotaUsage>>()
   #usageCount = 0
-  /** Keyed by quota name and the user and client id that share the bucket. */
+  /** The token buckets. A map key consists of a quota's name, a user and a client id. */
   readonly #buckets = new Map<string, TokenBucket>()
 
   #totals: { readonly [K in keyof TotalRates]: TokenBucket | undefined } = noTotals
@@ -107,7 +107,7 @@ export class ClientQuotas {
     const account = new ClientQuotaUsage({
       produced: present([bucket('producer_byte_rate'), this.#totals.produced]),
       fetched: present([bucket('consumer_byte_rate'), this.#totals.fetched]),
-      // The quota is a percentage of each second, and one percent is 10 ms.
+      // The limit is a percentage of the time. One percent allows 10 ms of work per second.
       requestTimeMs: bucket('request_percentage', 10),
       changed: bucket('controller_mutation_rate'),
       // Responses carry the throttle time as an int32.

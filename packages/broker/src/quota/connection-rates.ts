@@ -9,8 +9,8 @@ export type RateOf = (host: string) => number | undefined
 const maxTracked = 10_000
 
 /**
- * Rejected connections do not count toward the rate, so a client that tries to connect too often
- * can still connect at the allowed rate.
+ * Limits the rate of new connections. Only accepted connections are counted. So a client that tries
+ * too often is not locked out, and can still connect at the allowed rate.
  */
 export class ConnectionRates {
   readonly #windowSeconds: number

@@ -2,12 +2,11 @@
 // paying off the debt takes.
 
 /**
- * Allows an average rate with bursts of up to `windowSeconds` worth of tokens, so an idle client
- * can catch up. This is equivalent to Kafka's windowed rates, but needs only two numbers and no
- * allocation.
+ * Limits the average rate. A client that has been idle can use up to `windowSeconds` worth of
+ * tokens in one burst. The effect is the same as with Kafka's windowed rates, but a bucket needs
+ * only two numbers and no allocation.
  *
- * Invariant: the total number of tokens taken is at most the rate times the elapsed time, plus one
- * window's worth of tokens, plus the amount that was taken last.
+ * Invariant: total tokens taken <= rate * (elapsed time + window) + the last amount taken.
  */
 export class TokenBucket {
   readonly #windowMs: number
@@ -28,7 +27,7 @@ export class TokenBucket {
     return this.#perMs * this.#windowMs
   }
 
-  /** Changes the rate. Existing debt remains. */
+  /** Changes the rate. If the token balance is negative, it stays negative. */
   change(perSecond: number, nowMs: number): void {
     this.#refill(nowMs)
     this.#perMs = perSecond / 1_000

@@ -70,8 +70,8 @@ export type TaskOutcome<T extends RecordTask> =
 
 export interface TaskResult<T extends RecordTask> {
   /**
-   * Undefined if the task was abandoned because it would exceed its CPU time limit, `maxCostBytes`.
-   * CPU time is expressed as the number of bytes that could be decompressed in that time.
+   * The task's result. Undefined if the task was abandoned because it needs more CPU time than
+   * decompressing `maxCostBytes` bytes would take.
    */
   readonly outcome: TaskOutcome<T> | undefined
   /**
@@ -83,22 +83,23 @@ export interface TaskResult<T extends RecordTask> {
 }
 
 /**
- * CPU time is expressed as the number of bytes that could be decompressed in that time. These are
- * the time to compress one byte, and the worst-case time to read one record with a `RecordCursor`.
+ * Compressing one byte takes about as much CPU time as decompressing `compressionCostBytes` bytes.
+ * Reading one record with a `RecordCursor` takes at most as much CPU time as decompressing
+ * `cursorCostBytes` bytes.
  */
 const compressionCostBytes = 32
 const cursorCostBytes = 128
 
 /**
- * The minimum CPU time charged to a task for each byte of compressed input. There is a minimum
- * because crafted input can be slow to decode while producing no output. CPU time is expressed as
- * the number of bytes that could be decompressed in that time.
+ * A task's CPU time is estimated from the number of bytes that it decompresses. But crafted input
+ * can be slow to decode and yet produce no output. So each byte of compressed input counts as at
+ * least this many bytes of output.
  */
 const compressedInputCostBytes = 4
 
 /**
- * Runs the task without modifying `task.batch`. The task may use as much CPU time as it takes to
- * decompress `maxCostBytes` bytes. The result's `outcome` is undefined only if the task needs more.
+ * Runs the task without modifying `task.batch`. Gives up if the task needs more CPU time than
+ * decompressing `maxCostBytes` bytes would take. Only then is the result's `outcome` undefined.
  */
 export function runRecordTask<T extends RecordTask>(
   task: T,
@@ -123,8 +124,8 @@ function validate(task: ValidateTask, meter: CostMeter): TaskOutcome<ValidateTas
   if (records === undefined) return undefined
   if (meter.javaConsumerError !== undefined)
     throw new RecordsError('INVALID_RECORD', meter.javaConsumerError)
-  // The scan does not count toward the task's CPU time limit, because scanning the bytes takes less
-  // time than receiving or decompressing them.
+  // Do not charge `scanRecords` to the task's CPU time limit. Scanning the records is faster than
+  // receiving or decompressing them.
   let maxTimestamp: number | bigint | undefined = scanRecords(records, header, rules)
   if (maxTimestamp === undefined) {
     if (!meter.spend(header.recordCount * cursorCostBytes)) return undefined

@@ -1,7 +1,7 @@
-// Schedules tasks that read record batches so that no client can block the event loop or starve the
-// others. Cheap tasks run on the event loop, up to a CPU budget per iteration that all requests
-// share. The rest run in a worker thread one at a time, round-robin across connections. Each
-// request has a limit on decompressed bytes and a deadline, which all of its tasks share. See
+// Schedules the tasks that read record batches. The goal is that no client can block the event loop
+// or starve other clients. Cheap tasks run on the event loop, where all requests share one CPU
+// budget per iteration. Other tasks run one at a time in a worker thread, and connections take
+// turns. All tasks of a request share one deadline and one limit on decompressed bytes. See
 // docs/decisions/0025-batches-are-validated.md.
 
 import { present } from '@klamm/base'
@@ -63,9 +63,9 @@ export class RecordWork implements AsyncDisposable {
   }
 
   /**
-   * Deducts work done on the event loop, such as reading a batch, from the CPU time that record
-   * processing may use in this event loop iteration. `costBytes` expresses the time spent as the
-   * number of bytes that could be decompressed in that time.
+   * Record processing has a CPU budget for each event loop iteration. Call this to charge work to
+   * that budget, for example after reading a batch. The charge is the time that it takes to
+   * decompress `costBytes` bytes.
    */
   spendInline(costBytes: number): void {
     this.#inlineBytes -= costBytes
@@ -94,11 +94,12 @@ export class RecordWork implements AsyncDisposable {
   }
 
   /**
-   * Runs the task in the worker thread, after the earlier tasks of its connection. `makeTask` is
-   * called only when the task's turn comes, so a waiting task keeps no batch in memory; the promise
-   * rejects if `makeTask` throws. Set `mayBeCheap` if the task was deferred only because this event
-   * loop iteration had no CPU budget left for record processing: the task is then tried on the
-   * event loop first.
+   * Queues a task for the worker thread, behind the earlier tasks of the same connection.
+   * `makeTask` is called only when the task's turn comes, so that a waiting task keeps no batch in
+   * memory. The promise rejects if `makeTask` throws.
+   *
+   * Set `mayBeCheap` if the task was deferred only because the event loop was busy with other
+   * tasks. The task is then tried on the event loop before it is sent to the worker thread.
    */
   runLater<T extends RecordTask>(
     makeTask: () => T,
@@ -157,8 +158,8 @@ export class RecordWork implements AsyncDisposable {
 }
 
 /**
- * Creates the result for a task that failed although its batch may be valid. It uses an error code
- * that every client retries.
+ * Returns a retriable error for a task that could not be completed. The batch itself may be valid,
+ * so the error code is one that every client retries.
  */
 export function retryLater(reason: string): TaskFailure {
   return { error: 'REQUEST_TIMED_OUT', message: `${reason}; retry`, recordErrors: [] }

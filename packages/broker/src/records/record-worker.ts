@@ -9,7 +9,10 @@ export interface RecordWorker extends AsyncDisposable {
   run<T extends RecordTask>(task: T): Promise<TaskResult<T>>
 }
 
-/** Does not share the log cleaner's thread, so that producers do not wait for compaction. */
+/**
+ * Runs record tasks in a thread of its own. If the log cleaner shared this thread, producers would
+ * have to wait for compaction.
+ */
 export class PooledRecordWorker implements RecordWorker {
   readonly #thread = new WorkerThread(siblingUrl('record-tasks', import.meta.url))
 

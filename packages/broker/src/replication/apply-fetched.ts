@@ -1,4 +1,5 @@
-// Updates the log as the follower state machine decided after receiving a fetch response.
+// Applies a fetch response to a follower's log. `PartitionFollower` decides what to do, such as
+// append or truncate, and this module does it.
 
 import { unreachable } from '@klamm/base'
 import { readBatches } from '@klamm/protocol'
@@ -8,10 +9,11 @@ import type { Partition } from '../partition/partition.ts'
 type Applicable = Exclude<FollowerAction, { readonly kind: 'retry' | 'fail' }>
 
 /**
- * Performs `action` (such as an append or a truncation), which `follower` chose for a fetch
- * response. Returns undefined if the action completed synchronously, otherwise a promise that
- * resolves when its result is durable. If the replica's role changes meanwhile, `follower` is no
- * longer the partition's state machine, and the result is ignored.
+ * Performs `action`, such as an append or a truncation. `follower` is the state machine that chose
+ * the action. Returns undefined if the action is already complete. Otherwise returns a promise that
+ * resolves once the change is durable.
+ *
+ * If the replica changes its role in the meantime, the result is not reported to `follower`.
  */
 export function applyFetched(
   partition: Partition,
@@ -72,11 +74,12 @@ function append(
     log.append(bytes.subarray(at, end), header)
     at = end
   }
-  // Restore the log start offset, or else records that the leader deleted would reappear.
+  // `restart` moved the log start offset back to the start of the first batch. Move it forward
+  // again, or records that the leader has deleted would reappear.
   if (restartAt !== undefined) log.advanceStart(logStartOffset)
   const endOffset = log.logEndOffset
   follower.appended(endOffset)
-  // The log notifies the state machine of the flush before the returned promise resolves.
+  // By the time this promise resolves, `follower` already knows that the batches are flushed.
   return new Promise(resolve => {
     partition.whenDurable(endOffset, error => {
       resolve(error === 'NONE' ? log.whenStartDurable() : undefined)

@@ -72,7 +72,10 @@ export class Fetcher implements AsyncDisposable {
   readonly #scope: TaskScope
   /** Signaled when a partition becomes ready for its next fetch. */
   readonly #partitionReady: Notifier
-  /** Whether a request is in flight and the leader has not yet been asked to answer it early. */
+  /**
+   * Whether a fetch may be waiting at the leader for new data. Becomes false once
+   * `#releaseInFlight` has asked the leader to respond without waiting.
+   */
   #mayBeWaitingAtLeader = false
   /** The throttle has delayed a partition since the last request. */
   #isThrottled = false
@@ -108,7 +111,7 @@ export class Fetcher implements AsyncDisposable {
   remove(partition: Partition): void {
     this.#partitions.delete(partition.key)
     this.#planner.remove(partition)
-    // The next request may have been waiting for this partition.
+    // Wake the fetch loop, which may be delaying its next request until this partition is ready.
     this.#partitionReady.notify()
   }
 
@@ -145,25 +148,26 @@ export class Fetcher implements AsyncDisposable {
   }
 
   /**
-   * Called when a partition that is not in the in-flight fetch request becomes ready. The leader
-   * may be holding that request until it has data, so ask the leader to respond now; the next
-   * request then includes all partitions.
+   * Asks the leader to respond to the in-flight fetch now, instead of waiting for new data. Call
+   * this when a partition is ready but is not part of that fetch. The next fetch can then include
+   * the partition.
    */
   #releaseInFlight(): void {
     if (!this.#mayBeWaitingAtLeader) return
     this.#mayBeWaitingAtLeader = false
-    this.#scope.spawn('ending a fetch wait early', signal => this.#release(signal))
+    this.#scope.spawn('interrupting a pending fetch', signal => this.#release(signal))
   }
 
   /**
-   * Sends an empty fetch without a session, which makes the leader respond immediately to the fetch
-   * that is waiting for data; see `ParkedFetches`.
+   * Sends a Fetch request with no partitions and no session. A Klamm leader takes this as a signal
+   * to respond at once to this follower's other fetch, which is waiting for data. See
+   * `ParkedFetches`.
    */
   async #release(signal: AbortSignal): Promise<void> {
     const { clock, channel } = this.#options
     const nothing = { sessionId: 0, sessionEpoch: -1, partitions: [], forgotten: [] }
     try {
-      using deadline = new Deadline(clock, responseMarginMs, 'ending a fetch wait early', signal)
+      using deadline = new Deadline(clock, responseMarginMs, 'interrupting a pending fetch', signal)
       const body = this.#request(nothing, 0)
       await channel.request(Fetch, fetchVersion, body, deadline.signal)
     } catch (error) {
@@ -232,8 +236,9 @@ export class Fetcher implements AsyncDisposable {
   #request(request: Omit<SessionFetchRequest, 'hasMore'>, maxWaitMs: number) {
     const { brokerId, brokerEpoch, hasDiskSpace } = this.#options
     const { maxBytes, partitionMaxBytes } = this.#options.fetchLimits
-    // The leader admits a follower to the ISR only if the follower's fetch includes a broker epoch.
-    // A fetch without one would keep this replica out of the ISR until its `maxWaitMs` has passed.
+    // The leader adds a follower to the ISR only if its last fetch carried a broker epoch. A fetch
+    // without one could wait at the leader for `maxWaitMs`, and this replica could not join the ISR
+    // during that time.
     assert(brokerEpoch() >= 0, 'cannot fetch from a leader: this broker has no broker epoch')
     const asked = Map.groupBy(request.partitions, ({ topicId }) => topicId)
     const forgotten = Map.groupBy(request.forgotten, ({ topicId }) => topicId)
@@ -285,8 +290,9 @@ export class Fetcher implements AsyncDisposable {
         this.#apply(partition, partition.follower, asked, answer)
       }
     }
-    // An incremental response omits unchanged partitions. A full response must include all of them,
-    // so retry the missing ones after the backoff.
+    // An incremental response may omit partitions that have nothing new. A full response should
+    // list every requested partition, so treat a missing partition as failed and retry it after the
+    // backoff.
     if (request.sessionEpoch > 0) return
     for (const asked of request.partitions) {
       const partition = this.#partitions.get(asked.key)
@@ -346,8 +352,9 @@ export class Fetcher implements AsyncDisposable {
     const { clock } = this.#options
     const nowMs = clock.monotonicMs()
     this.#planner.delayed(partition, nowMs)
-    // After the backoff, ask the leader to respond to the in-flight fetch early, so that the next
-    // request can include this partition. One timer serves all partitions of the same response.
+    // When this partition's backoff ends, a fetch without the partition may be waiting at the
+    // leader for data. Set a timer to interrupt that fetch, so that the next one can include the
+    // partition. Partitions that fail in the same millisecond share one timer.
     if (nowMs === this.#lastReleaseTimerMs) return
     this.#lastReleaseTimerMs = nowMs
     const timer = clock.setTimer(backoffMs, () => {

@@ -126,9 +126,10 @@ export class IsrProposals implements AsyncDisposable {
         leader.isrProposalFailed(errorNameOf(errorCode), proposal)
       } else {
         const { leaderEpoch, partitionEpoch, isr } = answer
-        // If the response has a newer partition epoch, wait for that change to arrive in order
-        // through the metadata log: the controller may have based its decision on a
-        // min.insync.replicas that this leader has not seen yet (REP-7).
+        // If the controller changed the ISR, wait for the new ISR to arrive through the metadata
+        // log, after all earlier config changes. The controller may have used a newer
+        // min.insync.replicas than this leader knows. With the new ISR and the old minimum, the
+        // leader could commit records that a replica in the ELR lacks (invariant REP-7).
         if (partitionEpoch <= leader.partition.partitionEpoch) {
           leader.isrCommitted({ leaderEpoch, partitionEpoch, isr }, proposal)
         }

@@ -16,8 +16,8 @@ export interface LossReportsOptions {
   readonly log: Logger
   readonly controller: ControllerChannel
   /**
-   * Resolves to true if this broker's metadata includes every change, made before this call, that
-   * took a partition's leadership away from this broker.
+   * Resolves to true if this broker's metadata is recent enough to show every partition leadership
+   * that the broker had lost before this call.
    */
   readonly isUpToDate: (signal: AbortSignal) => Promise<boolean>
   readonly onFailure: (error: unknown) => void
@@ -51,11 +51,10 @@ export class LossReports implements AsyncDisposable {
       while (!(await this.#tryReport(replicas, signal))) {
         await this.#options.clock.sleep(retryMs, signal)
       }
-      // This broker has now reported that it lost the data of these replicas. Before the report
-      // arrived, the controller may have elected this broker leader of one of their partitions. The
-      // controller then revokes that leadership, so wait for this broker's metadata to catch up. If
-      // the broker saw the election but not yet the revocation, it would lead with an empty log,
-      // and its followers would truncate their logs.
+      // Wait for this broker's metadata to catch up. Suppose that the controller made this broker
+      // the leader of a partition just before it received the report of the data loss. The
+      // controller then revokes that leadership. If the broker opened the replica after seeing only
+      // the election, it would lead with an empty log, and the followers would truncate their logs.
       while (!(await this.#options.isUpToDate(signal))) {
         await this.#options.clock.sleep(retryMs, signal)
       }

@@ -18,8 +18,8 @@ export interface ReplicationOptions {
   readonly log: Logger
   readonly controller: ControllerChannel
   /**
-   * Resolves to true if this broker's metadata includes every change, made before this call, that
-   * took a partition's leadership away from this broker.
+   * Resolves to true if this broker's metadata is recent enough to show every partition leadership
+   * that the broker had lost before this call.
    */
   readonly isUpToDate: (signal: AbortSignal) => Promise<boolean>
   readonly peers: PeerChannels

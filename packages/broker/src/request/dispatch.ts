@@ -105,8 +105,9 @@ export class Dispatch<Services> {
   }
 
   /**
-   * Handles a request that this broker sends to itself. As for an inter-broker request, errors are
-   * returned in the response. The only KafkaError that the promise rejects with is NOT_CONTROLLER.
+   * Handles a request that this broker sends to itself. Kafka errors are returned in the response,
+   * as they are for a request from another broker. The exception is NOT_CONTROLLER, which rejects
+   * the promise.
    */
   async call<S extends ApiSchema>(
     schema: S,
@@ -275,7 +276,8 @@ export class Dispatch<Services> {
     const ownMs = response === noResponse ? 0 : throttleTimeOf(response)
     const throttleTimeMs = Math.max(ownMs, this.#charge(handler, context, chunks))
     if (throttleTimeMs === 0) return chunks
-    // Respond before muting the connection, so that the client learns its throttle time (KIP-219).
+    // Muting delays only the client's later requests. This response is still sent right away, so
+    // that the client learns its throttle time (KIP-219).
     connection.mute(throttleTimeMs)
     if (response === noResponse) return undefined
     return this.#encode(schema, context, { ...response, throttleTimeMs })
@@ -291,7 +293,10 @@ export class Dispatch<Services> {
     return failure
   }
 
-  /** Encoding changes no state, so an encoding failure only closes the connection. */
+  /**
+   * Encodes the response, and closes the connection if that fails. Unlike a bug in a handler, the
+   * failure need not stop the broker, because encoding cannot leave any state half changed.
+   */
   #encode(schema: ApiSchema, context: RequestContext, response: ResponseOf<ApiSchema>) {
     try {
       return encodeResponse(schema, context.apiVersion, context.correlationId, response)
@@ -365,7 +370,8 @@ export class Dispatch<Services> {
     frame: Uint8Array,
     context: RequestContext,
   ): Promise<ResponseChunks> {
-    // Decode before forwarding, so that a malformed request closes only its sender's connection.
+    // Decode the request before forwarding it. A malformed request then closes the client's
+    // connection, and not this broker's connection to the controller.
     const request = decodeRequest(handler.schema, header.apiVersion, frame, header.bodyOffset)
     try {
       const response = await this.#options.forward(frame, context, handler)
@@ -412,7 +418,7 @@ function buildErrorResponse(
   return handler.refuse(request, errorCodes[error], context)
 }
 
-/** The throttle time that the handler set, in ms; handlers enforce some quotas themselves. */
+/** Returns the response's throttle time in ms. A handler that enforces a quota sets it. */
 function throttleTimeOf(response: ResponseOf<ApiSchema>): number {
   return 'throttleTimeMs' in response ? Number(response.throttleTimeMs) : 0
 }

@@ -25,9 +25,9 @@ export function classify(error: unknown, signal: AbortSignal): Failure {
 }
 
 /**
- * Returns the error to send to the client. REQUEST_TIMED_OUT means that the controller may or may
- * not have applied the request. If the request is idempotent, that error is replaced by
- * NOT_CONTROLLER, so that the client retries.
+ * Returns the error to send to the client. If a request to the controller times out, the controller
+ * may or may not have applied it. An idempotent request is safe to repeat, so the client then gets
+ * NOT_CONTROLLER, which makes it retry, instead of REQUEST_TIMED_OUT.
  */
 export function clientErrorName(
   { runsOn, isIdempotent }: Handler<never>,

@@ -88,7 +88,7 @@ export type Deletion =
   | { readonly error: 'NONE'; readonly leader: PartitionLeader; readonly offset: number }
   | { readonly error: Exclude<ErrorName, 'NONE'> }
 
-/** The special offset that deletes all committed records. */
+/** In a DeleteRecords request, this offset stands for the high watermark. */
 const committedOffset = -1
 
 /** Deletes the records before an offset, for a DeleteRecords request (KIP-107). */

@@ -1,9 +1,10 @@
-// Moves due jobs from one partition of a schedule topic (a topic of delayed jobs) to their target
-// topic, for one leader epoch. First the leader appends a "move record", which holds a copy of the
-// due jobs, and removes the original jobs in the same batch. Once the move record is committed, the
-// leader produces its jobs to the target topic and deletes the move record. A new leader repeats
-// unfinished moves with the same producer id and sequence number, so the target recognizes them as
-// retries. See docs/decisions/0049-schedule-topics.md.
+// Moves due jobs from one partition of a schedule topic to their target topic, during one leader
+// epoch. A schedule topic stores delayed jobs. The leader moves jobs in three steps:
+// 1. In one batch, it removes the due jobs and appends a "move record" with a copy of them.
+// 2. Once the move record is committed, it produces the jobs to the target topic.
+// 3. It deletes the move record.
+// A new leader repeats an unfinished move with the same producer id and sequence number, so the
+// target topic recognizes the retry. See docs/decisions/0049-schedule-topics.md.
 
 import { Backoff, type Random } from '@klamm/base'
 import { type Clock, type Logger, type LogThrottle, TaskScope, type Timer } from '@klamm/base/env'
@@ -33,7 +34,8 @@ import {
 import { fingerprintOf, type Targets } from './targets.ts'
 
 /**
- * What is needed to move due jobs to their target topics. All of a broker's partitions share it.
+ * The services that a partition uses to move delayed jobs to their target topic once the jobs are
+ * due. All partitions on a broker share these services.
  */
 export interface MoveServices {
   readonly clock: Clock
@@ -68,8 +70,8 @@ const maxReadBytesPerRound = 16 * 1024 * 1024
 const maxOpenMoves = 64
 const maxInFlightBytes = 32 * 1024 * 1024
 /**
- * How long to wait for jobs that are still being written to their target topic before moving the
- * next due jobs anyway, in ms.
+ * The next due jobs normally wait until earlier jobs have been written to their target topic. They
+ * stop waiting once that write has taken this many ms.
  */
 const slowMoveMs = 200
 /**
@@ -97,19 +99,20 @@ export class DueJobs implements AsyncDisposable {
   readonly #options: DueJobsOptions
   readonly #scope: TaskScope
   /**
-   * The unfinished writes of due jobs to their target topic. Until a write completes, a record in
-   * the schedule topic holds a copy of its jobs; the map key is that record's offset.
+   * The groups of due jobs that are being written to their target topic. Each group is saved in one
+   * record of this partition until the write completes. The map is keyed by that record's offset.
    */
   readonly #openMoves = new Map<number, OpenMove>()
   /**
-   * The producer id for new writes of due jobs to their target topic. It is used in this leader
-   * epoch only, so its sequence numbers need not be stored.
+   * The idempotent producer that writes due jobs to their target topic. Each leader epoch gets a
+   * new producer id, so the next sequence numbers can be kept in memory only.
    */
   #producer: { readonly id: number; readonly sequences: Map<string, number> } | undefined
   #isRequestingId = false
   /**
-   * A fingerprint of the target topics' existence and configuration, taken when a due job was last
-   * blocked because its target topic could not accept it.
+   * A summary of the target topics' metadata, taken the last time that a target topic could not
+   * accept a due job. When the summary changes, a target topic has been created, deleted or
+   * reconfigured, so the blocked jobs are tried again.
    */
   #targetsFingerprint = ''
   #rounds = 0
@@ -122,8 +125,8 @@ export class DueJobs implements AsyncDisposable {
   }
 
   /**
-   * Starts moving the next due jobs to their target topic. Call only while the schedule topic's
-   * index is up to date with the log end offset.
+   * Starts moving the next due jobs to their target topic. Call this only when the index of delayed
+   * jobs has caught up with the end of the log.
    */
   step(): Step {
     const { indexer, clock } = this.#options
@@ -188,8 +191,8 @@ export class DueJobs implements AsyncDisposable {
     const records = plan.replacements.concat(ended.map(({ record }) => tombstone(record.key)))
     const isAppended = records.length > 0 && this.#appendMoves(records, plan)
     const work = due.length + ended.length + (maxReadBytesPerRound - budget.readBytes) / 4_096
-    // Due jobs were skipped because their target partition is unavailable. Pause briefly, or every
-    // batch produced to the schedule topic's partition would cause those jobs to be read again.
+    // Pause briefly if due jobs were skipped because their destination is unavailable. Every append
+    // to this partition triggers another round, which would read those jobs again in vain.
     if (plan.hasSkipped) this.#skippedUntilMs = clock.monotonicMs() + pauseMs / 10
     if (!isAppended && plan.blocked.length === 0) return { ...this.#paused(pauseMs), work }
     wake()
@@ -255,15 +258,15 @@ export class DueJobs implements AsyncDisposable {
   }
 
   /**
-   * Makes one attempt to produce a group of due jobs to their target topic. Until that succeeds,
-   * the jobs are kept in one record of the schedule topic (the topic of delayed jobs), and `entry`
-   * points to that record. Returns true if the record has been deleted, so no retry is needed.
+   * Makes one attempt to produce a group of due jobs to their target topic. The jobs are saved in a
+   * record of this partition, which `entry` locates. Once the jobs have been produced, this method
+   * deletes that record. Returns false if the caller must try again.
    */
   async #attempt(entry: ListedEntry, open: OpenMove, signal: AbortSignal): Promise<boolean> {
     const { partition, inFlight, targets } = this.#options
-    // Wait until the schedule topic has committed the record that marks these jobs as being moved.
-    // An uncommitted record may be truncated, and the next leader would then write the same jobs to
-    // the target topic a second time.
+    // The record at `entry.offset` marks these jobs as being sent to their target topic. Wait until
+    // that record is committed. Otherwise the record could be truncated, and the next leader would
+    // send the same jobs a second time.
     const committed = await whenCommitted(partition, entry.offset + 1, signal)
     signal.throwIfAborted()
     if (committed !== 'NONE' || inFlight.bytes >= maxInFlightBytes) return false

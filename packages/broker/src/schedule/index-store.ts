@@ -1,8 +1,9 @@
-// Stores the indexes of delayed jobs, one per partition of a schedule topic, in one LMDB
-// environment per broker. The environment exists only while there is an index. Each index is a
-// numbered table, and every key starts with its table's number. Table 0 maps each table number to
-// the id of the indexed log, or to an empty string once the table is being deleted. Every value
-// ends with a checksum.
+// Stores the indexes of delayed jobs on disk. Each partition of a schedule topic has one index. All
+// indexes on a broker share one LMDB environment, which exists only while there is an index.
+//
+// Each index is a numbered table, and its keys start with that number. Table 0 is the catalog. It
+// maps each table number to the id of the partition's log, or to an empty string while the table is
+// being deleted. Every value ends with a checksum.
 
 import { Buffer } from 'node:buffer'
 import { type Environment, type Put, type StorageEngine, StorageError } from '@klamm/base/env'
@@ -14,15 +15,18 @@ import type { Changes, StoredTable } from './core/layered-table.ts'
  */
 const environmentName = 'schedule-1'
 /**
- * The LMDB environment is sized for a few million delayed jobs from the start, because when LMDB
- * grows its memory map, the old mapping is kept too, which inflates resident memory.
+ * Reserve room for a few million delayed jobs from the start. When LMDB has to grow its memory map,
+ * the old mapping is kept too, which inflates resident memory.
  */
 const environmentOptions = { isDerived: true, expectedBytes: 512 * 1024 * 1024 }
 
 const prefixLength = 4
 const checksumLength = 4
 const catalog = prefixOf(0)
-/** A deleted partition index is removed gradually, by at most this many keys per storage commit. */
+/**
+ * An index of delayed jobs is deleted gradually. Each LMDB transaction removes at most this many
+ * rows.
+ */
 const maxRemovedKeys = 5_000
 
 export interface IndexTable extends StoredTable {
@@ -49,14 +53,14 @@ export class IndexStore implements AsyncDisposable {
     this.#engine = engine
   }
 
-  /** Whether `commit` must be called even without index changes, to remove deleted indexes. */
+  /** Whether deleted indexes are still on disk. If so, call `commit` to remove them. */
   get needsCommit(): boolean {
     return this.#isDiscarded || this.#deleted.size > 0
   }
 
   /**
-   * Returns the table that stores the index of a partition's log, creating the table if needed.
-   * Throws StorageError if the stored data is corrupt, and so do later reads of the table.
+   * Returns the table that holds the index of delayed jobs for the given log. Creates the table if
+   * needed. This method and the table's read methods throw StorageError if the data is corrupt.
    */
   table(logId: string): IndexTable {
     this.#load()
@@ -102,8 +106,8 @@ export class IndexStore implements AsyncDisposable {
   }
 
   /**
-   * Writes the changes in one storage commit, skipping those to an index that has been deleted.
-   * Calls must not overlap.
+   * Writes each table's changes to disk in one LMDB transaction. Skips any table that has been
+   * deleted in the meantime. Calls must not overlap.
    */
   async commit(changed: ReadonlyMap<IndexTable, Changes>): Promise<void> {
     if (this.#tables.size === 0) this.discard()
@@ -214,7 +218,10 @@ function numberOf(prefix: string): number {
   return Buffer.from(prefix, 'latin1').readUInt32BE()
 }
 
-/** Returns a plain Uint8Array, because a Buffer's `slice` does not copy. */
+/**
+ * Encodes the text as Latin-1. The result must not be a Buffer, because a storage engine may call
+ * `slice` to copy the bytes, and `Buffer.slice` does not copy.
+ */
 function bytesOf(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length)
   for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i)

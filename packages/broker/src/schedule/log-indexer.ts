@@ -1,7 +1,7 @@
-// Keeps one replica's index of delayed jobs (the schedule index) up to date with its log, up to the
-// log end. Index changes stay in memory until their records are committed. After a truncation it is
-// therefore enough to discard those changes and read the log again from the offset that the stored
-// index has reached.
+// Reads one replica's log and keeps its index of delayed jobs up to date. The index includes
+// uncommitted records, but their changes stay in memory. A change is written to disk only once its
+// record is committed. So after a log truncation, the indexer only has to discard the changes in
+// memory and read the log again from where the index on disk ends.
 
 import { isControlBatch, isTransactionalBatch, readBatchHeader } from '@klamm/protocol'
 import type { Partition } from '../partition/partition.ts'
@@ -13,14 +13,14 @@ import { batchAt, batchesFrom, readCostOf, visitRecords } from './log-reads.ts'
 import { idOf, indexedRecordOf } from './schedule-records.ts'
 
 /**
- * The limits on the number of index changes held in memory. Each delayed job causes two changes.
- * While the changes are being written to disk, each may use a 4 KiB page of memory, which the
- * process does not return to the OS.
+ * Limits how many changes to the indexes of delayed jobs may be buffered in memory. A job changes
+ * two rows of its index. Writing the buffer to disk can take a 4 KiB page of memory per change, and
+ * the process never returns that memory to the OS. The limits keep that memory use bounded.
  */
 const maxChanges = { perBroker: 30_000, perPartition: 15_000, reservedPerPartition: 100 }
 /**
- * The work of one indexing step is limited to a number of records. Reading this many bytes of the
- * log counts as one record toward that limit.
+ * An indexing step may process a limited number of records. Large records take longer to read, so a
+ * batch counts as at least one record for every `bytesPerRecord` bytes.
  */
 const bytesPerRecord = 1_024
 const checkpointKey = 's'
@@ -39,8 +39,8 @@ interface Checkpoint {
 }
 
 /**
- * Index changes that are frozen in memory, to be written to disk once the log records that caused
- * them are committed.
+ * A set of index changes that no longer grows. It is written to disk once the records that caused
+ * the changes are committed.
  */
 interface Sealed extends Pick<Checkpoint, 'nextOffset' | 'seenEndOffset'> {
   readonly changes: Changes
@@ -70,8 +70,8 @@ export class LogIndexer {
     this.#store = store
     this.#count = count
     this.#open()
-    // Rebuild the index if the log was compacted beyond the last indexed offset, because compaction
-    // may have removed tombstones that were never indexed.
+    // If the log was compacted beyond the last indexed offset, the index may have missed tombstones
+    // that are now gone. Rebuild the index in that case.
     const isCompacted = partition.log.cleanEndOffset > this.#nextOffset
     if (!this.#resume() || isCompacted) this.#rebuild()
   }
@@ -105,13 +105,16 @@ export class LogIndexer {
   allowance(wanted: number): number {
     const { size } = this.#table
     if (size < maxChanges.perPartition && this.#count.total < maxChanges.perBroker) return wanted
-    // Each partition may always hold a few index changes in memory. Otherwise partitions whose high
-    // watermark is stuck, and whose changes therefore cannot be stored, could use up the
-    // broker-wide limit on in-memory changes and block all other partitions.
+    // A limit has been reached, but every partition is guaranteed a small buffer. A change leaves
+    // memory only after its record is committed. So partitions with a stuck high watermark could
+    // otherwise use up the broker-wide limit and stop the indexing of all other partitions.
     return Math.min(wanted, Math.max(0, maxChanges.reservedPerPartition - size))
   }
 
-  /** Indexes about `maxRecords` log records. Returns the work done, as a number of records. */
+  /**
+   * Adds about `maxRecords` more records from the log to the index. Returns the amount of work
+   * done, measured in records.
+   */
   advance(maxRecords: number): number {
     this.#handleTruncation()
     const partition = this.#partition
@@ -129,9 +132,9 @@ export class LogIndexer {
   }
 
   /**
-   * Returns the next set of in-memory changes to the schedule topic's index, provided that the log
-   * records which caused them are committed. Call `stored` once the changes are written to disk.
-   * Repeated calls eventually return all changes.
+   * Returns buffered index changes that are ready to be written to disk, or undefined if none are
+   * ready. A change is ready once the record that caused it is committed. Call `stored` after the
+   * write. One call may return only some of the changes, and later calls return the rest.
    */
   takeChanges(): readonly [IndexTable, Changes] | undefined {
     this.#handleTruncation()
@@ -145,7 +148,8 @@ export class LogIndexer {
   }
 
   stored(): void {
-    // The index may have been rebuilt while the changes were being written to the store.
+    // Ignore the completed write if the index was rebuilt in the meantime. The rebuild discarded
+    // `#sealed`, so the written changes belong to the old index.
     if (this.#sealed?.isBeingStored !== true) return
     this.#storedOffset = this.#sealed.nextOffset
     this.#sealed = undefined

@@ -32,8 +32,8 @@ export interface ReadBudget {
    */
   readBytes: number
   /**
-   * Bytes of records that may still be returned. Each record counts as the average record size of
-   * its batch.
+   * How many more bytes of records the read may return. A record's size is estimated as its batch's
+   * size divided by the number of records in the batch.
    */
   recordBytes: number
 }
@@ -41,7 +41,7 @@ export interface ReadBudget {
 export interface ReadEntry {
   readonly entry: ListedEntry
   readonly record: KeyedRecord
-  /** Whether an earlier job was skipped because the limit on bytes to read had been reached. */
+  /** Whether a job before this one in the list was not read, because the read limit was reached. */
   readonly followsSkippedEntry: boolean
 }
 
@@ -61,8 +61,9 @@ export function batchAt({ log }: Partition, offset: number): BatchInfo | undefin
 }
 
 /**
- * Calls `visit` for each record that has a key and whose offset passes `isWanted`, until `visit`
- * returns false. The rest of an unreadable batch is ignored, as in compaction.
+ * Calls `visit` for the records in the batch until `visit` returns false. Skips records that have
+ * no key or whose offset fails `isWanted`. If a record is malformed, the rest of the batch is
+ * ignored, as it is in compaction.
  */
 export function visitRecords(
   batch: Uint8Array,
@@ -87,10 +88,11 @@ export function readCostOf(header: Pick<BatchHeader, 'attributes' | 'sizeInBytes
 }
 
 /**
- * Reads the log records that the index entries refer to, in the given order. Once
- * `budget.readBytes` is used up, only records in batches that are being read anyway are returned.
- * Each record is checked against its index entry, so that an error in the index cannot cause a
- * delayed job to reach its target topic before the job is due.
+ * Reads the record of each given entry in the index of delayed jobs, in order. Once
+ * `budget.readBytes` is used up, an entry is skipped if it would require reading another batch.
+ *
+ * Throws if a record does not match its entry. Otherwise a corrupt index could cause a job to be
+ * delivered before it is due.
  */
 export function readEntries(
   partition: Partition,

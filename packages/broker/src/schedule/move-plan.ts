@@ -1,8 +1,10 @@
-// Plans one pass that moves due jobs from a schedule topic (a topic of delayed jobs) to the
-// partitions of their target topic. The leader first copies the jobs into "move records" in the
-// schedule topic, which hold them until the target topic has them. In the same batch it appends a
-// tombstone or other replacement for each original job. So a job is always either still waiting or
-// held in a move record.
+// Plans one round of moving due jobs from a schedule topic, where delayed jobs wait, to their
+// target topic.
+//
+// The schedule partition's leader appends the planned records as one record batch. That batch has
+// "move records", which contain copies of the due jobs. The batch also overwrites each original
+// job, usually with a tombstone. A move record stays until its jobs are in the target topic. So an
+// undelivered job is always either still waiting or in a move record.
 
 import { assert, murmur2, partitionOfHash } from '@klamm/base'
 import { batchHeaderBytes, type NewRecord, parseJobSchedule } from '@klamm/protocol'
@@ -51,9 +53,10 @@ export interface PlannedMove extends Destination {
 export class MovePlan {
   readonly moves: PlannedMove[] = []
   /**
-   * The records to append to the schedule topic, one to replace each due job. A one-time job is
-   * replaced by a tombstone, or by a deduplication record if its id must still be deduplicated. A
-   * cron schedule is replaced by a copy with its next run time, or by a tombstone if it has none.
+   * The records that overwrite the due jobs in the schedule topic, one for each job:
+   * - A one-time job gets a tombstone. If new jobs with its id must still count as duplicates, it
+   *   gets a record that remembers the id instead.
+   * - A cron schedule gets a copy with the next run time, or a tombstone after its last run.
    */
   readonly replacements: NewRecord[] = []
   readonly blocked: { readonly entry: ListedEntry; readonly reason: string }[] = []
@@ -91,7 +94,8 @@ export class MovePlan {
       this.hasSkipped = true
       return true
     }
-    // A record needs up to two more bytes when it is not the first of its batch.
+    // `batchBytesOf` measures the job as the only record of a batch. Later in a batch, the record's
+    // varint fields can take up to two more bytes.
     const bytes = batchBytesOf(job) - batchHeaderBytes + 2
     const isNew = move.jobs.length === 0
     if (isNew && this.moves.length >= this.#context.maxMoves) return false

@@ -1,5 +1,6 @@
-// Checks a batch that a client produces to a schedule topic, and rewrites it for the log: records
-// that have no effect are dropped, and each cron schedule is stamped with its first run time.
+// Validates a batch of delayed jobs from a producer, and rewrites the batch before it is appended.
+// The rewrite drops records that have no effect, such as duplicate jobs. It also adds the first run
+// time to each cron schedule.
 
 import { Buffer } from 'node:buffer'
 import {
@@ -54,10 +55,12 @@ export interface AcceptedBatch {
   readonly error: 'NONE'
   readonly batch: Uint8Array
   /**
-   * The job ids whose deduplication window the caller must end, by appending a tombstone for each.
-   * The producer sent tombstones for these ids, but the jobs had already moved to their target
-   * topic. Its tombstones were dropped from `batch`, because the response lists dropped records and
-   * the producer must learn that no job was cancelled.
+   * The ids of jobs that the producer tried to cancel too late, after they had moved to their
+   * target topic. The producer's tombstones were dropped from `batch`, because that is how the
+   * producer learns that no job was cancelled.
+   *
+   * The caller must append its own tombstone for each id. Cancelling still frees the id, so that a
+   * new job with that id does not count as a duplicate.
    */
   readonly endedWindows: readonly Uint8Array[]
 }
@@ -179,9 +182,10 @@ class BatchCheck {
   }
 
   /**
-   * If a cron schedule with the same id, pattern and time zone exists, returns its next run time.
-   * Applications write their cron schedules again at every start, and the new record must neither
-   * skip an overdue run nor repeat a run.
+   * Returns the next run time of the existing cron schedule with the same id, pattern and time
+   * zone, if there is one. Applications write their cron schedules again at every start. The
+   * rewritten schedule continues from this time, so that it neither skips an overdue run nor
+   * repeats a run.
    */
   #pendingTick(id: string, { pattern, timeZone }: CronSchedule): number | undefined {
     const { index, partition } = this.#context

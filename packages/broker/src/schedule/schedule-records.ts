@@ -1,11 +1,11 @@
-// The records of a schedule topic. Producers write delayed jobs and tombstones. The leader adds:
-// - Move record: holds due jobs until they are written to their target topic. The key is
-//   `__klamm.move.<priority>.<partition>.<producer id>`. The value is the record batch to produce
-//   to that target partition, including the idempotent producer's sequence number.
-// - Deduplication record: keeps the id of a job that has moved to its target topic. The value is
-//   empty. New jobs with that id are duplicates until the time in the `__klamm.dedup.until` header.
-// - Cron record: a copy of a cron schedule with its next run time, written after each run. While
-//   missed runs are being enqueued, the `__klamm.missed` header counts them.
+// The record formats of a schedule topic. Producers write delayed jobs and tombstones. The leader
+// writes three more kinds:
+// - A move record stores due jobs until they reach their target topic. Its value is the batch to
+//   produce. Its key is `__klamm.move.<priority>.<target partition>.<producer id of that batch>`.
+// - A deduplication record stores the id of a job that has reached its target topic, and an empty
+//   value. New jobs with that id are duplicates until the time in `__klamm.dedup.until`.
+// - A cron record is a copy of a cron schedule with the next run time, written after each run.
+//   While missed runs are being enqueued, the `__klamm.missed` header counts them.
 
 import { Buffer } from 'node:buffer'
 import { createHash } from 'node:crypto'
@@ -37,8 +37,8 @@ export interface KeyedRecord extends StoredRecord {
 }
 
 /**
- * A partition that due jobs are produced to. It belongs either to the target topic or to one of the
- * companion topics for that topic's high- and low-priority jobs.
+ * A partition that due jobs are produced to. `priority` selects the topic, because high-priority
+ * and low-priority jobs each go to a separate topic.
  */
 export interface Destination {
   readonly priority: JobPriority
@@ -56,8 +56,9 @@ const missedCountHeader = `${reservedSchedulePrefix}missed`
 const moveKey = /^__klamm\.move\.(high|normal|low)\.(\d{1,9})\.\d{1,16}$/
 
 /**
- * The headers that are removed when a job is moved to its target topic. Otherwise a copy of the job
- * that is scheduled again would be deduplicated, or would repeat as a cron schedule.
+ * The headers that are removed from a job when it is moved to its target topic. A consumer may
+ * later schedule a copy of the job with the same headers. If these headers were kept, the copy
+ * would be dropped as a duplicate or would become a cron schedule.
  */
 const scheduleOnlyHeaders: ReadonlySet<string> = new Set([
   jobHeaders.key,
@@ -85,7 +86,7 @@ export function idOf(key: Uint8Array): string {
  */
 export const maxBatchHeaders = 1_000_000
 
-/** The cursor's record; undefined if it has no key, or more headers than a batch may have. */
+/** Returns the record at the cursor, or undefined if the record has no key or too many headers. */
 export function keyedRecordAt(cursor: RecordCursor, baseOffset: number): KeyedRecord | undefined {
   const { key, value, timestamp, offsetDelta } = cursor
   if (key === null || cursor.headerCount > maxBatchHeaders) return undefined
@@ -93,8 +94,9 @@ export function keyedRecordAt(cursor: RecordCursor, baseOffset: number): KeyedRe
 }
 
 /**
- * Converts a log record to the form in which the schedule topic's index holds it. The record may be
- * invalid if it was written before the topic became a schedule topic.
+ * Extracts the fields that the index of delayed jobs stores for a record, such as the due time. An
+ * invalid record gets the kind `none`. Such a record can exist if it was written before the topic
+ * was configured to store delayed jobs.
  */
 export function indexedRecordOf(id: string, record: KeyedRecord): IndexedRecord {
   const { offset, value, headers } = record
@@ -168,8 +170,8 @@ export function moveRecord(move: Move): NewRecord {
 }
 
 /**
- * Returns the priority and target partition of a group of due jobs. `id` is the key of the record
- * that holds those jobs in the schedule topic until they are written to their target topic.
+ * Parses the priority and the target partition from the key of a move record. A move record
+ * contains due jobs that are on their way to their target topic.
  */
 export function destinationOf(id: string): Destination {
   const [, priority, partition] = moveKey.exec(id) ?? []
@@ -177,8 +179,8 @@ export function destinationOf(id: string): Destination {
 }
 
 /**
- * Decodes a record that holds due jobs until they are written to their target topic. Returns
- * undefined if the record's value is invalid.
+ * Decodes a move record, which contains due jobs that are on their way to their target topic.
+ * Returns undefined if the record's value is invalid.
  */
 export function moveOf({ key, value }: KeyedRecord): Move | undefined {
   try {

@@ -17,7 +17,7 @@ export interface ScheduleReplicaOptions extends MoveServices {
   readonly partition: Partition
   readonly indexer: LogIndexer
   readonly targets: () => Targets
-  /** Schedules a call of `ScheduleReplica.step`, which indexes records and moves due jobs. */
+  /** Requests another call of `ScheduleReplica.step`, because there is more work to do. */
   readonly wake: () => void
   /** Reports an error. The callback may close this replica. */
   readonly onError: (error: unknown) => void
@@ -63,8 +63,8 @@ export class ScheduleReplica implements ScheduleHooks {
   }
 
   /**
-   * Indexes a bounded number of records. On the leader, also starts moving the next due jobs to
-   * their target topic.
+   * Does a bounded amount of work. First adds new records from the log to the index of delayed
+   * jobs. On the leader, then starts delivering the jobs that are due.
    */
   step(): Step {
     const { indexer, partition } = this
@@ -72,8 +72,8 @@ export class ScheduleReplica implements ScheduleHooks {
     if (this.#leading?.leader !== partition.leader) this.#stopLeading()
     const work = indexer.advance(recordsPerStep)
     if (indexer.isCurrent || partition.leader === undefined) this.#progress.notify()
-    // If no work was done, the indexer is waiting for its changes to be stored. `wake` is called
-    // once they are stored.
+    // Request another step if the index is still behind, but only if this step made progress.
+    // Otherwise the indexer is waiting for a disk write, and `wake` is called after that write.
     if (!indexer.isCurrent && work > 0) wake()
     if (!indexer.isCurrent || partition.leader === undefined) return { work }
     this.#leading ??= { leader: partition.leader, dueJobs: new DueJobs(this.#options) }
@@ -97,9 +97,9 @@ export class ScheduleReplica implements ScheduleHooks {
     }
     wake()
     this.#guarded(() => this.indexer.advance(recordsPerStep))
-    // If `advance` found the index of delayed jobs corrupt, this `ScheduleReplica` object was
-    // closed and a new one is rebuilding the index. Resolve immediately, so that the caller waits
-    // on the new object instead.
+    // `advance` may have found that the index is corrupt. In that case, this replica object was
+    // closed and replaced by one that rebuilds the index. Resolve immediately, so that the caller
+    // asks again and waits on the replacement.
     if (this.#isClosed) return Promise.resolve()
     return this.indexer.isCurrent ? undefined : this.#progress.wait(leftMs)
   }
@@ -110,19 +110,19 @@ export class ScheduleReplica implements ScheduleHooks {
       return { error: 'REQUEST_TIMED_OUT', message: indexIsBehindMessage, recordErrors: [] }
     }
     if (checked.error !== 'NONE') return checked
-    // The producer tried to cancel jobs that had already moved to their target topic. That still
-    // ends the deduplication of their ids, so append a tombstone for each id. Append these before
-    // the producer's batch, so that they are committed no later than the batch.
+    // The producer tried to cancel these jobs after they had moved to their target topic. Append a
+    // tombstone for each id anyway, so that a new job with that id does not count as a duplicate.
+    // Append the tombstones first, so that they are committed by the time the producer's batch is.
     const ended = checked.endedWindows.map(tombstone)
     if (ended.length > 0) appendOwnRecords(this.partition, ended, 1, wallMs)
     return checked.batch
   }
 
   /**
-   * Returns the positions, within the batch at `baseOffset`, of the records that the leader dropped
-   * because they had no effect: duplicate jobs, and tombstones with no job to cancel. The positions
-   * are derived from the log, so that a producer that retries the batch gets the same result from
-   * any leader.
+   * Returns the positions of the records that the leader dropped from the batch at `baseOffset`.
+   * The leader drops duplicate jobs, and tombstones with no job to cancel. The positions are
+   * computed from the gaps in the stored batch, so a producer that retries gets the same result
+   * from any leader.
    */
   droppedFrom(baseOffset: number): number[] {
     const { partition } = this

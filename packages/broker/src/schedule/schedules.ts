@@ -42,9 +42,9 @@ export interface SchedulesOptions extends Omit<MoveServices, 'warnings' | 'inFli
 const storeIntervalMs = 2_000
 const storeThresholdChanges = 7_000
 /**
- * The delay between attempts to write the indexes of delayed jobs to disk when the write is urgent.
- * An attempt may leave changes unwritten, because each change must wait until the log record that
- * caused it is committed.
+ * The short delay that replaces `storeIntervalMs` while many index changes are buffered in memory,
+ * or while a deleted index is being removed from disk. Several writes may be needed, because a
+ * change cannot be written until the record that caused it is committed.
  */
 const storeRetryMs = 10
 /** The wall clock may jump, so it is checked this often (in ms) until the next job is due. */
@@ -135,7 +135,8 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
   }
 
   /**
-   * Unwritten changes to the indexes of delayed jobs are rebuilt from the log at the next start.
+   * Stops without writing the buffered index changes to disk. Nothing is lost, because the next
+   * start indexes those records again from the log.
    */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#timer?.cancel()
@@ -202,7 +203,8 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
         work += 1 + step.work
         this.#afterStep(replica, step.nextMs)
       } catch (error) {
-        // If the log is corrupt, the replica was already closed before the read threw.
+        // Ignore the error if the replica is closed. A read that finds the log corrupt closes the
+        // replica before it throws.
         if (this.#isOpen(replica)) this.#handleError(error)
       }
     }
@@ -288,8 +290,8 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
   }
 
   /**
-   * Corruption may affect the whole store, so the indexes of all schedule topics are rebuilt. Other
-   * errors are fatal.
+   * Handles an error from a replica. If an index of delayed jobs is corrupt, all indexes are
+   * rebuilt, because they share one store. Any other error is fatal.
    */
   #handleError(error: unknown, opening?: Partition): void {
     if (!isCorruption(error)) {

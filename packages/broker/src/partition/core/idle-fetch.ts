@@ -1,10 +1,10 @@
-// Types for idle partitions, which a fetch session skips because fetching them again would return
-// nothing new.
+// Types for idle partitions. A partition is idle in a fetch session if it has nothing new for the
+// session's client. To save work, the broker does not read idle partitions when it handles a fetch.
 
 /**
- * The activity of a fetch session. A session skips partitions that have nothing new, but each of
- * its requests still counts as a fetch of those partitions. A skipped partition reads these values
- * to update its follower's last fetch time and the topic's fetch request metric.
+ * The request statistics of a fetch session. The broker does not read a partition that has no new
+ * data, but every request in the session still counts as a fetch of that partition. So the broker
+ * uses these values to update the follower's last fetch time and the topic's fetch request metric.
  */
 export interface SessionActivity {
   /** When the last incremental request arrived; -Infinity before the first. */
@@ -16,20 +16,22 @@ export interface SessionActivity {
 export interface IdleFetch {
   readonly session: SessionActivity
   /**
-   * Makes the session read the partition again. If `hasNews` is true, a waiting fetch should
-   * respond even if there are no records.
+   * Makes the fetch session resume reading the partition. `hasNews` is true if the client must
+   * learn of a change now, such as a new log start offset. A waiting fetch then responds even if
+   * there are no new records.
    */
   wake(hasNews: boolean): void
 }
 
 /**
- * Tracks the fetch sessions that are skipping one partition because it has nothing new. When the
- * partition changes (for example, records arrive), the watcher calls their `IdleFetch.wake`.
+ * Watches one partition on behalf of the fetch sessions that have read all its data. When the
+ * partition changes, for example when records arrive, the watcher calls `IdleFetch.wake` for each
+ * of those sessions.
  */
 export interface IdleWatcher {
   /**
-   * Unregisters `fetch`. Call when its fetch session stops skipping the partition, either to read
-   * the partition again or because the partition has left the session.
+   * Stops watching the partition for changes on behalf of `fetch`. Call this when the fetch session
+   * resumes reading the partition, or when the partition is removed from the session.
    */
   remove(fetch: IdleFetch): void
 }

@@ -1,10 +1,10 @@
-// The leader's view of a partition's ISR: the state committed by the controller, and the pending
-// proposal, which may or may not have been committed.
+// Tracks a partition's ISR on the leader. Holds the last ISR that the controller is known to have
+// committed, and any ISR change that the leader has proposed since then.
 
 import { assert } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
 
-/** The state of a partition that the controller has committed. */
+/** A partition's state, as committed to the metadata log by the controller. */
 export interface PartitionState {
   readonly leaderEpoch: number
   /** Incremented on every change to the partition. */
@@ -46,10 +46,10 @@ const firstRetryDelayMs = 50
 const maxRetryDelayMs = 1000
 
 /**
- * Errors that prove that the proposed ISR change has not taken effect. The controller's partition
- * state is still the one that the proposal was based on, so no earlier attempt succeeded either.
- * The maximal ISR includes the members that a pending proposal would add. Only after one of these
- * errors may the leader withdraw the proposal and remove those members from the maximal ISR.
+ * After one of these errors, the leader knows that the controller has not applied the proposed ISR
+ * change, not even on an earlier attempt. Only then may the leader withdraw the proposal. After any
+ * other error, the proposed replicas might be in the ISR, so the high watermark must keep waiting
+ * for them.
  */
 const notAppliedErrors: ReadonlySet<ProposalError> = new Set([
   'INELIGIBLE_REPLICA',
@@ -57,9 +57,10 @@ const notAppliedErrors: ReadonlySet<ProposalError> = new Set([
 ])
 
 /**
- * Errors that mean that the controller's partition state differs from the one that the proposal was
- * based on. The controller's state may be the result of this very proposal, committed by an attempt
- * whose response was lost. The next metadata update shows whether it was.
+ * These errors mean that the partition's state on the controller differs from the state on which
+ * the leader based its proposed ISR change. The ISR change may have succeeded anyway: the
+ * controller may have committed an earlier attempt whose response was lost. So the leader waits for
+ * the next metadata update to find out.
  */
 const staleStateErrors: ReadonlySet<ProposalError> = new Set([
   'UNKNOWN_TOPIC_OR_PARTITION',
@@ -107,8 +108,8 @@ export class IsrState {
   }
 
   /**
-   * Applies the controller's response to an accepted proposal. Returns true if the response belongs
-   * to the pending proposal and has become the committed state.
+   * Call when the controller has accepted the ISR change in `proposal`. Stores the new ISR and
+   * returns true. Returns false and changes nothing if the response is outdated.
    */
   answered(answer: CommittedIsr, proposal: IsrProposal): boolean {
     if (proposal !== this.#pending) return false
@@ -122,10 +123,11 @@ export class IsrState {
   }
 
   /**
-   * Handles a rejection or a missing response. Returns `withdrawn` if the proposal is dropped, or
-   * `waiting` if the proposal stays pending until newer metadata arrives. Otherwise returns the
-   * same proposal with a longer delay, for the caller to resend. The proposal is not rebuilt from
-   * newer state, because that could drop members (KAFKA-15353).
+   * Call when the controller has rejected a proposed ISR change or has not responded. Returns:
+   * - `withdrawn` if the proposal is dropped.
+   * - `waiting` if the proposal stays pending until newer metadata arrives.
+   * - Otherwise the same proposal with a longer delay, which the caller must resend. A retry that
+   *   was rebuilt from newer state could drop replicas from the ISR (KAFKA-15353).
    */
   refused(error: ProposalError, proposal: IsrProposal): 'withdrawn' | 'waiting' | IsrProposal {
     if (proposal !== this.#pending) return 'waiting'
@@ -146,12 +148,13 @@ export class IsrState {
     const { partitionEpoch, replicas } = this.#committed
     if (partition.partitionEpoch < partitionEpoch) return false
     if (partition.partitionEpoch === partitionEpoch) {
-      // The replicas may still differ: an AlterPartition response advances the partition epoch, but
-      // does not report replicas that the same change removed.
+      // The replica list can differ even though the partition epoch is the same. Suppose that the
+      // controller removed a replica while it applied an ISR change. The AlterPartition response
+      // then carried the new partition epoch, but not the new replica list.
       if (sameMembers(partition.replicas, replicas)) return false
     } else {
-      // Either the new state includes the proposal, or the controller will reject the proposal as
-      // stale.
+      // The partition epoch has advanced, so the proposed ISR change is no longer pending. The
+      // controller has either applied the change already or will reject it as stale.
       this.#pending = undefined
     }
     this.#committed = partition

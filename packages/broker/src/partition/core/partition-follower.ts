@@ -186,9 +186,9 @@ export class PartitionFollower {
   }
 
   /**
-   * Whether a flush up to `durableEndOffset` may be reported to this state machine with
-   * `durable()`. Always false during a truncation or reset of the log, because `#logEndOffset` is
-   * out of date until the caller reports the log's new end with `truncated()` or `restarted()`.
+   * Whether the caller may call `durable()` now to report that the log is flushed up to
+   * `durableEndOffset`. Returns false while the log is being truncated or reset, because this
+   * object does not know the new log end offset yet.
    */
   mayBecomeDurable(durableEndOffset: number): boolean {
     return this.#state !== 'truncating' && durableEndOffset <= this.#logEndOffset
@@ -233,7 +233,7 @@ export class PartitionFollower {
 
   #finishTruncation(logEndOffset: number): void {
     const lastStart = this.#epochs.entries.at(-1)?.startOffset ?? -1
-    assert(lastStart < logEndOffset, 'the epoch cache must be truncated with the log')
+    assert(lastStart < logEndOffset, 'the epoch cache must be truncated together with the log')
     this.#logEndOffset = logEndOffset
     this.#durableEndOffset = logEndOffset
     this.#highWatermark = Math.min(this.#highWatermark, logEndOffset)
@@ -245,9 +245,10 @@ export class PartitionFollower {
   }
 
   /**
-   * Handles OFFSET_OUT_OF_RANGE. Either the leader's log starts after the end of this replica's
-   * log, or the leader deleted the records needed to compare the two logs. The logs share no
-   * records, and this replica's records are no longer needed.
+   * Handles OFFSET_OUT_OF_RANGE by discarding this replica's log and starting again at the leader's
+   * log start offset. The error means that the leader has already deleted the records at the fetch
+   * offset, or the records that it needs to compare the two logs. In both cases, this replica's
+   * records are no longer needed.
    */
   #outOfRange(answer: FetchedPartition): FollowerAction {
     const { logStartOffset } = answer
@@ -266,8 +267,9 @@ export class PartitionFollower {
   #diverged(end: EpochEnd): FollowerAction {
     const toOffset = truncationOffset(this.#epochs, this.#logEndOffset, end)
     if (toOffset >= this.#logEndOffset) {
-      // This replica has already deleted the diverging records. Nothing is left to truncate, but
-      // the epoch of those records must still be cleared from the epoch cache.
+      // If the log is empty, the diverging records are already deleted, but their epoch is still in
+      // the epoch cache. The next fetch would send that epoch and diverge again. So reset the log,
+      // which clears the epoch cache.
       if (this.#logEndOffset === this.#logStartOffset) return this.#restart(this.#logEndOffset)
       return { kind: 'retry', error: 'UNKNOWN_SERVER_ERROR' }
     }
@@ -280,10 +282,11 @@ export class PartitionFollower {
   }
 
   /**
-   * Whether the leader may have compacted away the commit or abort marker of a transaction that is
-   * still open in this log. A leader does not remove markers while a replica is out of sync, but
-   * this replica may have fetched the transaction's records from another leader, or may have lost
-   * the marker with the tail of its log.
+   * Whether the marker of a transaction that is open in this log may already be compacted away on
+   * the leader. A leader keeps commit and abort markers while a replica is out of sync. That does
+   * not protect a transaction that this replica fetched before it began to follow this leader: the
+   * transaction may have come from another leader, or this replica may have had the marker and then
+   * lost the end of its log.
    */
   #mayMissMarker(): boolean {
     if (!this.#lossIsAccepted) return false
@@ -308,9 +311,10 @@ export class PartitionFollower {
   }
 
   /**
-   * How many of the fetched batches can be appended to this log. Compaction on the leader may leave
-   * gaps. A batch that starts before this log's end offset is accepted only if this log is empty:
-   * in that case the leader's log starts inside that batch.
+   * Returns how many of the fetched batches can be appended to this log. Gaps between offsets are
+   * normally allowed, because the leader's log may be compacted. A batch may start before this
+   * log's end offset only if this log is empty. That happens when the leader's log start offset is
+   * in the middle of a batch, because the leader still sends the whole batch.
    */
   #appendableCount(batches: readonly ReplicatedBatch[]): number {
     let nextOffset = this.#logEndOffset
@@ -341,8 +345,9 @@ export class PartitionFollower {
   }
 
   /**
-   * Adopts the leader's high watermark, up to the local durable end offset, and the leader's log
-   * start offset, up to the local high watermark. This log must be a prefix of the leader's.
+   * Advances this replica's high watermark and log start offset toward the leader's values. The
+   * high watermark never passes the end of the flushed records, and the log start offset never
+   * passes the high watermark. Call only when this log is a prefix of the leader's log.
    */
   #adoptLeaderOffsets(): void {
     const highWatermark = Math.min(this.#leaderHighWatermark, this.#durableEndOffset)

@@ -220,8 +220,8 @@ export class PartitionLeader {
     // A follower with a full disk keeps fetching but makes no progress, so check now whether it
     // must be removed from the ISR.
     if (fetch.hasDiskSpace === false) this.#maybeShrinkIsr()
-    // Propose the ISR expansion before advancing the high watermark, because the high watermark
-    // must wait for a joining replica as soon as it is proposed (KIP-497).
+    // Propose the ISR expansion first. As soon as a replica is proposed for the ISR, the high
+    // watermark must not advance past the end of that replica's log (KIP-497).
     this.#maybeExpandIsr()
     this.#advanceHighWatermark()
     this.#adoptLogStart(fetch.logStartOffset)
@@ -279,9 +279,9 @@ export class PartitionLeader {
   }
 
   /**
-   * The lowest log start offset among the live replicas; DeleteRecords has taken effect everywhere
-   * up to this offset (KIP-107). -1 until every live replica has reported its offset. ISR members
-   * count even if offline: such a member could become the leader and bring deleted records back.
+   * The lowest log start offset among the replicas, or -1 until each has reported its offset.
+   * DeleteRecords is complete up to this offset (KIP-107). An offline replica is ignored unless it
+   * is in the ISR, because an ISR member could become the leader and serve deleted records again.
    */
   lowWatermark(): number {
     let low = this.#logStartOffset
@@ -298,11 +298,11 @@ export class PartitionLeader {
   }
 
   /**
-   * Call when the controller rejected a proposed ISR change or did not respond. Ignored if the
-   * proposal is no longer pending. Copies of a proposal may reach the controller late or out of
-   * order. But the controller accepts at most one ISR change per partition epoch. Once it rejects a
-   * proposed member as ineligible, it accepts no change in that epoch. Such a rejection therefore
-   * proves that no copy of the proposal has taken effect or ever will.
+   * Call when the controller rejected a proposed ISR change or did not respond. Depending on the
+   * error, the leader resends the proposal, waits for newer metadata, or withdraws the proposal.
+   *
+   * Withdrawing is safe even if a duplicate request is still in flight. When the controller rejects
+   * a replica as ineligible, it increments the partition epoch, so the duplicate is stale.
    */
   isrProposalFailed(error: ProposalError, proposal: IsrProposal): void {
     const next = this.#isr.refused(error, proposal)
@@ -359,9 +359,9 @@ export class PartitionLeader {
 
   #changed(): void {
     this.#assignFollowers()
-    // Advance the high watermark before expanding the ISR. Otherwise a just-removed lagging replica
-    // that had held the high watermark back would look caught up and rejoin immediately. The high
-    // watermark still waits for replicas that really are caught up; see `#isAboutToJoin`.
+    // Advance the high watermark first. A slow replica that was just removed from the ISR may be
+    // exactly at the old high watermark, and so would qualify to rejoin at once. The high watermark
+    // still waits for replicas that are keeping up; see `#isAboutToJoin`.
     this.#advanceHighWatermark()
     this.#maybeExpandIsr()
   }
@@ -395,8 +395,8 @@ export class PartitionLeader {
   }
 
   /**
-   * Whether the follower's broker is eligible for the ISR, and its last fetch carried the broker
-   * epoch with which it is currently registered (KIP-903).
+   * Whether the follower's broker is eligible for the ISR. The follower's last fetch must also have
+   * carried the broker epoch of the broker's current registration (KIP-903).
    */
   #isEligible(follower: FollowerProgress): boolean {
     const registered = this.#eligibleBrokers.get(follower.brokerId)
@@ -404,11 +404,11 @@ export class PartitionLeader {
   }
 
   /**
-   * A follower may join the ISR once it has fetched in this epoch at or above both the high
-   * watermark and the epoch's start offset. Only then does it hold all records that earlier leaders
-   * may have committed, which this leader may not yet know to be committed. The follower must also
-   * have deleted the records that this leader has deleted: an ISR member can be elected at any
-   * moment, and would serve those records.
+   * Whether the follower may join the ISR, from which it could be elected at any moment. It must
+   * have fetched in this epoch and reached the high watermark. It must also have reached the
+   * epoch's start offset, because earlier leaders may have committed records above this leader's
+   * high watermark. And it must have deleted the records that this leader has deleted, so that it
+   * cannot serve them again.
    */
   #mayJoin(follower: FollowerProgress): boolean {
     return (
@@ -471,9 +471,9 @@ export class PartitionLeader {
   }
 
   /**
-   * A record is committed once every member of the *maximal* ISR holds it durably, so that any
-   * member that the controller elects has it. A caught-up replica outside the ISR is waited for
-   * too; otherwise it could trail the high watermark forever and never join.
+   * Commits the records that every current or proposed ISR member has flushed, so that any leader
+   * that the controller elects has them. Also waits for a caught-up replica outside the ISR. That
+   * replica must reach the high watermark to join, and might never reach one that keeps moving.
    */
   #advanceHighWatermark(): void {
     if (!this.minIsrSatisfied) return

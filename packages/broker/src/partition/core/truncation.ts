@@ -22,23 +22,23 @@ export function epochEndOnLeader(log: LeaderLog, epoch: number): EpochEnd | unde
   if (epoch === leaderEpoch) return { leaderEpoch, endOffset: logEndOffset }
   const known = epochs.endOffsetFor(epoch, logEndOffset)
   if (known !== undefined) return known
-  // All records in this log are from epochs before the requested one (KIP-279), so any records that
-  // the requester has from the requested epoch are missing here. Return the last epoch in this log,
-  // which ends at the log end offset. If all records were deleted, no last epoch is known: return
-  // the requested epoch instead, which ended at or before the log end offset.
+  // This log has no records from the requested epoch or any later one (KIP-279). Return this log's
+  // last epoch, so that the follower truncates its records from later epochs. If all records were
+  // deleted, the last epoch is unknown, so return the requested epoch. That epoch is older than the
+  // current one, so it cannot end after the log end offset.
   return { leaderEpoch: epochs.latestEpoch ?? epoch, endOffset: logEndOffset }
 }
 
 /**
- * Checks whether a follower has records that the leader lacks, given its `fetchOffset` and
- * `lastFetchedEpoch` (-1 for an empty log). If so, returns the end of that epoch in this log
- * (`divergingEpoch` in Fetch v12, KIP-595). Returns undefined if the record before `fetchOffset`,
- * and hence every earlier one, is the same in both logs.
+ * Compares a follower's log with the leader's `log`. The follower's last record is the one before
+ * `fetchOffset`, and its epoch is `lastFetchedEpoch`. An empty follower log has epoch -1. Returns:
+ * - Undefined if the leader has the same record. All earlier records then match too.
+ * - The `divergingEpoch` for the Fetch response if the leader's log differs (KIP-595).
+ * - `unknown` if the leader has deleted the record, or the record's epoch is above the leader's.
  *
- * Returns `unknown` if that record cannot be compared, because this log has deleted it or the epoch
- * is greater than the leader's. An epoch smaller than all known ones must not count as a match: the
- * follower's last records may never have been committed, and it would expose them on becoming
- * leader.
+ * An epoch that is older than all epochs in the leader's log must not be assumed to match. The
+ * follower's last records may never have been committed, and the follower would serve them to
+ * consumers if it became the leader.
  */
 export function divergence(
   log: LeaderLog,
@@ -58,9 +58,9 @@ export function divergence(
 }
 
 /**
- * The offset that the follower truncates to, given the end of an epoch in the leader's log. Finding
- * where the logs diverge may take several fetches: a follower that lacks that epoch truncates to
- * the end of an earlier epoch, and sends that earlier epoch in its next fetch.
+ * Returns the offset to which the follower truncates its log. `leaderEnd` is the diverging epoch
+ * that the leader returned. If the follower has no records from that epoch, it truncates to the end
+ * of its nearest earlier epoch and fetches again. So truncation may take several rounds.
  */
 export function truncationOffset(
   epochs: EpochCache,
@@ -68,8 +68,8 @@ export function truncationOffset(
   leaderEnd: EpochEnd,
 ): number {
   const localEnd = epochs.endOffsetFor(leaderEnd.leaderEpoch, logEndOffset)
-  // The local epoch cache has no end offset for `leaderEnd.leaderEpoch`, which means that all local
-  // records are from earlier epochs.
+  // `endOffsetFor` returns undefined only for an epoch that is newer than every epoch in the cache.
+  // So all local records are from epochs before `leaderEnd.leaderEpoch`.
   if (localEnd === undefined) return Math.min(leaderEnd.endOffset, logEndOffset)
   const offset =
     localEnd.leaderEpoch === leaderEnd.leaderEpoch

@@ -15,9 +15,9 @@ import { assert } from '@klamm/base'
 export interface Watermarks {
   /** The first readable offset. Never decreases. */
   readonly logStartOffset: number
-  /** The end offset for read_committed consumers. */
+  /** A read_committed consumer can read only the records before this offset. */
   readonly lastStableOffset: number
-  /** The end of the committed records, which every member of the maximal ISR holds. */
+  /** The end of the committed records. Every current or proposed ISR member has these records. */
   readonly highWatermark: number
   /** The end of the records that would survive a power failure. */
   readonly durableEndOffset: number

@@ -14,9 +14,9 @@ import {
 import type { ErrorName } from '@klamm/protocol/errors'
 
 /**
- * A batch whose max timestamp is older than this many ms is validated even if validation is turned
- * off. Such a timestamp may mean that the producer did not set the field. Validation then computes
- * it, because retention and timestamp lookups depend on it.
+ * A batch is always validated if its max timestamp is more than this many ms in the past, even if
+ * validation is turned off. The producer may have left the field unset. Retention and timestamp
+ * lookups need the correct value, which validation computes from the records.
  */
 const trustedAgeMs = 3_600_000
 
@@ -42,8 +42,8 @@ export interface AppendContext {
   readonly rules: AppendRules
   /**
    * Who wrote the batch. A coordinator may write control batches, and transactional batches without
-   * sequence numbers. It may also exceed max.message.bytes, because otherwise a large consumer
-   * group could be neither formed nor deleted.
+   * sequence numbers. A coordinator's batch may also exceed max.message.bytes. Forming or deleting
+   * a large consumer group can require a batch above that limit.
    */
   readonly origin: 'client' | 'coordinator'
   readonly wallMs: number
@@ -168,8 +168,8 @@ function checkCompression(
 }
 
 /**
- * Rejects a client's batch that is flagged LogAppendTime, but only on a LogAppendTime topic. On a
- * CreateTime topic the flag is cleared instead, as in Kafka.
+ * Rejects a client's batch if both the batch and the topic have the timestamp type LogAppendTime. A
+ * CreateTime topic accepts such a batch and resets its timestamp type, as Kafka does.
  */
 function checkTimestampType(
   header: BatchHeader,
@@ -184,8 +184,8 @@ function recordValidation(
   header: BatchHeader,
   { rules, origin, wallMs }: AppendContext,
 ): RecordValidation | undefined {
-  // A coordinator's batch needs no validation: its records are well formed, and its control batches
-  // are never parsed.
+  // Skip validation for a batch that a coordinator wrote. The broker built those records itself, so
+  // they are well formed. Validation never parses a control batch.
   if (origin === 'coordinator') return undefined
   const isCreateTime = rules.messageTimestampType === 'CreateTime'
   const range = isCreateTime ? timestampRange(rules, wallMs) : anyTimestamp
@@ -216,13 +216,16 @@ const anyTimestamp: TimestampRange = {
   max: Number.POSITIVE_INFINITY,
 }
 
-/** A config value of 2^53 - 1 means no limit. Greater values are also represented as 2^53 - 1. */
+/**
+ * Returns the range of record timestamps that the topic accepts. A configured limit of 2^53 - 1 ms
+ * or more means no limit.
+ */
 function timestampRange(rules: AppendRules, wallMs: number): TimestampRange {
   const { messageTimestampBeforeMaxMs: beforeMs, messageTimestampAfterMaxMs: afterMs } = rules
   const max = afterMs < Number.MAX_SAFE_INTEGER ? wallMs + afterMs : anyTimestamp.max
   if (beforeMs < Number.MAX_SAFE_INTEGER) return { min: wallMs - beforeMs, max }
-  // Match Kafka, whose subtraction overflows for timestamps near Long.MIN_VALUE and so treats them
-  // as being in the future.
+  // Kafka computes `now - timestamp` in 64 bits. For a timestamp near Long.MIN_VALUE, the result
+  // overflows, and Kafka rejects the timestamp as too far in the future. Reject it here too.
   return max === anyTimestamp.max ? anyTimestamp : { min: wallMs - 2 ** 63, max }
 }
 

@@ -35,11 +35,12 @@ export interface FetchPlannerOptions {
    */
   readonly maxAdded: number
   /**
-   * How long to delay the next fetch request for a partition that is still appending, flushing or
-   * truncating after the previous response. The request is then sent without that partition. An
-   * omitted partition is not fetched until the request completes, which takes up to `maxWaitMs` if
-   * the leader has no data. So the delay should be long enough for a partition to flush its
-   * appended records, but should not cover a slow log truncation.
+   * How long the next fetch request waits for a partition that is still appending, flushing or
+   * truncating. After this time, the request is sent without the partition.
+   *
+   * A partition that misses a request must wait for the next one, which can take up to `maxWaitMs`.
+   * So this time should be longer than a flush. It should be shorter than a slow truncation, which
+   * would otherwise delay all other partitions.
    */
   readonly busyWaitMs: number
 }
@@ -60,19 +61,20 @@ interface Delay {
 }
 
 /**
- * Invariants: at most one request is in flight; the fetch session is asked for exactly the
- * partitions in state `fetching`; a partition is fetched in one leader epoch at a time, and late
- * results for an earlier epoch are ignored.
+ * Invariants:
+ * - At most one request is in flight.
+ * - The fetch session is told to fetch exactly the partitions in state `fetching`.
+ * - A partition is fetched in one leader epoch at a time. Late results for an earlier epoch are
+ *   ignored.
  */
 export class FetchPlanner {
   readonly #options: FetchPlannerOptions
   readonly #session: FetchSessionClient
   readonly #entries = new Map<string, Entry>()
   /**
-   * The partitions that are not ready to be fetched yet: they were just added, or are still
-   * appending, flushing or truncating after the previous fetch response. The next fetch request is
-   * delayed so that it can include them. Each value is the time at which to stop waiting for that
-   * partition; the earliest comes first.
+   * The partitions that the next fetch request is waiting for. Each was just added, or is still
+   * appending, flushing or truncating. The map holds the time at which the request stops waiting
+   * for the partition, and is ordered by that time.
    */
   readonly #awaited = new Map<Entry, number>()
   /** The partitions' fetch delays. A delay that no longer applies is removed only on expiry. */

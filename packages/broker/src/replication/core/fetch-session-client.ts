@@ -99,8 +99,9 @@ export class FetchSessionClient {
     let room = this.#isDeclined ? Number.POSITIVE_INFINITY : this.#maxAdded
     for (const [key, planned] of this.#changed) {
       const sent = this.#sent.get(key)
-      // Only additions are postponed. If a change to a partition already in the session were
-      // postponed, the leader would serve the old fetch offset again.
+      // If this request has no room for more new partitions, leave the rest for a later request.
+      // Never postpone a partition that is already in the session. The leader would still have its
+      // old fetch offset, and would send the same records again.
       if (sent === undefined && room-- <= 0) continue
       this.#changed.delete(key)
       if (sent !== undefined && sameFetch(sent.fetch, planned.fetch)) continue

@@ -32,10 +32,12 @@ export interface AgingBatch {
 }
 
 /**
- * Returns the new log start offset. Works per batch, whereas Kafka deletes whole segments, so a
- * batch is deleted as soon as it qualifies. A batch with neither a timestamp nor an append time is
- * deleted together with the next expired batch, or once the log has been open for the retention
- * time.
+ * Applies the retention limits and returns the new log start offset. Kafka deletes whole segments,
+ * but this function selects individual batches.
+ *
+ * A batch's age is unknown if it has neither a timestamp nor an append time. Such a batch expires
+ * together with the next batch that expires, or one retention period after the broker opened the
+ * log.
  */
 export function firstRetainedOffset(
   log: AgingLog,
@@ -45,8 +47,8 @@ export function firstRetainedOffset(
   const { retentionMs, retentionBytes } = limits
   let offset = log.logStartOffset
   /**
-   * The log's size in bytes above retention.bytes. Negative if deleting the current batch would
-   * shrink the log below that limit.
+   * The number of bytes by which the log exceeds retention.bytes. The loop below subtracts each
+   * batch's size. Once the value is negative, the size limit deletes no more batches.
    */
   let excessBytes = retentionBytes < 0 ? -1 : log.sizeBytes - retentionBytes
   let mayBeOld = retentionMs >= 0

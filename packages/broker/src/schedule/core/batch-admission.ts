@@ -1,6 +1,7 @@
-// Decides which records of a batch produced to a schedule topic (a topic of delayed jobs) have no
-// effect: duplicate jobs, and tombstones that have no job to cancel. The leader drops those records
-// and reports them to the producer.
+// Finds the records that a producer sent to a schedule topic but that would have no effect. A
+// schedule topic stores delayed jobs, and a tombstone cancels a job. Duplicate jobs have no effect,
+// and neither do tombstones with no job to cancel. The leader drops such records and reports them
+// to the producer.
 
 import { type Entry, isWaiting } from './schedule-index.ts'
 
@@ -22,8 +23,8 @@ export class BatchAdmission {
   }
 
   /**
-   * Returns false if the delayed job is a duplicate. A job without a deduplication window
-   * (`dedupMs`) is never a duplicate: it replaces an earlier job with the same id.
+   * Returns false if the delayed job is a duplicate. Only a job that sets `dedupMs` can be a
+   * duplicate. Any other job replaces an earlier job with the same id.
    */
   admitsJob(id: string, dedupMs: number | undefined): boolean {
     if (dedupMs !== undefined) {
@@ -35,9 +36,11 @@ export class BatchAdmission {
   }
 
   /**
-   * Returns what a tombstone for this job id cancels. `job`: a pending job, or a job in an open
-   * transaction. `window`: the deduplication window of a job that has already been moved to its
-   * target topic.
+   * Applies a tombstone for this job id, and returns what the tombstone cancels:
+   * - `job`: a job that is still waiting or is in an open transaction.
+   * - `window`: only the period in which new jobs with this id count as duplicates. The job itself
+   *   has already been moved to its target topic.
+   * - `nothing`: neither of these exists.
    */
   cancel(id: string): 'job' | 'window' | 'nothing' {
     const state = this.#stateOf(id)

@@ -23,13 +23,13 @@ export interface ChangeCount {
 class Layer {
   readonly changes = new Map<string, string | null>()
   /**
-   * The keys that this layer of changes created: they were absent from the table before. If such a
-   * key is deleted again, the store never needs to be written.
+   * The keys in `changes` that did not exist before. If one of these keys is deleted while its
+   * creation is still only in memory, neither change has to be written to disk.
    */
   readonly added = new Set<string>()
   /**
-   * The keys that this layer of changes has set, in ascending order, for `range` scans. Keys for
-   * which `isListKey` is false are omitted, because they are never scanned.
+   * The keys in `changes` that have a value, sorted so that `LayeredTable.range` can scan them. To
+   * save work, only keys that pass `isListKey` are included. Other keys are never scanned.
    */
   readonly listed: string[] = []
 
@@ -47,9 +47,10 @@ class Layer {
 }
 
 /**
- * A key-value table that layers in-memory changes over a stored table. `range` scans keys that
- * share their first character. Keys for which `isListKey` is false must not be scanned with
- * `range`, and are cheaper to write.
+ * A key-value table on disk whose changes are buffered in memory. Reads see the buffered changes.
+ *
+ * Keys that start with the same character can form a sorted list, which `range` scans. `isListKey`
+ * must return true for such keys. Other keys can be read only with `get`, but are cheaper to write.
  */
 export class LayeredTable {
   readonly #stored: StoredTable
@@ -59,9 +60,9 @@ export class LayeredTable {
   /** The changes that `seal` set aside and that have not been written to the store yet. */
   #sealed: Layer | undefined
   /**
-   * Lets `range` skip stored keys that have been deleted or overwritten in memory. A scan covers
-   * keys that begin with the same character. For each such character, this map holds the key at
-   * which to start scanning the store; all lower keys with that character can be skipped.
+   * Speeds up `range`. A key that was deleted or overwritten in memory is still on disk, and every
+   * scan would have to step over it. So this map remembers where the next disk scan may start. It
+   * has one entry for each group of keys that share a first character.
    */
   readonly #floors = new Map<string, string>()
 
@@ -71,7 +72,7 @@ export class LayeredTable {
     this.#count = count
   }
 
-  /** The number of key changes that are held in memory and not yet stored. */
+  /** The number of changes that are buffered in memory and not yet written to disk. */
   get size(): number {
     return this.#active.changes.size + (this.#sealed?.changes.size ?? 0)
   }
@@ -110,7 +111,7 @@ export class LayeredTable {
 
   /**
    * Returns the first `limit` key-value pairs with a key in [from, to). All keys in that range must
-   * share their first character.
+   * start with the same character.
    */
   range(from: string, to: string, limit: number): Row[] {
     const [active, sealed] = [this.#active, this.#sealed]
@@ -128,13 +129,13 @@ export class LayeredTable {
   }
 
   /**
-   * Returns the in-memory changes for the caller to write to the store, and keeps later changes
-   * separate from them. Call `stored` once the write has finished.
+   * Freezes the changes that are buffered in memory and returns them, so that the caller can write
+   * them to disk. Later changes go to a new buffer. Call `stored` once the write has finished.
    */
   seal(): Changes {
     assert(
       this.#sealed === undefined,
-      'cannot start writing schedule index changes to disk: the previous write has not finished',
+      'cannot write the index of delayed jobs to disk: the previous write has not finished',
     )
     this.#sealed = this.#active
     this.#active = new Layer()
@@ -146,8 +147,8 @@ export class LayeredTable {
   }
 
   /**
-   * Discards the changes that are only in memory. If `keepsSealed` is set, keeps the changes that
-   * `seal` has already returned for writing to the store.
+   * Discards the changes that are buffered in memory. If `keepsSealed` is true, the changes that
+   * `seal` has returned are kept, because the caller is going to write those to disk.
    */
   discard(keepsSealed: boolean): void {
     this.#count.total -= this.#active.changes.size

@@ -1,19 +1,21 @@
-// The index of one partition of a schedule topic. It holds the latest committed record of each key
-// (job id), and lists those records by due time. As in compaction, the record with the highest
-// offset wins, so a compacted log yields the same index. The rows of the underlying table are:
-// - `i` + job id → the index entry
-// - `t` + producer id + offset → the entry and job id of a record in an open transaction
-// - a letter from `listKeys` + due time + offset → the job id
-// - `s`: reserved for the caller
+// Indexes the delayed jobs in one partition by job id and by due time. For each job id, the
+// committed record with the highest offset wins, so compacting the log does not change the index.
+// The index is a key-value table. The first letter of a key gives the kind of row:
+// - `i<job id>` holds the job's `Entry`.
+// - `t<producer id><offset>` holds the entry and job id of a record in an open transaction.
+// - `<letter from listKeys><due time><offset>` holds a job id. These rows sort jobs by due time.
+// - `s` holds the checkpoint of `LogIndexer`.
 
 import type { LayeredTable } from './layered-table.ts'
 import { pack, packedLength, unpack } from './packed.ts'
 
 /**
- * - `job`, `cron`: a job or a cron schedule that waits for its due time.
- * - `dedup`: the job was moved to its target topic; its id is deduplicated until `dueMs`.
- * - `move`: a record that holds due jobs until they have been written to their target topic.
- * - `none`: a tombstone, or a record that is not valid in a schedule topic.
+ * The kinds of record in a topic that stores delayed jobs:
+ * - `job`, `cron`: a job or a cron schedule that is waiting for its due time.
+ * - `dedup`: the id of a job that was already moved to its target topic. Until `dueMs`, a new job
+ *   with that id counts as a duplicate.
+ * - `move`: a copy of some due jobs, kept until they have been written to their target topic.
+ * - `none`: a tombstone or an invalid record.
  */
 const kinds = ['none', 'job', 'cron', 'dedup', 'move'] as const
 export type RecordKind = (typeof kinds)[number]
@@ -72,8 +74,8 @@ export class IndexMismatchError extends Error {
 }
 
 /**
- * The maximum length of a job id in the schedule topic's index, so that an index key stays within
- * the storage engine's key size limit.
+ * The maximum length of a job id in the index of delayed jobs. The id becomes part of a storage
+ * key, and the storage engine limits the size of keys.
  */
 export const maxIdLength = 56
 
@@ -183,8 +185,9 @@ export class ScheduleIndex {
     const table = this.#table
     for (const key of listKeysOf(before)) table.delete(key)
     for (const key of listKeysOf(after)) table.set(key, id, true)
-    // Keep a tombstone's entry while an open transaction has an earlier record with the same key,
-    // because the tombstone must override that record.
+    // A tombstone normally removes the job id from the index. But suppose that an open transaction
+    // has an earlier record with this id. When the transaction commits, that record must not bring
+    // the job back. So keep the tombstone in the index until then.
     if (after.kind !== 'none' || after.openTransactionRecords > 0) {
       table.set(`i${id}`, encode(after), before === noEntry)
     } else if (before !== noEntry) table.delete(`i${id}`)
