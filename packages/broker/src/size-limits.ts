@@ -7,7 +7,7 @@ import { diskFullFetchBytes, maxConfiguredFrameBytes } from './limits.ts'
 export interface SizeLimits {
   /** The limit for one client request. */
   readonly requestBytes: number
-  /** The limit for the records in one Fetch response. A larger first batch is still returned. */
+  /** The maximum record bytes in a Fetch response. The first batch may exceed this limit. */
   readonly fetchBytes: number
   /** The limits for a follower's fetch from one leader, in total and per partition. */
   readonly replicaFetch: { readonly maxBytes: number; readonly partitionMaxBytes: number }
@@ -17,7 +17,8 @@ export interface SizeLimits {
 export function sizeLimits(config: ReadonlyMap<string, string>): SizeLimits {
   const number = (name: string): number => numberOf(brokerValue(name, staticLayers(config)) ?? '')
   const bytes = (name: string): number => Math.min(number(name), maxConfiguredFrameBytes)
-  // Stay above `diskFullFetchBytes`: a fetch of that size signals that the follower's disk is full.
+  // A follower signals a full disk by requesting only `diskFullFetchBytes`. So a normal fetch must
+  // request more than that, whatever the config says.
   const replicaBytes = (name: string): number => Math.max(bytes(name), diskFullFetchBytes + 1)
   return {
     requestBytes: bytes('socket.request.max.bytes'),

@@ -1,6 +1,6 @@
-// When a delayed job is due, the broker moves it from its schedule topic to a target topic. This
-// file describes the target topics, based on the metadata, and decides whether a job can be written
-// to one: for example, the topic must exist and the job must not exceed its max.message.bytes.
+// Decides whether a delayed job can be written to its target topic. A delayed job waits in a
+// schedule topic until the job is due, and the broker then moves the job to the target topic. The
+// move is rejected if, for example, the target topic does not exist or the job is too large.
 
 import { type JobPriority, type NewRecord, priorityTopicOf } from '@klamm/protocol'
 import type { BrokerLayers } from '../config/effective.ts'
@@ -37,8 +37,8 @@ export function targetsOf(queue: string, image: MetadataImage, layers: BrokerLay
 }
 
 /**
- * A fingerprint of the topics to which due jobs are moved. It changes whenever those topics may
- * accept or reject different jobs than before; see `rejectionReasonOf`.
+ * Returns a string that summarizes the topic settings that `rejectionReasonOf` checks. If the
+ * string changes, a delayed job that was rejected earlier may now be accepted, or the reverse.
  */
 export function fingerprintOf(targets: Targets): string {
   return JSON.stringify(targets, (key, value) => (key === 'partitions' ? value.length > 0 : value))

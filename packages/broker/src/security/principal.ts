@@ -4,9 +4,9 @@
 export interface UserNames {
   readonly name: string
   /**
-   * A second name that ACLs, `super.users` and quotas also match. The alias is derived from the
-   * certificate's subject in OpenSSL's format, and is set only if Kafka's format gives a different
-   * name.
+   * A second user name, which ACLs, `super.users` and quotas also match. Kafka and OpenSSL format a
+   * certificate's subject differently, so one certificate can map to two user names. In that case
+   * `name` comes from Kafka's format and `alias` comes from OpenSSL's format.
    */
   readonly alias?: string | undefined
 }

@@ -1,4 +1,4 @@
-// The host of a client's address, which ACLs and connection limits refer to.
+// Extracts the host from a client's address. ACLs and connection limits match on the host.
 
 /**
  * Extracts the host: `127.0.0.1:51234` and `[::ffff:127.0.0.1]:51234` give `127.0.0.1`, and

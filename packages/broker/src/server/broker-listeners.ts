@@ -105,7 +105,8 @@ export class BrokerListeners implements AsyncDisposable {
       identify: () => ({ principal: brokerPrincipal }),
       connectionCounts: this.#connectionCounts.peer,
       maxFrameBytes: maxPeerFrameBytes,
-      // No shared limits here: each broker bounds its own outgoing requests.
+      // The inter-broker listener enforces no connection or memory limits, because the sending
+      // brokers already limit their own requests.
       limits: undefined,
       admits: undefined,
       requestMemory: undefined,

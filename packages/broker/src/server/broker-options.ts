@@ -46,29 +46,32 @@ export interface BrokerOptions extends StoresOptions {
    */
   readonly inProcessNetwork?: Network | undefined
   /**
-   * Identifies the `Cluster` object that hosts this broker. All of its brokers have the same run
-   * id, even after a broker restart. If a group member joined through `inProcessNetwork` under
-   * another run id, the member belonged to an earlier `Cluster` and is no longer running.
+   * A unique id of the `Cluster` object that hosts this broker. The id stays the same when a broker
+   * restarts. The group coordinator stores the id with each group member that runs in this process.
+   * A member with a different id ran in an earlier `Cluster`, so that member is gone.
    */
   readonly runId?: string | undefined
   /** The initial users of a new cluster. */
   readonly firstUsers?: readonly UserCredential[]
   /**
-   * The address at which brokers on other hosts reach this broker. Omitted if brokers can reach
-   * each other by broker id alone (addresses of kind `peer`).
+   * The host and port at which brokers on other hosts reach this broker. Omitted if the
+   * inter-broker network needs only a broker id to connect.
    */
   readonly peerEndpoint?: { readonly host: string; readonly port: number } | undefined
   /** Client requests slower than this are logged, in ms. Default: none are logged. */
   readonly slowRequestMs?: number | undefined
   /** Fault injection, for testing how clients handle a misbehaving broker. */
   readonly intercept?: Intercept | undefined
-  /** Kafka's broker configs by name. */
+  /**
+   * Does the CPU work of log compaction, for example in a worker thread. By default that work runs
+   * on the event loop.
+   */
   readonly config: ReadonlyMap<string, string>
   /** Compacts batches, for example in a worker thread. Default: on the event loop. */
   readonly cleaner?: Cleaner
   /**
-   * Decompresses large batches for requests, for example in a worker thread. By default no thread
-   * is used: each task runs on the event loop after a short delay.
+   * Decompresses large record batches, for example in a worker thread. The default only simulates a
+   * worker thread: it waits briefly and then decompresses on the event loop.
    */
   readonly recordWorker?: RecordWorker
   /**
@@ -89,8 +92,8 @@ export interface BrokerTimes {
   /** Bytes of metadata changes after which a snapshot is taken and the metadata log is trimmed. */
   readonly snapshotAfterBytes: number
   /**
-   * The window over which quota rates are measured: `quota.window.num` samples, excluding the
-   * current, incomplete sample.
+   * The period over which quota rates are measured, in seconds. Computed as (`quota.window.num` -
+   * 1) * `quota.window.size.seconds`, because the last of Kafka's samples is incomplete.
    */
   readonly quotaWindowSeconds: number
   readonly mutationWindowSeconds: number

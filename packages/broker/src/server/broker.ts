@@ -13,9 +13,9 @@ import { startLogTasks } from './log-tasks.ts'
 import { stateReport } from './reporter.ts'
 
 /**
- * A graceful shutdown stops waiting for the leadership transfer once there has been no controller
- * for this long, in ms. When brokers stop one by one, the last ones have no quorum and no broker to
- * transfer leadership to.
+ * During a graceful shutdown, the broker waits for the controller to move its partition
+ * leaderships. The broker stops waiting if the cluster has had no controller for this many ms. This
+ * happens when all brokers stop one by one, because the last brokers have no quorum.
  */
 const leaderlessMs = 3_000
 

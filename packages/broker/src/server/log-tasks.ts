@@ -23,7 +23,7 @@ export interface LogTasksOptions {
   readonly disk: DiskMonitor
   /** This broker's current configs. */
   readonly layers: () => BrokerLayers
-  /** Decompresses and compresses records. Default: on the event loop. */
+  /** Does the CPU work of log compaction. By default that work runs on the event loop. */
   readonly cleaner: Cleaner | undefined
   readonly onFailure: (error: unknown) => void
 }

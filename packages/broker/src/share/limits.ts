@@ -10,11 +10,12 @@ export const maxSharePartitions = 20_000
 export const sharePartitionIdleMs = 60_000
 
 /**
- * The limit on unfinished records (not yet acknowledged or archived) in all share partitions. Each
- * uses up to 200 bytes of memory. A consumer can attach an error text to a record that it failed to
- * process; a long text counts as several records. Above the limit, each share partition may have
- * only `reducedMaxRecordLocks` unfinished records, and error texts are truncated to
- * `shortErrorLength`.
+ * Bounds the memory that a broker uses to track in-flight share group records. A record needs up to
+ * 200 bytes. A record with a long error text needs more, so it is counted several times.
+ *
+ * Above this limit, two restrictions apply:
+ * - Each share partition may have at most `reducedMaxRecordLocks` records in flight.
+ * - Error texts from consumers are truncated to `shortErrorLength`.
  */
 export const maxUnfinishedRecords = 250_000
 export const reducedMaxRecordLocks = 100
@@ -39,16 +40,19 @@ export const maxShareIdLength = { group: 32_767, member: 255 } as const
 export const parsedBatchCacheBytes = 32 * 1024 * 1024
 
 /**
- * If a batch's size is in this range, only the batch's acquired records are sent. Extracting
- * records from a smaller batch saves nothing, and decompressing a larger batch would block the
- * event loop.
+ * When a consumer acquires only part of a batch, the broker can send just those records. The broker
+ * does so only for batch sizes in this range. A smaller batch is cheap to send whole, and
+ * decompressing a larger batch would block the event loop.
  */
 export const slicedBatchBytes = { min: 2 * 1024, max: 8 * 1024 * 1024 } as const
 
 /** How many bytes of batches are parsed to read record keys before yielding to the event loop. */
 export const maxParsedBytesPerStep = 4 * 1024 * 1024
 
-/** Size limit of one write to a dead letter or back-off topic; one record is always allowed. */
+/**
+ * Limits the size of one write to a dead letter or back-off topic. A write always includes at least
+ * one record, even if that record exceeds the byte limit.
+ */
 export const copyBatchLimits = { records: 500, bytes: 512 * 1024 } as const
 
 /**

@@ -1,6 +1,6 @@
-// Random access to the records of a stored batch. If a consumer acquires ten records at a time from
-// a batch of a thousand, the consumer receives batches of ten, and the broker reads and parses the
-// stored batch only once.
+// Parses a stored batch once and gives random access to its records. Suppose that a consumer
+// acquires ten records at a time from a batch of a thousand. The broker can then build each batch
+// of ten without reading and parsing the large batch again.
 
 import { concatBytes, putInt32, totalBytes } from '@klamm/base'
 import {

@@ -1,6 +1,7 @@
-// Copies the failed records of one share partition to its dead letter topic, or to its back-off
-// topic, in which they wait as delayed jobs until their retry is due. A record stays in flight
-// until its copy is committed, however long that takes (decision 45).
+// Copies records whose delivery failed to another topic. A record that will not be retried goes to
+// the share group's dead letter topic. A record that must wait for a retry can go to the group's
+// back-off topic, which holds the record until the retry is due. The original record stays in
+// flight until the copy has been written, however long that takes. See design decision 45.
 
 import { Backoff, murmur2, partitionOfHash } from '@klamm/base'
 import { LogThrottle } from '@klamm/base/env'
@@ -22,7 +23,7 @@ import type { ShareGroup } from './share-group.ts'
 import { ShareLogReader } from './share-log-reader.ts'
 
 export interface CopierOptions {
-  /** Selects the records that this copier handles: those in this delivery state. */
+  /** This copier handles only the records that are in this delivery state. */
   readonly rangeState: 'deadLettering' | 'rescheduling'
   readonly group: ShareGroup
   readonly partition: Partition
@@ -186,8 +187,8 @@ export class RecordCopier {
       jobs.push({ record, job })
       byPartition.set(partition, jobs)
     }
-    // If the back-off topic rejects the batch, each record is sent alone. A record that is still
-    // rejected waits for its retry in its original partition.
+    // If a batch is rejected as too large or invalid, send its records one by one. If a single
+    // record is rejected too, do not copy it. That record will be retried from its own partition.
     const batches = [...byPartition]
     for (const [partition, batch] of batches) {
       const copies = batch.map(({ job }) => job)
@@ -222,10 +223,11 @@ export class RecordCopier {
   }
 
   /**
-   * Returns the priority with which a failed record must be scheduled in the back-off (retry) topic
-   * `topic`, so that it returns to its original topic; undefined if there is none. The back-off
-   * topic sends each due record to `<target>`, `<target>.high` or `<target>.low`, depending on the
-   * record's priority.
+   * Finds the job priority that routes a retried record back to its original topic.
+   *
+   * `topic` holds records until their retry is due and then forwards them by priority. If its
+   * target is `orders`, it forwards to `orders`, `orders.high` or `orders.low`. Returns undefined
+   * if none of those three is the original topic.
    */
   #priorityIn(topic: string) {
     const target = this.#configOf(topic)?.scheduleTarget

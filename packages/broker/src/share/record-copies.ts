@@ -1,5 +1,5 @@
-// Builds the two kinds of copies of a record whose delivery failed: a dead letter (KIP-1191), and a
-// delayed job that waits in the share group's back-off topic until the record's retry is due.
+// Builds the record that the broker writes to another topic after a failed delivery. The new record
+// is either a dead letter (KIP-1191), or a copy that is scheduled for a later retry.
 
 import {
   headerInteger,
@@ -29,14 +29,14 @@ export interface FailedRecord {
 const contextPrefix = '__dlq.errors.'
 
 /**
- * A failed record is retried by copying it to the back-off topic as a delayed job. Further copies
- * with the same job id are dropped as duplicates until this long after the retry is due.
+ * A failed record may be copied to the back-off topic more than once, for example after a leader
+ * change. The extra copies are dropped as duplicates until this many ms after the retry is due.
  */
 const dedupWindowMs = 24 * 3_600_000
 
 /**
- * A failed record is retried by copying it to the back-off (retry) topic as a delayed job. These
- * headers control how a job is scheduled, so the copy must not inherit them from the record.
+ * The record headers that control the scheduling of a delayed job. When a failed record is copied
+ * to schedule its retry, the copy must not inherit these headers from the original.
  */
 const scheduleHeaders: ReadonlySet<string> = new Set([
   jobHeaders.at,
@@ -62,8 +62,8 @@ const causes = {
 } as const
 
 /**
- * How much of the original record a dead letter contains. `context` is used for groups that are
- * configured not to copy records into dead letters.
+ * How much of the original record a dead letter contains. With `context`, the dead letter has only
+ * headers that describe the failure. That form is for groups that have disabled record copying.
  */
 export type DeadLetterContent = 'whole' | 'withoutValue' | 'withoutRecord' | 'context'
 
@@ -91,7 +91,7 @@ export function deadLetter(failed: FailedRecord, form: DeadLetterContent, wallMs
   return { key: isCopied ? content.key : null, value, headers, timestamp: wallMs }
 }
 
-/** The reason why part of the record is missing from the dead letter; undefined if none is. */
+/** Explains why the dead letter lacks content that it should have. Otherwise returns undefined. */
 export function omissionOf({ content }: FailedRecord, form: DeadLetterContent): string | undefined {
   if (form === 'context') return undefined
   if (typeof content === 'string') return `the record was not copied: ${content}`
@@ -102,9 +102,11 @@ export function omissionOf({ content }: FailedRecord, form: DeadLetterContent): 
 }
 
 /**
- * Builds the delayed job that waits in the back-off topic until a failed record's retry is due;
- * undefined if the record cannot be scheduled. The job's key identifies the original record, so the
- * broker drops the duplicate job if a new partition leader copies the record again.
+ * Builds a copy of a failed record that is scheduled for delivery after `delayMs`. Returns
+ * undefined if the record cannot be scheduled.
+ *
+ * The key of the copy is derived from the original's partition and offset. If a new partition
+ * leader makes a second copy, both copies have the same key, and the broker drops the second.
  */
 export function backoffJob(
   failed: FailedRecord,
@@ -113,8 +115,8 @@ export function backoffJob(
   wallMs: number,
 ): (NewRecord & { readonly key: Uint8Array }) | undefined {
   const { content, topicId, partition, offset } = failed
-  // A record with a null value cannot be scheduled: in a schedule topic, a null value cancels a
-  // job.
+  // A record with a null value cannot be scheduled, because the scheduler treats a null value as a
+  // request to cancel a job.
   if (typeof content === 'string' || content.value === null) return undefined
   const headers = [
     ...content.headers.filter(({ key }) => !scheduleHeaders.has(key)),

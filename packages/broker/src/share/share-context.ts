@@ -26,8 +26,8 @@ export interface ShareContext extends ShareOptions {
   readonly scope: TaskScope
   readonly openedBatches: ParsedBatchCache
   /**
-   * The number of in-flight records (not yet acknowledged or archived) in all of this broker's
-   * share partitions. Each share partition updates it; see `maxUnfinishedRecords`.
+   * The total number of in-flight records in this broker's share partitions. Every share partition
+   * adds its own count. The total is checked against `maxUnfinishedRecords`.
    */
   readonly memory: { unfinishedRecords: number }
 }

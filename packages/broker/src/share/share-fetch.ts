@@ -25,8 +25,9 @@ export interface ShareFetchLimits {
 export interface Member {
   readonly session: ShareSession
   /**
-   * For each partition of the session: the `StateStore` request (a load or a write of the share
-   * state) that must complete before this member may acquire records from the partition.
+   * A member may acquire records from a partition only after the broker has checked the partition's
+   * state with the share coordinator. This map tracks that check for each partition. `number` is
+   * the result of calling `store.sync()` on the share partition `of`.
    */
   readonly syncs: WeakMap<TopicPartition, { readonly of: SharePartition; readonly number: number }>
   /** Counts fetches to rotate the partition order, so that each partition gets to be first. */
@@ -87,9 +88,8 @@ export class ShareFetch {
   #timer: { readonly atMs: number; readonly timer: Timer } | undefined
   #cancelMemoryWait: (() => void) | undefined
   /**
-   * A partition leader may deliver records only while its `DeliveryLease` is valid. This fetch
-   * waits until this time for expired leases to be renewed. Set when the fetch first tries to
-   * acquire records.
+   * The deadline for lease renewals. A leader needs a valid lease to deliver records, so the fetch
+   * may have to wait for a renewal. The deadline is set on the first attempt to acquire records.
    */
   #renewalDeadlineMs: number | undefined
   #isDone = false
@@ -116,9 +116,8 @@ export class ShareFetch {
   readonly cancel = (): void => this.#finish([])
 
   /**
-   * Like `cancel`, with one exception. If records are available and the fetch is waiting only for
-   * the renewal of a `DeliveryLease` (the leader's right to deliver records), the fetch continues
-   * and returns those records.
+   * Ends the fetch with an empty result, unless the fetch has already found records and is only
+   * waiting for this leader to renew its `DeliveryLease`. Such a fetch still returns its records.
    */
   stopWaitingForRecords(): void {
     const nowMs = this.#options.partitions.context.clock.monotonicMs()
@@ -158,10 +157,11 @@ export class ShareFetch {
   }
 
   /**
-   * A leader may deliver records only while its `DeliveryLease` is valid. Renews the expired lease
-   * of every partition that has records, and returns how long the fetch may wait for the renewals,
-   * as a deadline. Partitions take turns at being read first; without the wait, a partition whose
-   * lease happens to be valid would be read out of turn.
+   * Starts to renew the expired `DeliveryLease` of every partition that has records to deliver.
+   * Returns the time until which the fetch should wait for the renewals.
+   *
+   * The wait keeps the order of partitions fair. Without the wait, the fetch would skip the
+   * partitions with an expired lease and favor those whose lease happens to be valid.
    */
   #renewLeases(ready: readonly ReadyPartition[], nowMs: number): number {
     const renewals = ready.flatMap(({ share }) => share.renewLeaseIfNeeded(nowMs) ?? [])
@@ -192,8 +192,8 @@ export class ShareFetch {
         fetched.push({ partition, result: { error: 'NOT_LEADER_OR_FOLLOWER' } })
         continue
       }
-      // Sync the state with the share coordinator first, because the group's offsets may have been
-      // reset while it had no members.
+      // The group's offsets may have been reset while the group had no members. So check the cached
+      // delivery state with the share coordinator before this member acquires records.
       let sync = member.syncs.get(partition)
       if (sync?.of !== share) {
         sync = { of: share, number: share.store.sync() }
@@ -237,8 +237,8 @@ export class ShareFetch {
         retryMs = Math.min(retryMs, limit.limiter.nextMs(limit.rate.windowMs))
         continue
       }
-      // If this partition's records cannot be delivered until its `DeliveryLease` is renewed, stop
-      // here, so that lower-priority topics do not overtake this partition.
+      // This partition may have records that must wait until the leader has renewed its lease.
+      // Leave the loop in that case. Otherwise lower-priority records would be delivered first.
       if (share.group.priorities !== undefined && share.renewLeaseIfNeeded(nowMs) !== undefined)
         break
       const result = share.acquire(member.session.memberId, {

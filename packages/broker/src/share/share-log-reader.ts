@@ -1,6 +1,5 @@
-// Gives a share partition read access to the partition's log: to the batch index, to single
-// records, and to the batches for a ShareFetch response. A reader is valid only until the caller
-// next yields to the event loop.
+// Reads a partition's log on behalf of a share group. The reader can list batches, look up single
+// records and collect the bytes for a ShareFetch response. Do not keep a reader across an `await`.
 
 import {
   crc32c,
@@ -56,8 +55,8 @@ export class ShareLogReader implements ShareLog {
     const record = this.record(offset)
     if ('problem' in record) return record.isDeleted ? noRecord : noKey
     const { key } = record
-    // Keys with the same hash are treated as one key, which may delay records but never reorders
-    // them.
+    // A hash collision is harmless. Per-key ordering then treats two keys as one, so a record may
+    // wait needlessly but is never delivered out of order.
     return key === null ? noKey : crc32c(key) >>> 2
   }
 
@@ -77,8 +76,8 @@ export class ShareLogReader implements ShareLog {
   }
 
   /**
-   * The bytes to send for the records that a share fetch has acquired. Incomplete if the replica
-   * went offline.
+   * Returns the bytes of the acquired records, for the ShareFetch response. Some records are
+   * missing from the result if the replica went offline during the read.
    */
   chunks(batches: readonly PlannedBatch[]): Uint8Array[] {
     const chunks: Uint8Array[] = []

@@ -1,7 +1,7 @@
-// The share partition of one group in a partition that this broker leads, for one leader epoch.
-// This class drives `SharePartitionState`: it reads the log, runs timers and wakes waiting fetches
-// in the order of their arrival. If the topic config `klamm.queue.group` names the group, this
-// class also deletes the records that the group has acknowledged or archived.
+// Delivers the records of one partition to one share group, for one leader epoch of this broker.
+// `SharePartitionState` makes the decisions. This class reads the log, runs the timers and wakes
+// waiting fetches, oldest first. If the topic config `klamm.queue.group` names the group, this
+// class also deletes acknowledged and archived records from the log.
 
 import { totalBytes } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
@@ -32,9 +32,8 @@ export interface DeliveredRecords {
 }
 
 /**
- * The minimum time between deletions of consumed records from the log. A record is deleted once the
- * share group named in the topic config `klamm.queue.group` has acknowledged or archived it.
- * Deletions are spaced out because each costs a transaction of the storage engine.
+ * A topic with `klamm.queue.group` deletes its records once that group has consumed them. Each
+ * deletion costs a storage transaction, so deletions are at least this many ms apart.
  */
 const deletionIntervalMs = 1_000
 
@@ -60,13 +59,13 @@ export class SharePartition {
   #reloadMs = 0
   #deletionMs = 0
   /**
-   * Identifies the `store.sync()` request that checks with the share coordinator that the group's
-   * offsets were not reset. No records are deleted from the log until that request has completed.
+   * A ticket from `store.sync()`. Consumed records are deleted from the log only after this sync
+   * has confirmed that the cached start offset is still valid.
    */
   #deletionSync: number | undefined
   /** This share partition's contribution to `ShareContext.memory.unfinishedRecords`. */
   #unfinishedRecords = 0
-  /** Whether the last acquisition found nothing, so that other parked fetches need not try. */
+  /** True if the last fetch found no records. The other waiting fetches then need not try. */
   #isExhausted = false
   #isUpdateScheduled = false
   #isClosed = false
@@ -154,16 +153,16 @@ export class SharePartition {
     const { plan, acquired } = state.acquire(member, limits, inputs)
     if (plan.isIncomplete) this.#updateAt(inputs.nowMs)
     if (acquired.length > 0) this.#updateAt(inputs.nowMs + inputs.rules.lockDurationMs)
-    // If a write is in flight, `scheduleUpdate` is called when that write ends. Calling
-    // `scheduleUpdate` now would retry this fetch in an endless loop.
+    // Schedule the write of these changes only if no write is in flight. An in-flight write
+    // schedules an update when it ends. An update before then would retry this fetch endlessly.
     if (state.hasChanges && this.store.isIdle) this.scheduleUpdate()
     this.#isExhausted = acquired.length === 0 && limits.atLeastOneBatch
     if (acquired.length === 0) return undefined
     this.#countMemory()
     const chunks = inputs.log.chunks(plan.batches)
-    // Reading the log may have found corruption and closed this share partition, leaving `chunks`
-    // incomplete. Send nothing then: the client would report acquired offsets without data as gaps,
-    // and those records would count as finished.
+    // If the read found corruption, this share partition is now closed and `chunks` is incomplete.
+    // Do not send the partial data. The client would report the missing records as gaps in the log,
+    // and the broker would never deliver those records again.
     if (this.#isClosed) return undefined
     const sizeInBytes = totalBytes(chunks)
     this.partition.consumed('NONE', sizeInBytes, inputs.nowMs)
@@ -171,8 +170,9 @@ export class SharePartition {
   }
 
   /**
-   * If this returns a promise, it resolves when the acknowledgements are stored. If the write
-   * fails, the promise resolves with the error, although the write is still being retried.
+   * Applies the acknowledgements. Returns an error if they are invalid, or undefined if there is no
+   * write to wait for. Otherwise returns a promise for the result of the next write to the share
+   * coordinator. A failed write is still retried after the promise has reported the error.
    */
   acknowledge(
     member: string,
@@ -298,9 +298,9 @@ export class SharePartition {
     if (!this.isQueue) this.#deletionSync = undefined
     const offset = this.#deletableEnd()
     if (offset === 0) return
-    // This topic is a queue: records that the group has finished are deleted from the log. Before
-    // deleting any, sync with the share coordinator, because the group's offsets may have been
-    // reset before `klamm.queue.group` was set on the topic.
+    // Suppose that the group's offsets were rewound before `klamm.queue.group` was set. The cached
+    // start offset would be too high, and we would delete records that the group must read again.
+    // So check the cached state with the share coordinator before the first deletion.
     this.#deletionSync ??= this.store.sync()
     if (!this.store.hasSynced(this.#deletionSync)) return
     if (nowMs < this.#deletionMs) {

@@ -1,6 +1,7 @@
-// The share partitions of a broker. A share partition is loaded on first use and unloaded when
-// idle. Share partitions of a queue topic (`klamm.queue.group`) stay loaded while the broker leads
-// them, because their dead letters, deletions and metrics must not depend on a running consumer.
+// Manages a broker's share partitions. Each is normally loaded on first use and unloaded when idle.
+// If a topic sets `klamm.queue.group`, that group's share partitions stay loaded on their leader.
+// The broker can then write dead letters, delete consumed records and report metrics with no
+// consumer.
 
 import { LogThrottle, TaskScope, type Timer } from '@klamm/base/env'
 import { queueTopicConfigs } from '@klamm/protocol'
@@ -108,7 +109,8 @@ export class SharePartitions implements MetadataPublisher, AsyncDisposable {
       else this.#queueTopics.delete(name)
     }
     if (brokers.length + topics.length + configs.length === 0 && !featuresChanged) return
-    // Defer this work: the new metadata image becomes current only after all publishers have run.
+    // The work below needs the new metadata. That metadata becomes current only after every
+    // `publish` callback has returned, so defer the work to a microtask.
     void Promise.resolve().then(
       guarded(this.context, () => {
         this.#loadQueues()

@@ -88,16 +88,19 @@ export class ShareService {
   }
 
   /**
-   * Updates the session and applies the acknowledgements before the first await. A request with
-   * acknowledgements never waits for records, so that the acknowledgement results are not delayed.
-   * It does wait if this leader's lease to deliver records (`DeliveryLease`) has expired; renewing
-   * the lease takes one write to the share coordinator.
+   * Handles a ShareFetch or ShareAcknowledge request. The session is updated and the
+   * acknowledgements are applied before the first await.
+   *
+   * A fetch that carries acknowledgements does not wait for new records, because that would delay
+   * the acknowledgement results. The fetch may still wait for this leader to renew its
+   * `DeliveryLease`.
    */
   async handle(request: ShareRequest): Promise<ShareResult | ShareError> {
     const { groupId, epoch, partitions, fetch, signal } = request
     const member = this.#begin(request)
     if ('error' in member) return member
-    // Responses are sent in order, so a parked fetch would delay the response to this request.
+    // End the member's earlier fetch if it is still waiting. Responses are sent in order, so that
+    // fetch would delay the response to this request.
     if (fetch !== undefined) member.parked?.cancel()
     else if (member.parked?.signal === signal) member.parked.stopWaitingForRecords()
     const results = partitions.map(partition => this.#acknowledge(partition, request))
@@ -128,10 +131,9 @@ export class ShareService {
     const share = this.#partitions.open(groupId, led)
     if (share === undefined) return { error: 'COORDINATOR_NOT_AVAILABLE' }
     const { store } = share
-    // If no member is using the share partition, the group's offsets may have been reset, making
-    // the state in memory stale. To find out, `store.sync()` writes that state to the share
-    // coordinator. After a reset the write is rejected and the stale state is discarded, so a
-    // second `sync()` is needed to load the new state.
+    // The offsets of an idle group may have been reset, which makes the cached state stale. So up
+    // to two syncs are needed. The first sync writes the cached state to the share coordinator,
+    // which rejects the write if there was a reset. The second sync then loads the new state.
     let isCurrent = store.state !== undefined && share.isInUse
     for (let attempt = 1; !isCurrent; attempt++) {
       const result = store.nextResult()

@@ -1,6 +1,6 @@
-// Loads the state of one share partition from the share coordinator, and writes changes back to it.
-// One request is in flight at a time, and all changes made meanwhile are batched into the next
-// write. Each write also renews the leader's lease to deliver records.
+// Loads and saves the state of one share partition through the share coordinator. Only one request
+// is in flight at a time. Changes that happen during a request go into the next write. Each write
+// also renews the `DeliveryLease`, without which this leader may not deliver records.
 
 import { Backoff } from '@klamm/base'
 import { type ErrorName, KafkaError } from '@klamm/protocol'
@@ -31,15 +31,15 @@ export class StateStore {
   #loaded: { readonly state: SharePartitionState; readonly stored: LoadedShareState } | undefined
   #lease = new DeliveryLease()
   /**
-   * Set while this leader is renewing its lease to deliver records. Each write of the state to the
-   * share coordinator renews the lease, counted from the start of the write. If the lease has
-   * already expired when the write completes, the write is repeated.
+   * Set while a caller waits for the `DeliveryLease` to be renewed. Any write to the share
+   * coordinator renews the lease. But the new lease begins when the write starts, so it can expire
+   * before a slow write completes. In that case the write is repeated.
    */
   #renewal: PromiseWithResolvers<void> | undefined
   #storedStartOffset = 0
   /**
-   * Each request to the share coordinator (a load or a write) gets a number, starting at 1. These
-   * fields identify the last request started, the last completed, and the last that must complete.
+   * Requests to the share coordinator are numbered from 1. The next three fields hold the number of
+   * the last started request, the last completed request, and the last request that is needed.
    */
   #started = 0
   #completed = 0
@@ -82,15 +82,16 @@ export class StateStore {
   }
 
   /**
-   * True after `close`, or when a later partition leader has loaded the state (invariant SHR-5).
+   * True after `close`. The store also closes itself when it learns that a newer partition leader
+   * has taken over the share state (invariant SHR-5).
    */
   get isClosed(): boolean {
     return this.#isClosed
   }
 
   /**
-   * Whether this leader may deliver records, which requires that no other leader can be using the
-   * share state (invariant SHR-6).
+   * Whether this leader may deliver records now. That is safe only while no other broker can be
+   * delivering the same records (invariant SHR-6).
    */
   mayDeliver(nowMs: number): boolean {
     return this.#lease.isValid(nowMs) || !this.#options.needsLease()
@@ -105,10 +106,12 @@ export class StateStore {
   }
 
   /**
-   * Loads the share partition's state from the share coordinator. If it is already loaded, writes
-   * it back even if unchanged: the coordinator rejects the write if the group's offsets were reset,
-   * which is the only way to detect a reset. Pass the result to `hasSynced` to check whether the
-   * load or write has completed.
+   * Starts to check the cached state against the share coordinator. Returns a ticket for
+   * `hasSynced`.
+   *
+   * If nothing is cached, this method loads the state. Otherwise it writes the cached state, even
+   * if nothing has changed. The write is the only way to detect that the group's offsets were
+   * reset, because the coordinator rejects the write in that case.
    */
   sync(): number {
     const requested = this.#started + 1
@@ -122,8 +125,9 @@ export class StateStore {
   }
 
   /**
-   * Resolves with the result of the next load or write that starts. A failed load or write is
-   * retried even though its error is reported here.
+   * Resolves with the error code of the next request that this store sends to the share
+   * coordinator. The store retries a failed request, but the promise reports only the first
+   * attempt.
    */
   nextResult(): Promise<ErrorName> {
     if (this.#isClosed) return Promise.resolve('NOT_LEADER_OR_FOLLOWER')
@@ -213,7 +217,8 @@ export class StateStore {
     } else if (error === 'FENCED_LEADER_EPOCH') {
       this.close()
     } else if (error === 'FENCED_STATE_EPOCH' || hasNoState) {
-      // The offsets were reset, or a later leader has loaded the state. Reload to find out which.
+      // The coordinator rejected our state as stale. Either the group's offsets were reset, or a
+      // newer leader has taken over. Drop the state, and the next load will show which happened.
       this.#loaded = undefined
       this.#storedStartOffset = 0
       this.#current?.resolve('NOT_LEADER_OR_FOLLOWER')

@@ -8,12 +8,9 @@ import { type MetaStore, openMetaStore } from './meta-store.ts'
 import { openRaftState, type RaftState } from './raft/raft-state.ts'
 import { openSegmentStore, type SegmentStore, type StoreSizes } from './segments/segment-store.ts'
 
-/** The meta store key of the broker epoch at the last clean shutdown. */
+/** The broker epoch of the last clean shutdown is saved under this name in `MetaStore`. */
 const lastBrokerEpochKey = 'lastBrokerEpoch'
-/**
- * The meta store key of the segment store's end position (`endSequence`) at the last clean
- * shutdown.
- */
+/** A clean shutdown saves `SegmentStore.endSequence` under this name in `MetaStore`. */
 const cleanEndSequenceKey = 'cleanEndSequence'
 
 /**
@@ -25,17 +22,15 @@ export function knownEndSequence(facts: { get(name: string): unknown }): number 
   return typeof sequence === 'number' ? sequence : 0
 }
 
-/** The identity of the data directory and its initial voters. */
+/** Identifies the data directory, and lists the initial voters of the metadata quorum. */
 export interface StoresOptions {
   readonly brokerId: number
   readonly clusterId: string
-  /**
-   * The id of the initial data directory, which identifies this broker among the initial voters.
-   */
+  /** The directory id under which this broker is listed among the initial voters. */
   readonly directoryId: string
   /**
-   * Whether an empty data directory means that this broker starts for the first time. If false, the
-   * previous contents count as lost and the directory gets a new id. Default: true.
+   * Pass false if this broker has run before. An empty data directory then means that the data was
+   * lost, so the directory gets a new id instead of `directoryId`. Default: true.
    */
   readonly mayFormat?: boolean
   /** The initial voters of the metadata quorum. Later changes are in the metadata log. */
@@ -161,7 +156,7 @@ export class BrokerStores implements AsyncDisposable {
       await this.#meta.set(lastBrokerEpochKey, epoch)
       await this.#meta.set(cleanEndSequenceKey, this.segments.endSequence)
     }
-    // Check `#mayBeClean` again: one of the last storage commits may have failed meanwhile.
+    // A write may have failed during the awaits above, so check `#mayBeClean` again.
     await this.#meta.close(epoch !== undefined && this.#mayBeClean)
   }
 }

@@ -1,6 +1,6 @@
-// Stores the identity of the data directory, the clean shutdown marker, and a few named values
-// ("facts") that are not stored in any log. The store is one small LMDB environment with a single
-// checksummed value, so it is impossible to lose one field without losing all of them.
+// Stores the identity of the data directory, the clean shutdown marker, and a few other named
+// values that belong to no log. Everything is saved as a single checksummed value in a small LMDB
+// environment. So corruption can never drop one field unnoticed while the other fields survive.
 
 import { assert, isUuid, type Random, type Uuid, uuidFrom } from '@klamm/base'
 import { type Environment, type StorageEngine, StorageError } from '@klamm/base/env'

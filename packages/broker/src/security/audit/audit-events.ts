@@ -57,8 +57,8 @@ const maxFailedItems = 10
 const maxCharacters = 300
 
 /**
- * The names of the resources in a request, in the order of their results in the response. Names in
- * a nested list share one result.
+ * The names of the resources that a request affects. Element N belongs to result N of the response.
+ * An element is a list of names if one result covers several resources.
  */
 type AffectedResources = readonly (string | readonly string[])[]
 

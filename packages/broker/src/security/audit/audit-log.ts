@@ -44,7 +44,7 @@ export class AuditLog implements AsyncDisposable {
   readonly #waiting: Waiting[] = []
   #waitingCharacters = 0
   #isWriting = false
-  /** Number of entirely failed requests in the current minute, by user. */
+  /** Counts each user's requests in the current minute in which every item failed. */
   readonly #failureCounts = new Map<string, number>()
   #minute = 0
 

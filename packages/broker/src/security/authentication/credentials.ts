@@ -8,8 +8,8 @@ import { digestBytes, type ScramMechanism, type ScramVerifier } from '@klamm/pro
 import type { ScramCredential, ScramProfile, UsersImage } from '../../metadata/index.ts'
 
 /**
- * The SCRAM iteration count of the fake (decoy) credentials that unknown user names are checked
- * against, if the cluster has no real user to copy the count from.
+ * Logins with an unknown user name are checked against fake SCRAM credentials. The fake credentials
+ * normally copy a real user's iteration count. This count is used if no users exist.
  */
 const defaultIterations = 4_096
 const defaultProfile: ScramProfile = { 'SCRAM-SHA-512': defaultIterations }
@@ -66,7 +66,10 @@ function decoyFor(users: UsersImage, user: string, mechanism: ScramMechanism): S
   }
 }
 
-/** An unknown user gets the mechanisms and iteration counts of some existing user. */
+/**
+ * Returns the user's SCRAM mechanisms and iteration counts. For an unknown name, returns the values
+ * of some existing user, so that a client cannot tell that the name is unknown.
+ */
 function profileFor(users: UsersImage, user: string): ScramProfile {
   const { profiles } = users
   const chosen = profiles[decoyBytes(users, `way/${user}`).readUInt32BE() % profiles.length]

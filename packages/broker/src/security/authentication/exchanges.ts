@@ -34,7 +34,9 @@ export type CheckToken = (
   wallMs: number,
 ) => Promise<{ readonly user: string; readonly validMs: number } | undefined>
 
-/** How a listener validates credentials that are not in the metadata. Default: it rejects them. */
+/**
+ * The functions that validate login tokens on a listener. A missing function rejects all tokens.
+ */
 export interface TokenChecks {
   /** Validates the bearer tokens of the OAUTHBEARER mechanism. */
   readonly checkToken?: CheckToken | undefined

@@ -9,10 +9,9 @@ interface Rule {
   /** The replacement text, in which `$1` stands for the first capture group. */
   readonly replacement: string
   /**
-   * `replacement` with its backslash escapes resolved, as in Kafka. A rule is applied to two
-   * spellings of the certificate subject. For Kafka's spelling, this field is the replacement text
-   * and the result is the user name. For OpenSSL's spelling, `replacement` is used and the result
-   * is a second name (alias) that ACLs also match.
+   * The same text as `replacement`, but with backslash escapes resolved as Kafka resolves them.
+   * This version is used when the certificate subject is in Kafka's format. `replacement` is used
+   * when the subject is in OpenSSL's format.
    */
   readonly unescaped: string
   readonly letters: string
@@ -28,8 +27,8 @@ const attribute = /([^=]*=)((?:\\.|[^\\,+])*)/gs
 const attributeType = /(cn|ou|dc|uid|street|emailAddress|serialNumber|\b(?:c|o|l|st))=/gi
 
 /**
- * A placeholder for an equals sign. It cannot occur in a subject, because OpenSSL's form escapes
- * all control characters.
+ * Temporarily replaces an equals sign in a certificate subject. A subject in OpenSSL's format never
+ * contains this character, because OpenSSL escapes all control characters.
  */
 const maskedEquals = '\x01'
 
@@ -66,13 +65,14 @@ export class PrincipalRules {
   }
 
   /**
-   * Maps a certificate subject to a user; undefined when no rule matches. Kafka and OpenSSL spell a
-   * subject differently, so each rule is tried on both spellings. If the results differ, the user
-   * has two names, and ACLs match either.
+   * Maps a certificate subject to a user. Returns undefined if no rule matches.
    *
-   * The search stops at the first rule that matches OpenSSL's spelling. Otherwise Kafka's spelling
-   * could fall through to a catch-all rule, and the client would also get the permissions of the
-   * catch-all user.
+   * Kafka and OpenSSL format a subject differently, so each rule is tried on both formats. If the
+   * two formats give different user names, ACLs match both names.
+   *
+   * Suppose that a rule matches only the OpenSSL format. If the search continued, a later catch-all
+   * rule could match the Kafka format, and the client would gain the permissions of the catch-all
+   * user. So the search stops as soon as the OpenSSL format matches.
    */
   userOf({ name: subject, alias: otherForm }: UserNames): UserNames | undefined {
     const masked = otherForm === undefined ? subject : maskValues(otherForm)
@@ -89,9 +89,9 @@ export class PrincipalRules {
 }
 
 /**
- * Masks the equals sign of anything inside an attribute value that looks like another attribute.
- * Unlike Java, OpenSSL does not escape `=` in a value, so a rule such as `.*CN=([a-z]*).*` would
- * otherwise map `CN=bob,OU=CN=admin` to admin.
+ * Prevents text inside an attribute value from being mistaken for another attribute. Unlike Java,
+ * OpenSSL does not escape `=` in a value. The rule `.*CN=([a-z]*).*` would therefore map the
+ * subject `CN=bob,OU=CN=admin` to admin. So this function replaces such an `=` with a placeholder.
  */
 function maskValues(subject: string): string {
   return subject.replaceAll(

@@ -27,8 +27,8 @@ export interface Authentication {
 }
 
 /**
- * Invariant: the principal is anonymous until the phase is first `open`. After that, neither the
- * principal nor the mechanism changes.
+ * Invariant: the principal is anonymous until the first successful authentication. From then on,
+ * the principal and the SASL mechanism never change.
  */
 export class SaslMachine {
   #phase: SaslPhase = 'greeting'

@@ -18,7 +18,10 @@ export interface SaslSessionOptions {
   readonly maxReauthMs: number
   /** The delay before responding to a failed authentication, in ms. */
   readonly failureDelayMs: number
-  /** False while a starting broker may not have loaded all users and passwords. Default: true. */
+  /**
+   * Returns true once the broker is known to have loaded all users and passwords. Returns false
+   * earlier during startup. If the function is omitted, the users are assumed to be loaded.
+   */
   readonly hasCurrentUsers?: (() => boolean) | undefined
   readonly clock: Clock
   readonly log: Logger

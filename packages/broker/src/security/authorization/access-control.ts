@@ -12,7 +12,7 @@ import type { AclPolicy } from './authorizer.ts'
 
 export interface AccessControlOptions {
   readonly image: () => MetadataImage
-  /** Returns the sources of this broker's configs, given a metadata image. */
+  /** Returns this broker's per-broker, cluster-wide and static configs for a metadata image. */
   readonly layersOf: (image: MetadataImage) => BrokerLayers
 }
 

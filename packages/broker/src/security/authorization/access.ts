@@ -14,7 +14,7 @@ export interface AccessSource {
   /** Undefined while authorization is disabled. */
   readonly rules: AccessRules | undefined
   topicName(topicId: string): string | undefined
-  /** Called when a decision is added to a cache. */
+  /** Called whenever an authorization decision is cached, so that cache size can be limited. */
   onCached(): void
 }
 

@@ -15,8 +15,8 @@ export interface AccessRow<S extends ApiSchema = ApiSchema> {
   /** The permission required for the request as a whole. */
   readonly whole?: RequiredAcl<RequestOf<S>>
   /**
-   * Set if the response may take minutes. The permission for the request as a whole (`whole`) is
-   * then checked again before the response is sent.
+   * Set if the request may take minutes to complete. The broker then repeats the `whole` permission
+   * check just before it sends the response.
    */
   readonly isLongRunning?: boolean
   readonly items?: readonly Items[]
@@ -26,13 +26,13 @@ export interface AccessRow<S extends ApiSchema = ApiSchema> {
     context: AclContext,
     request: RequestOf<S>,
   ): ResponseOf<S>
-  /** Describes further permissions that `filterResponse` or the handler itself checks. */
+  /** Text for the documentation. Lists the ACLs that `filterResponse` or the handler checks. */
   readonly additionalChecks?: string
 }
 
 /**
- * Pairs an array field of a request, such as `topics`, with a permission check (`need`). The
- * compiler verifies that the check accepts the array's element type.
+ * Specifies the permission check for each element of an array in a request, such as `topics`. The
+ * compiler verifies that the check in `need` accepts the element type of that array.
  */
 type ItemsOf<S extends ApiSchema> = {
   [Asked in keyof RequestOf<S>]: {
@@ -48,7 +48,7 @@ interface Definition<S extends ApiSchema> extends Omit<AccessRow<S>, 'items'> {
 
 /** The schema argument serves only for type inference. */
 export function row<S extends ApiSchema>(_schema: S, definition: Definition<S>): AccessRow {
-  // The cast is safe: the `Definition` type ensures that each permission check in `items` accepts
-  // the elements of the request array named by its `requestField`.
+  // The cast only erases the element types of the request's arrays. This is safe because
+  // `Definition` has already verified that each permission check accepts the elements of its array.
   return definition as AccessRow
 }

@@ -212,7 +212,7 @@ export const accessTable = {
         need: withWrittenTopics(alteredConfigs('some')),
       },
     ],
-    additionalChecks: 'access control configs like super.users also need the Alter Cluster ACL',
+    additionalChecks: 'changing access settings like super.users also needs the Alter Cluster ACL',
   }),
   AlterPartitionReassignments: { whole: cluster('alter') },
   ListPartitionReassignments: { whole: cluster('describe') },

@@ -73,7 +73,10 @@ interface RequestedTopic {
   readonly topicId?: string
 }
 
-/** Checks a topic given by name or id. An unknown id passes, and the handler reports it. */
+/**
+ * Requires `operation` on a topic that is given by name or by id. An unknown topic id passes this
+ * check, and the request handler then reports the unknown id.
+ */
 export function topic(operation: AclOperation): RequiredAcl<string | RequestedTopic> {
   return requireAcl(operation, 'topic', nameOf)
 }
@@ -85,8 +88,8 @@ function nameOf(item: string | RequestedTopic, { access }: AclContext): string |
 }
 
 /**
- * Requires the permission passed as `changing`. Changing the audit topic also requires the Alter
- * permission on the cluster, so that users cannot erase their audit trail.
+ * Extends a topic permission check to protect the audit topic. A client that modifies the audit
+ * topic also needs the Alter permission on the cluster, so that users cannot erase their trail.
  */
 export function withAuditTopicCheck(
   changing: RequiredAcl<string | RequestedTopic>,
@@ -175,9 +178,11 @@ interface AlteredResource {
 }
 
 /**
- * Requires the AlterConfigs permission. Changing a broker config that controls access, such as
- * `super.users`, also requires the Alter permission on the cluster. `which` is `some` if only the
- * listed configs change, and `all` if the unlisted configs also revert to their defaults.
+ * Requires the AlterConfigs permission. A client also needs the Alter permission on the cluster to
+ * change a broker config that controls access, such as `super.users`.
+ *
+ * Pass `some` if the request changes only the configs that it lists. Pass `all` if the request also
+ * resets all other configs to their defaults.
  */
 export function alteredConfigs(which: 'some' | 'all'): RequiredAcl<AlteredResource> {
   const altering = configs('alterConfigs')
@@ -206,10 +211,11 @@ const readTopic = topic('read')
 const writeTopic = topic('write')
 
 /**
- * Requires the permission passed as `configuring`. Some configs name a topic that brokers will
- * write to, such as a dead letter topic; the client also needs the Write permission on that topic.
- * Setting `klamm.schedule.target` also requires Read on the topic being configured, because brokers
- * then move that topic's records to the named target topic when they are due.
+ * Extends a permission check for configs that make brokers write to a topic, such as a dead letter
+ * topic. The client must have the Write permission on every topic that such a config names.
+ *
+ * Setting `klamm.schedule.target` on topic A makes brokers move records from A to another topic. So
+ * that config also requires the Read permission on A.
  */
 export function withWrittenTopics<T>(
   configuring: RequiredAcl<T>,
@@ -242,7 +248,10 @@ export function withWrittenTopics<T>(
 const transactionalKey = 1
 const shareKey = 2
 
-/** Requires Describe on the group or transactional id. Only brokers look up share coordinators. */
+/**
+ * Authorizes a coordinator lookup. The client needs Describe on the group or transactional id. A
+ * share coordinator lookup needs ClusterAction instead, because only brokers send such a lookup.
+ */
 export function coordinator<T>(
   keyOf: (item: T, context: AclContext) => string | undefined,
 ): RequiredAcl<T, { readonly keyType: number }> {

@@ -28,7 +28,10 @@ export interface WiringContext extends BrokerContext {
   readonly stopping: AbortSignal
   /** The current metadata. Must not be called while the components are being constructed. */
   readonly image: () => MetadataImage
-  /** This broker's current configs. Must not be called while components are being constructed. */
+  /**
+   * Returns this broker's current configs. Do not call this function from the constructor of a
+   * broker component.
+   */
   readonly layers: () => BrokerLayers
   /**
    * Forward references to components that are constructed after some of their users. These
@@ -43,8 +46,9 @@ export interface WiringContext extends BrokerContext {
 }
 
 /**
- * Whether the local metadata includes all changes committed before this broker started. The broker
- * epoch is the offset of the broker's registration in the metadata log.
+ * Whether the local metadata includes all changes that were committed before this broker started.
+ * This is true once the metadata reaches this broker's own registration. The broker epoch is the
+ * offset of that registration in the metadata log.
  */
 export function hasCaughtUp({
   brokerEpoch,

@@ -28,8 +28,8 @@ export function createListeners(context: WiringContext): BrokerListeners {
       secrets,
       tokenChecks: new Map(listeners.map(listener => [listener.name, listener])),
       users: () => image().users,
-      // Metadata that includes this broker's current registration also includes all users that were
-      // created before that registration.
+      // The epoch is set once the local metadata includes this broker's registration. At that point
+      // the metadata also includes every user that was created before the broker started.
       hasCurrentUsers: () => later.partitions.brokerEpoch >= 0,
     }),
     layers,

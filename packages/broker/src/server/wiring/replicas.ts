@@ -47,9 +47,10 @@ export function createReplication(
     staticConfigs: options.config,
     hasDiskSpace: () => disk.rejection('follower') === undefined,
     isBehind: () => disk.isBehind,
-    // The controller has to confirm that this broker's metadata shows every leadership that the
-    // broker has lost. Skip that check until the data loss found at startup has been reported
-    // (`mayUnfence`): until then the broker is fenced, so it cannot have been elected leader.
+    // Ask the controller whether this broker's metadata is recent enough, so that the broker does
+    // not act on a leadership that was already revoked. The check is unnecessary while `mayUnfence`
+    // is false. The broker has then been fenced since startup, so it cannot have been elected
+    // leader.
     isUpToDate: async signal => !later.partitions.mayUnfence || confirmNotFenced(signal),
     fetchLimits: sizes.replicaFetch,
     throttleWindowSeconds: times.replicationWindowSeconds,

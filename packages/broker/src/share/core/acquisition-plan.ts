@@ -23,8 +23,8 @@ export interface PlannedBatch {
 export interface PlanStart {
   readonly ranges: readonly RecordRange[]
   /**
-   * The offset at which new records begin: the share partition has not yet acquired or skipped any
-   * offset from here on.
+   * The first offset that is new to the share group. No record at or above this offset has been
+   * acquired or skipped yet.
    */
   readonly endOffset: number
   /**
@@ -48,8 +48,8 @@ export class AcquisitionPlan {
   readonly skipped: Span[] = []
   recordCount = 0
   /**
-   * The offset up to which the log has been searched for undelivered records. Each record below it
-   * was acquired or skipped, or is waiting for an earlier record with the same key.
+   * The offset at which the search for new records stopped. Every record below this offset was
+   * acquired, was skipped, or must wait for an earlier record with the same key.
    */
   endOffset: number
   /**

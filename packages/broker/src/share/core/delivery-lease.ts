@@ -1,16 +1,16 @@
-// The lease during which a partition leader may deliver the records of a share partition (SHR-6).
-// Deliveries are not stored, so without a lease a deposed leader that is unaware of its successor
-// could deliver records that were already acknowledged to the new leader (decision 52).
+// A partition leader may deliver share group records only while it holds a lease. Otherwise a
+// deposed leader could deliver records that were already acknowledged to the new leader. See
+// invariant SHR-6 and design decision 52.
 //
-// Each write of the share state stores a lease duration. The share coordinator accepts the write
-// only until a new leader loads the state, and the new leader then waits for the stored duration.
-// The old leader counts the duration from the start of its write, so its lease ends first.
+// The leader renews the lease by writing a lease duration to the share coordinator. Once a new
+// leader has loaded the state, the coordinator rejects the old leader's writes. The new leader
+// waits for the stored duration. The old lease is timed from the start of the write, so it ends
+// first.
 
 /**
- * Bounds on the duration of the lease during which a leader may deliver share group records. A new
- * leader must wait for the old lease to expire, so a longer lease delays each leader change. But a
- * lease must outlast the write to the share coordinator that renews it, so slow writes increase the
- * duration.
+ * A leader may deliver share group records only while it holds a lease. The lease duration adapts
+ * between these bounds. A short lease speeds up leader changes, because a new leader waits for the
+ * old lease to expire. A long lease is needed when renewals are slow.
  */
 const durationLimitsMs = { min: 250, max: 16_000 }
 
@@ -22,17 +22,18 @@ const durationLimitsMs = { min: 250, max: 16_000 }
 const clockRateMargin = 1.05
 
 /**
- * How long a new leader must wait before it delivers records, so that the previous leader's lease
- * to deliver them has expired. `leaseMs` is the lease duration in the share state that it loaded.
+ * Returns how long a new leader must wait before it delivers records. The wait ensures that the
+ * previous leader has stopped delivering. `leaseMs` is the lease duration that the previous leader
+ * stored in the share coordinator.
  */
 export function leaseWaitMs(leaseMs: number): number {
   return Math.ceil(leaseMs * clockRateMargin)
 }
 
 /**
- * Tracks the leader's lease: its time-limited right to deliver the records of a share partition.
- * All times are from the monotonic clock. Only one write of the share partition's state may be in
- * flight at a time.
+ * Tracks until when this leader may deliver the records of a share partition. Each write to the
+ * share coordinator renews this lease. The class tracks a single write, so writes must not overlap.
+ * All times are from the monotonic clock.
  */
 export class DeliveryLease {
   #durationMs = durationLimitsMs.min
@@ -44,16 +45,17 @@ export class DeliveryLease {
   }
 
   /**
-   * Call before each write of the share state to the share coordinator. Each write renews this
-   * leader's lease, its time-limited right to deliver records. Returns the lease duration to
-   * include in the write, or 0 if `isNeeded` is false.
+   * Call before each write to the share coordinator. Returns the lease duration to include in the
+   * write. If the write succeeds, this leader may deliver records for that long. Pass false for
+   * `isNeeded` to give up the lease, in which case the duration is 0.
    */
   writeStarted(nowMs: number, isNeeded: boolean): number {
     const leaseMs = isNeeded ? this.#durationMs : 0
     this.#write = { startMs: nowMs, leaseMs }
-    // This leader must stop delivering records before the next leader starts, and the next leader
-    // waits only for the most recently stored `leaseMs`. The share coordinator may store the new
-    // value even if its response is lost, so apply a shorter lease now rather than on success.
+    // If this write shortens the lease, apply the shorter lease immediately. Suppose that the share
+    // coordinator stores the shorter duration, but the response is lost. A new leader would wait
+    // only for the shorter duration, while this leader would still deliver records under the old
+    // lease.
     this.#endMs = Math.min(this.#endMs, nowMs + leaseMs)
     return leaseMs
   }
@@ -61,9 +63,9 @@ export class DeliveryLease {
   writeSucceeded(nowMs: number): void {
     const { startMs, leaseMs } = this.#write
     this.#endMs = startMs + leaseMs
-    // The lease to deliver records must outlast the share coordinator write that renews it, so make
-    // the next lease four times as long as this write took. At most double the current duration,
-    // because a single write may be unusually slow, for example during a coordinator change.
+    // A lease must not expire while its renewal is in flight. So the next lease lasts four times as
+    // long as this renewal took. A single renewal can be unusually slow, for example during a
+    // coordinator change, so the duration never grows by more than a factor of two.
     const wantedMs = Math.min(4 * Math.ceil(nowMs - startMs), 2 * this.#durationMs)
     this.#durationMs = Math.min(Math.max(wantedMs, durationLimitsMs.min), durationLimitsMs.max)
   }

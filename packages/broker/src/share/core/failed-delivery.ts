@@ -26,8 +26,9 @@ export function afterFailure(delivery: FailedDelivery, inputs: ShareInputs): Rec
   const { log, rules, nowMs, random } = inputs
   const span = { first: offset, end: offset + 1 }
   const storage = 'changed'
-  // A record retried through the group's back-off (retry) topic returns to this topic as a new
-  // record, so its `deliveryCount` restarts. A header holds its earlier attempts.
+  // A failed record can wait for its retry in a separate back-off topic. The record then returns to
+  // this topic as a new record, whose `deliveryCount` starts again. So add the earlier attempts,
+  // which are stored in a record header.
   const earlier = rules.backoff.topic === undefined ? 0 : log.earlierAttempts(offset)
   const attempts = earlier + deliveryCount
   // A member that disconnected or timed out may never have received the record, so allow at least
@@ -38,10 +39,10 @@ export function afterFailure(delivery: FailedDelivery, inputs: ShareInputs): Rec
     return recordRange(span, 'deadLettering', { deliveryCount, storage, failure, error })
   }
   const delayMs = failure === 'disconnected' ? 0 : retryDelayMs(rules.backoff, attempts, random)
-  // A record that waits in this partition for its retry counts against `maxRecordLocks`. So if the
-  // delay is long, or many records are already waiting, move this record to the group's back-off
-  // (retry) topic. If records are ordered per key, it must stay in this partition to block later
-  // records with the same key.
+  // While a record waits here to be retried, the record occupies one of the `maxRecordLocks` slots.
+  // So if the delay is long or slots are scarce, the record waits in the group's back-off topic
+  // instead. With per-key ordering the record must stay here, to hold back later records with its
+  // key.
   const shouldFreeLock =
     delayMs > longestBackoffInPlaceMs ||
     (delayMs > 0 && 2 * delivery.backingOff >= rules.maxRecordLocks)

@@ -1,18 +1,16 @@
-// Implements `klamm.priority.topics`: the order in which a fetch reads topics. Higher priorities
-// come first, but a topic that has long been skipped comes first in one fetch, so that it never
-// starves.
+// Implements `klamm.priority.topics`. A fetch reads the topics with higher priority first. To
+// prevent starvation, a topic that was skipped for too long is read first for one fetch.
 
 /**
- * Prevents starvation of a low-priority topic. After higher-priority topics have delivered this
- * many full fetches of records (`maxRecords` each) while the topic was skipped, the next fetch
- * reads the skipped topic first.
+ * Prevents starvation of a low-priority topic. The topic is read first once higher-priority topics
+ * have delivered `maxSkippedFetches * maxRecords` records ahead of it.
  */
 const maxSkippedFetches = 10
 
 export class Priorities {
   /**
-   * For each priority rank: the number of records delivered from higher ranks since a fetch last
-   * considered that rank.
+   * One counter per priority level, highest priority first. Each counts the records that higher
+   * levels have delivered since a fetch last tried to read a topic of this level.
    */
   readonly #passedOver: number[]
   readonly #topics: readonly string[]

@@ -13,8 +13,9 @@ export interface Rate {
 const resolution = 1 / 200
 
 /**
- * This broker's share of `rate`, given that it leads `led` of `total` partitions. If the share is
- * less than one record per window, the result is one record in a proportionally longer window.
+ * Returns this broker's part of a cluster-wide rate limit. The part is proportional to the
+ * partitions that the broker leads. A limit below one record per window is expressed as one record
+ * per longer window.
  */
 export function shareOfRate({ max, windowMs }: Rate, led: number, total: number): Rate {
   const exact = (max * led) / total
@@ -24,8 +25,8 @@ export function shareOfRate({ max, windowMs }: Rate, led: number, total: number)
 
 export class RateLimiter {
   /**
-   * The deliveries within the rate window, oldest first. All records of an entry count as delivered
-   * at `lastMs`.
+   * How many records were delivered when, within the rate window, oldest first. An entry merges all
+   * deliveries between `firstMs` and `lastMs`. The whole entry expires one window after `lastMs`.
    */
   readonly #entries: { readonly firstMs: number; lastMs: number; count: number }[] = []
   #count = 0

@@ -3,9 +3,11 @@
 // oldest and newest records are far apart.
 
 /**
- * `deadLettering` and `rescheduling` both correspond to Kafka's Archiving state: the records are
- * being copied to the dead letter topic or the back-off topic, respectively. A `finished` range is
- * removed as soon as the range's state has been stored.
+ * The delivery state of a range of records. Three states differ from Kafka's:
+ * - `deadLettering`: being copied to the dead letter topic. Kafka calls this Archiving.
+ * - `rescheduling`: being copied to a topic where records wait for a retry. Also Archiving in
+ *   Kafka.
+ * - `finished`: acknowledged or archived. The range is forgotten once this state is persisted.
  */
 export type RangeState = 'available' | 'acquired' | 'deadLettering' | 'rescheduling' | 'finished'
 
@@ -26,8 +28,8 @@ export interface RecordRange extends Span {
   /** Monotonic time at which the lock expires or the back-off ends; `never` if there is neither. */
   readonly dueMs: number
   /**
-   * Whether the share coordinator has stored the latest delivery state of these records. Until this
-   * field is `stored`, they are not redelivered or copied to another topic.
+   * Tracks the write of this range's latest state to the share coordinator. The broker waits for
+   * `stored` before it redelivers the records or copies them to a dead letter or back-off topic.
    */
   readonly storage: 'stored' | 'changed' | 'writing'
   /**
@@ -101,7 +103,7 @@ export class RecordRanges {
     push(this.#list, range)
   }
 
-  /** Changes the parts of ranges that lie in `span`. */
+  /** Applies `change` to the offsets in `span`. A range that extends beyond `span` is split. */
   update(span: Span, change: Change): void {
     const [from, to] = this.#indexes(span)
     if (from === to) return

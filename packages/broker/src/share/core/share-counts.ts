@@ -18,8 +18,8 @@ export interface ShareCounts {
   readonly waiting: number
   readonly active: number
   /**
-   * The number of records that are waiting in this partition for a retry back-off to end, or are
-   * being copied to the group's back-off topic to wait there.
+   * The number of failed records that are waiting for their retry. Includes the records that are
+   * still being copied to the group's back-off topic.
    */
   readonly backingOff: number
   readonly deadLettering: number
@@ -28,9 +28,8 @@ export interface ShareCounts {
 }
 
 /**
- * The maximum number of batches that are scanned to count the records that await delivery. After
- * that, every remaining offset counts as such a record, including transaction markers and aborted
- * records.
+ * Limits how many batches are scanned to count the undelivered records. Beyond this limit, the
+ * count assumes one record per offset, so it includes transaction markers and aborted records.
  */
 const maxScannedBatches = 5_000
 

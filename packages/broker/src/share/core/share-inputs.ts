@@ -29,16 +29,21 @@ export interface ShareLog {
   /** The high watermark, or the last stable offset for a read_committed group. */
   readonly endOffset: number
   /**
-   * False once this object has parsed the maximum number of batch bytes that may be parsed before
-   * yielding to the event loop. Check this before calling `keyHash`, which has to parse a batch to
-   * find the record's key.
+   * Check this flag before calling `keyHash`, because parsing a record batch blocks the event loop.
+   * The flag turns false once too many bytes were parsed. The caller should then yield.
    */
   readonly mayRead: boolean
   /** Lists the batches that have a record in [from, to). Reads only the batch index. */
   batches(from: number, to: number): Iterable<LogBatch>
-  /** Reads the batch and returns a hash of the record's key, or else `noKey` or `noRecord`. */
+  /**
+   * Returns a hash of the key of the record at `offset`. Returns `noRecord` if the record was
+   * deleted, and `noKey` if the record has no key or is unreadable. May have to parse a batch.
+   */
   keyHash(offset: number): number
-  /** The record's `klamm.attempts` header, or 0. Reads the batch. */
+  /**
+   * Returns the `klamm.attempts` header of the record at `offset`, or 0 if there is no such header.
+   * May have to parse a whole record batch.
+   */
   earlierAttempts(offset: number): number
 }
 

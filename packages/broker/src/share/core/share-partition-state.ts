@@ -1,11 +1,10 @@
-// The delivery state of one share group in one partition (KIP-932): which records each member has
-// locked, which wait for another attempt, and which are finished (acknowledged or archived). The
-// in-flight limit applies to the number of unfinished records, not to the offset range that they
-// span, so one slow record does not stall the partition (decision 44).
+// Tracks the delivery state of each record for one share group in one partition (KIP-932). The
+// in-flight limit counts only unfinished records, not the offset range that they span. So one slow
+// record does not stall the partition. See design decision 44.
 //
-// A change takes effect in two steps. First the offset range is marked `changed`, and its records
-// can be neither delivered nor acknowledged. Once `SharePartition` has persisted the change, the
-// records are usable in their new state. A change is never rolled back.
+// A state change takes two steps. First the records are marked `changed` and can be neither
+// delivered nor acknowledged. After `SharePartition` has persisted the change, the records become
+// usable in their new state. A change is never rolled back.
 
 import type { ShareState } from '../../coordinator/share/core/share-state.ts'
 import type { Acknowledgement, ShareError } from './acknowledgements.ts'
@@ -83,8 +82,9 @@ export class SharePartitionState {
   }
 
   /**
-   * This leader has delivered no record from this offset on. A lower offset is finished
-   * (acknowledged or archived) unless it is in one of `ranges`.
+   * The offset at which new, undelivered records begin. Below this offset, `ranges` lists the
+   * records that are still in flight. All other records below this offset are acknowledged or
+   * archived.
    */
   get endOffset(): number {
     return this.#endOffset
@@ -128,20 +128,23 @@ export class SharePartitionState {
     this.#hasChanges = true
   }
 
-  /** Whether `acquire` would deliver records, or skip offsets that hold no deliverable record. */
+  /**
+   * Returns true if calling `acquire` would make progress. Skipping undeliverable offsets, such as
+   * transaction markers, also counts as progress.
+   */
   canAcquire(inputs: ShareInputs): boolean {
     const plan = this.#plan(oneRecord, inputs)
     return plan.recordCount > 0 || plan.skipped.length > 0 || plan.isIncomplete
   }
 
-  /** Locks records for `member`. The caller must send all of them. */
+  /** Locks records for `member`. The caller must deliver every locked record to that member. */
   acquire(member: string, limits: AcquireLimits, inputs: ShareInputs): Acquisition {
     const { rules, nowMs } = inputs
     const plan = this.#plan(limits, inputs)
     this.#ranges.append(recordRange({ first: this.#endOffset, end: plan.endOffset }, 'available'))
     this.#endOffset = plan.endOffset
-    // A later leader would skip the same offsets, so mark them as finished without waiting for the
-    // state to be persisted.
+    // Skipped offsets hold nothing to deliver. They can count as finished before the state is
+    // persisted, because any later leader would skip the same offsets.
     for (const span of plan.skipped) this.#ranges.update(span, () => [])
     this.#hasChanges ||= plan.skipped.length > 0
     const taken: Span[] = []
@@ -166,8 +169,8 @@ export class SharePartitionState {
   }
 
   /**
-   * Applies the acknowledgements atomically: if any is invalid, applies none and returns the error.
-   * Only the member that has locked a record may acknowledge it (invariant SHR-2).
+   * Applies all of the acknowledgements or none. Returns an error if any acknowledgement is
+   * invalid. A member may acknowledge only the records that it has locked (invariant SHR-2).
    */
   acknowledge(
     member: string,
@@ -189,8 +192,8 @@ export class SharePartitionState {
           return [recordRange(range, 'acquired', { deliveryCount, member, dueMs })]
         }
         if (type === 'release' && isNotAttempted) {
-          // No write is needed: an acquired record is already stored as available, and available is
-          // the record's new state.
+          // No write is needed. Acquisitions are never persisted, so the share coordinator still
+          // lists these records as available.
           const details = { deliveryCount: deliveryCount - 1, failure: 'released' } as const
           return [recordRange(range, 'available', details)]
         }
@@ -209,8 +212,8 @@ export class SharePartitionState {
   }
 
   /**
-   * Call when copies of the failed records in `span` have been committed in the dead letter topic,
-   * or in the back-off topic in which they wait for their retry.
+   * Call after the failed records in `span` were successfully written to the dead letter topic or
+   * the back-off topic. Marks the original records as finished.
    */
   markCopied(span: Span): void {
     this.#ranges.update(span, range => {
@@ -222,9 +225,10 @@ export class SharePartitionState {
   }
 
   /**
-   * Cancels the pending copy of the failed records in `span` to another topic. Records that were to
-   * wait for their retry in the group's back-off topic wait in this partition instead. Records that
-   * were to become dead letters are discarded, because the group no longer has a dead letter topic.
+   * Gives up copying the failed records in `span` to a back-off or dead letter topic.
+   * - If the target was the back-off topic, the records wait for their retry in this partition.
+   * - If the target was the dead letter topic, the group no longer has such a topic. The records
+   *   are discarded.
    */
   cancelCopy(span: Span): void {
     this.#ranges.update(span, range => {
@@ -272,13 +276,15 @@ export class SharePartitionState {
     if (type === 'renew' && !rules.allowsRenewal) {
       return { error, message: 'lock renewal is disabled by share.renew.acknowledge.enable' }
     }
-    // As in Kafka, acknowledging a record below the start offset succeeds and does nothing. But the
-    // acknowledgement fails if the group has a back-off topic, in which failed records wait for
-    // their retry: the record may have moved there and may be delivered again (invariant QUE-3).
+    // A record below the start offset is finished. As in Kafka, a late acknowledgement of such a
+    // record normally succeeds and does nothing. But if the group retries records through a
+    // back-off topic, the record may have moved to that topic and may be delivered again. Success
+    // would be misleading, so the member must still hold the lock (invariant QUE-3).
     const needsLock = type === 'renew' || (type !== 'gap' && rules.backoff.topic !== undefined)
     let at = needsLock ? first : Math.max(first, this.startOffset)
     for (const range of this.#ranges.overlapping(acknowledgement)) {
-      // A client may report a gap at offsets that the broker has already found to be a gap.
+      // A `gap` acknowledgement reports offsets that hold no record. The broker may have skipped
+      // those offsets already, so do not require a lock on them.
       if (type === 'gap') at = Math.max(at, range.first)
       if (range.first > at || range.member !== member) return notAcquired(at)
       at = range.end
@@ -296,9 +302,9 @@ export class SharePartitionState {
   }
 
   /**
-   * Returns a function that computes the new state of a range of records whose delivery has failed.
-   * Across its calls, the function caches the number of records that are waiting for a retry
-   * back-off to end.
+   * Returns a callback that computes the new state of records whose delivery has failed. The new
+   * state depends on how many records are already waiting for a retry. The callback computes that
+   * number only once and then updates it, so reuse the callback for consecutive ranges.
    */
   #failureHandler(inputs: ShareInputs) {
     const isBackingOff = (range: RecordRange): boolean => {

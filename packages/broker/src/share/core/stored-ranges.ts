@@ -1,6 +1,6 @@
-// Converts between the ranges of a share partition in memory and its state in the share
-// coordinator. The ranges in memory list the unfinished records; the stored ones list the records
-// that are finished (acknowledged or archived) or whose delivery has failed.
+// Converts a share partition's state between two forms. The in-memory form lists every record that
+// is still in flight. The form that the share coordinator stores lists the acknowledged and
+// archived records, plus the records that have had a failed delivery.
 
 import type { ShareState, StateRange } from '../../coordinator/share/core/share-state.ts'
 import { never, type RecordRange, RecordRanges, recordRange } from './record-ranges.ts'
@@ -37,9 +37,9 @@ export function toStored(
 }
 
 /**
- * Restores the in-memory ranges from the stored state. Offsets between stored ranges were acquired
- * and never finished, so they become available. Offsets from `logEndOffset` on are dropped: they
- * will be assigned to new records, which must be delivered.
+ * Restores the in-memory ranges from the stored state. An offset between two stored ranges was
+ * never finished, so its record becomes available. Stored state at or above `logEndOffset` is
+ * dropped, because new records will get those offsets and must be delivered.
  */
 export function fromStored(state: ShareState, logEndOffset: number, { nowMs, wallMs }: Moment) {
   const ranges = new RecordRanges()
@@ -62,9 +62,8 @@ export function fromStored(state: ShareState, logEndOffset: number, { nowMs, wal
 }
 
 /**
- * Converts an offset range of unfinished records to the form that the share coordinator stores.
- * Returns undefined if no delivery of these records has failed yet, since there is nothing to
- * store.
+ * Converts a range of in-flight records to the form that the share coordinator stores. Returns
+ * undefined for records without a failed delivery, because such records need no stored state.
  */
 function storedRange(range: RecordRange, { nowMs, wallMs }: Moment): StateRange | undefined {
   const { state, dueMs, error } = range

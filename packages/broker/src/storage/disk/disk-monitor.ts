@@ -1,5 +1,5 @@
-// Monitors free disk space and reports which appends are accepted, by the policy in disk-space.ts.
-// This is the only place that decides whether the disk rejects or pauses appends.
+// Monitors the disk's free space and write backlog. Other code asks this monitor whether to reject
+// or pause an append. The rules for low free space are in disk-space.ts.
 
 import { type Clock, type Logger, type StorageEngine, TaskScope } from '@klamm/base/env'
 import { maxBytesWaitingForDisk } from '../../limits.ts'
@@ -7,8 +7,9 @@ import type { SegmentStore } from '../segments/segment-store.ts'
 import { type Appender, DiskSpace, nextCheckMs } from './disk-space.ts'
 
 /**
- * Free space is also checked after this many appended bytes, because a fast disk fills up between
- * timed checks. Brokers that share a disk can each write this much before they notice a full disk.
+ * A fast disk can fill up between two periodic checks. So free space is also checked whenever the
+ * broker has appended this many bytes. Each broker on a shared disk may write this much before it
+ * notices that the disk is full.
  */
 const checkIntervalBytes = 8 * 1024 * 1024
 

@@ -1,6 +1,7 @@
-// Decides which appends are accepted as the disk fills up. Clients are rejected first, which leaves
-// space for the writes that keep the cluster running. Follower replication is rejected next, then
-// coordinator writes; deletions and metadata never are. No I/O: see disk-monitor.ts.
+// Decides which appends are rejected as the disk fills up. Client appends are rejected first, which
+// leaves space for the writes that keep the cluster running. Follower replication is rejected next,
+// and coordinator writes last. Deletions and metadata writes are never rejected. The free space
+// itself is measured in disk-monitor.ts.
 
 /**
  * The kinds of writers that append to logs, in the order in which their appends are rejected as the
@@ -42,10 +43,12 @@ export class DiskSpace {
   readonly #refused = new Set<Appender>()
 
   /**
-   * Decides again which kinds of writers (clients, followers, coordinators) may not append for lack
-   * of disk space, and returns whether that set changed. `freeBytes` and `reserveBytes` refer to
-   * the broker's volume, which log.dir.max.bytes may limit to part of the disk; `diskFreeBytes`
-   * refers to the whole disk.
+   * Recomputes which kinds of writers are blocked for lack of disk space. Returns true if the
+   * answer has changed.
+   * - `freeBytes` is the space that this broker may still use, taking log.dir.max.bytes into
+   *   account.
+   * - `reserveBytes` is how much of that space should stay free.
+   * - `diskFreeBytes` is the free space on the physical disk.
    */
   update(freeBytes: number, reserveBytes: number, diskFreeBytes = freeBytes): boolean {
     let hasChanged = false
@@ -76,8 +79,8 @@ export class DiskSpace {
 }
 
 /**
- * Delay until the next disk space check, in ms. The delay is so short that the disk cannot fill up
- * to the reserve in the meantime.
+ * Returns the delay until the next disk space check, in ms. The delay is the time in which writes
+ * at top speed would reduce the free space to `reserveBytes`, clamped to a fixed range.
  */
 export function nextCheckMs(freeBytes: number, reserveBytes: number): number {
   const ms = (freeBytes - reserveBytes) / fillBytesPerMs

@@ -7,7 +7,7 @@ export class DiskThrottle {
   /** The current rate in bytes per second; 0 or less disables throttling. */
   rate: () => number = () => 0
   readonly #clock: Clock
-  /** The time at which the emulated disk finishes all storage commits started so far. */
+  /** The time at which the emulated disk will have finished all pending writes. */
   #writtenMs = 0
   #waiting = 0
   #last: Promise<void> = Promise.resolve()
@@ -16,7 +16,10 @@ export class DiskThrottle {
     this.#clock = clock
   }
 
-  /** Settles like `committed`, but resolves no earlier than the rate allows, and in call order. */
+  /**
+   * Delays the result of a write until the emulated disk would have written `bytes`. `committed` is
+   * the promise of the real write. The returned promises resolve in call order.
+   */
   written(committed: Promise<void>, bytes: number): Promise<void> {
     const rate = this.rate()
     if (rate <= 0 && this.#waiting === 0) return committed

@@ -1,5 +1,5 @@
-// Manages the files around the LMDB environments of one data directory: the directory lock, the
-// list of environments, and the record of how far data has been flushed.
+// Manages the files of one data directory. This class locks the directory, lists its LMDB
+// environments, and saves how much data has been flushed.
 //
 //   <directory>/.klamm.lock        locked while the directory is open
 //   <directory>/.lock              names the process that has it open
@@ -41,7 +41,7 @@ export class DataDirectory {
   #keepsSpares = true
   readonly #usageCache: UsageCache = new Map()
   #lastUsedBytes = 0
-  /** The name of the segment that holds the last position recorded as flushed. */
+  /** The name of the newest segment file that was passed to `recordFlushPoint`. */
   #flushedSegment = ''
   #marking: Promise<void> = Promise.resolve()
   #dropCount = 0
@@ -68,8 +68,8 @@ export class DataDirectory {
   }
 
   /**
-   * Removes the subdirectories of LMDB environments that a crash left partly created or partly
-   * removed.
+   * Cleans up after a crash. Deletes every LMDB environment whose creation or removal was
+   * interrupted.
    */
   #removeLeftovers(): void {
     for (const entry of readdirSync(this.path)) {
@@ -152,10 +152,12 @@ export class DataDirectory {
   }
 
   /**
-   * Makes the creation of an LMDB environment durable; no storage commit to it may be acknowledged
-   * before then. Flushes the directory entries, because otherwise a power cut can lose even a
-   * flushed file. Also writes the marker file `born`, which distinguishes a corrupt data file from
-   * one that was never fully created.
+   * Makes a new LMDB environment durable. Do not acknowledge any write to the environment until
+   * this method has completed.
+   *
+   * The directories are flushed too, because a power cut could otherwise lose even a flushed file.
+   * An empty file named `born` marks the creation as complete. Recovery uses that marker to tell a
+   * corrupt environment from an unfinished one.
    */
   async syncNew(name: string): Promise<void> {
     await Promise.all([sync(this.#dataFile(name)), sync(this.path)])
@@ -188,8 +190,8 @@ export class DataDirectory {
   }
 
   /**
-   * Flushes the data file of an LMDB environment that is not open. Also flushes the environment's
-   * directory, which holds the marker file (`born`) that flags it as fully created.
+   * Flushes the data file of a closed LMDB environment. Also flushes the environment's directory,
+   * so that the marker file from `syncNew` is durable.
    */
   syncData(name: string): void {
     syncFile(this.#dataFile(name))
@@ -197,10 +199,12 @@ export class DataDirectory {
   }
 
   /**
-   * Removes a closed LMDB environment. The methods `names()` and `usage()` stop including it
-   * immediately, and the removal is durable once the promise resolves. Removals run one at a time,
-   * because deleting a large file occupies a pool thread for up to a second. With `isReusable`, a
-   * new environment may reuse the files.
+   * Removes a closed LMDB environment. The environment disappears from `names()` and `usage()`
+   * immediately. The removal is durable when the promise resolves. If `isReusable` is true, the
+   * files may be recycled for a new environment.
+   *
+   * Removals run one at a time, because deleting a large file blocks a pool thread for up to a
+   * second.
    */
   drop(name: string, isReusable: boolean): Promise<void> {
     this.#removing.add(name)
@@ -277,8 +281,8 @@ export function environmentNames(path: string, without?: ReadonlySet<string>): s
 }
 
 /**
- * Whether the creation of the LMDB environment in `directory` was interrupted, before any storage
- * commit to it was acknowledged.
+ * Whether a crash interrupted the creation of the LMDB environment in `directory`. Such an
+ * environment contains no acknowledged writes.
  */
 function isIncomplete(directory: string): boolean {
   const file = join(directory, 'data.mdb')

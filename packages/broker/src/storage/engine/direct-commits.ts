@@ -1,6 +1,6 @@
-// Decides which storage commits (LMDB write transactions) run synchronously on the event loop
-// instead of on the thread pool. For a small commit, the round trip to the pool costs more than the
-// write, provided that nothing is being flushed and the disk keeps up. See
+// Decides whether an LMDB write transaction runs on the event loop or on the thread pool. A small
+// write is faster on the event loop, because the round trip to the pool costs more than the write.
+// This holds only while no flush is running and the disk keeps up. See
 // docs/decisions/0024-small-commits-stay-on-the-event-loop.md.
 
 import type { Clock, Put } from '@klamm/base/env'
@@ -12,16 +12,16 @@ import type { Clock, Put } from '@klamm/base/env'
 const maxBytes = 16 * 1024
 
 /**
- * If an LMDB write transaction ran synchronously on the event loop and took t ms, transactions use
- * the thread pool for at least the next `pauseFactor` * t ms. Under load, most of them therefore
- * run on the pool, where writes that arrive during one transaction are combined into the next.
+ * Limits how much time the event loop spends on LMDB writes. After a write has blocked the loop for
+ * t ms, later writes go to the thread pool for at least `pauseFactor` * t ms. A busy broker thus
+ * does most writes on the pool, where LMDB can combine several writes into one transaction.
  */
 const pauseFactor = 4
 
 /**
- * Small LMDB write transactions normally run on the event loop, but after a slow write they use the
- * thread pool for a while. This constant caps that period, because the write may have seemed slow
- * only because the process stalled.
+ * After a slow write, LMDB writes stay off the event loop for a while. The slower the write was,
+ * the longer that pause lasts. The pause is capped at this value, because a stalled process can
+ * make a normal write look extremely slow.
  */
 const longestPauseMs = 60_000
 
@@ -36,9 +36,9 @@ export class DirectCommits {
   readonly #clock: Pick<Clock, 'monotonicMs'>
   #notBeforeMs = Number.NEGATIVE_INFINITY
   /**
-   * The number of disk writes and flushes in flight on the thread pool. Unless this is 0, no LMDB
-   * write transaction runs synchronously on the event loop. A failed operation stays counted, so
-   * after a failure all transactions use the pool.
+   * The number of writes and flushes that are running on the thread pool. A write may run on the
+   * event loop only when this count is 0. A failed operation is never subtracted, so after a
+   * failure all writes use the pool.
    */
   #inFlight = 0
 
@@ -56,18 +56,19 @@ export class DirectCommits {
     if (startMs < this.#notBeforeMs) return false
     commit()
     const tookMs = this.#clock.monotonicMs() - startMs
-    // A slow LMDB transaction suggests that the kernel is throttling writes to a slow disk. So
-    // later transactions use the thread pool for a period that grows with the square of this one's
-    // duration: for 10 s after a transaction of 100 ms.
+    // If this write was slow, the kernel is probably throttling writes, and the next write would
+    // block the event loop too. So use the thread pool for a while. The pause grows quadratically:
+    // a write of 100 ms causes a pause of 10 s.
     this.#pause(tookMs * Math.max(pauseFactor, tookMs))
     return true
   }
 
   /**
-   * Sends all LMDB write transactions to the thread pool until `work` has succeeded, or permanently
-   * if it fails. `work` is a transaction or a flush that is in flight. On the event loop, a new
-   * transaction could overtake the one in flight, or block on the file system journal during the
-   * flush.
+   * Keeps LMDB writes off the event loop until `work` has succeeded. `work` is a write or a flush
+   * that is in flight. If `work` fails, all later writes use the thread pool.
+   *
+   * A write on the event loop could overtake a write that is in flight. During a flush, the write
+   * could also block on the file system's journal.
    */
   suspendUntil(work: Promise<unknown>): void {
     const startMs = this.#clock.monotonicMs()

@@ -1,6 +1,6 @@
-// Locks a broker's data directory for one thread, with a kernel lock (`tryLockExclusive`). In
-// addition, the file `.lock` names the lock's owner. That file is used for error messages, and is
-// the only lock that Klamm 0.1.0 takes and respects.
+// Ensures that only one thread uses a broker's data directory, by taking a kernel file lock. The
+// owner also writes its identity to a file named `.lock`, which error messages use. Klamm 0.1.0
+// takes no kernel lock and relies on the `.lock` file alone.
 
 import { linkSync, readFileSync, readlinkSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
@@ -86,7 +86,8 @@ function linkIfAbsent(from: string, to: string): boolean {
 }
 
 /**
- * Removes the lock file of a dead process. Restores the file if the process turns out to be alive.
+ * Removes a lock file that seems stale. The file is first renamed and checked again. If the owner
+ * turns out to be running, the file is put back.
  */
 function removeStaleLock(file: string, bootId: string): void {
   const aside = `${file}-stale-${process.pid}`
@@ -116,17 +117,17 @@ function ownerName(owner: Owner | undefined): string {
 }
 
 /**
- * Whether `owner`, the process named in the `.lock` file, is a Klamm 0.1.0 that is still running.
- * Later versions also hold a kernel file lock on the data directory, so they need no such check.
+ * Whether the `.lock` file belongs to a running Klamm 0.1.0 process. That version takes no kernel
+ * file lock, so we must check whether the process is alive. Returns false for later versions.
  */
 function holdsWithoutKernelLock(owner: Owner, currentBoot: string): boolean {
   const { pid, threadId, startTicks: ticks, bootId } = owner
   if (owner.pidNamespace !== undefined || bootId !== currentBoot) return false
   const running = startTicks(pid, threadId)
   if (running !== undefined) return running === ticks
-  // Either the thread that wrote the `.lock` file has exited, or this platform cannot identify
-  // threads. If that thread belongs to this process, assume that it has exited: brokers that run at
-  // the same time in one process are expected to use different data directories.
+  // We found no start time for the owner's thread. Either the thread has exited, or this platform
+  // has no /proc. If the owner has our own pid, treat the lock as stale. Two brokers that run in
+  // one process are expected to use different data directories.
   if (pid === process.pid) return false
   try {
     process.kill(pid, 0)
@@ -168,9 +169,9 @@ function startTicks(pid: number, threadId: number): string | undefined {
 }
 
 /**
- * Identifies the current boot of the operating system. If no boot id is available, every broker
- * start counts as a reboot. So even if only the broker process was killed, LMDB files with
- * unflushed writes are then treated as possibly half-written, as after a power cut.
+ * Returns an id that changes whenever the machine reboots. Recovery uses the id to distinguish a
+ * killed process from a possible power cut. If the OS provides no such id, each call returns a new
+ * value, so recovery always assumes a power cut.
  */
 export function currentBootId(): string {
   const unknown = `unknown-${process.pid}-${process.hrtime.bigint()}`

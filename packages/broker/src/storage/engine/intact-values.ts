@@ -1,6 +1,6 @@
-// Finds the intact key-value entries in an LMDB file that had unflushed writes when the machine
-// stopped. Any unflushed sector may be old or new, so LMDB's B-trees are only hints to where the
-// entries are: an entry is accepted only if its own checksum matches.
+// Finds the intact key-value entries in an LMDB file after a power cut. Each unflushed disk sector
+// may hold either old or new data, so LMDB's B-trees cannot be trusted. They serve only as hints
+// about where to look. An entry is accepted only if its own checksum matches.
 
 import { StorageError } from '@klamm/base/env'
 import { unseal } from '../sealed-value.ts'
@@ -16,10 +16,12 @@ export interface IntactValue {
 }
 
 /**
- * Yields the storage commits (write transactions) in a segment's LMDB file, from the start up to
- * the first incomplete one. Each is a list of key-value entries: an `IndexRecord` that describes
- * the commit, then the entries that hold its record batches. `flushedEdge`, if known, holds the
- * B-tree pages from the root to the last leaf (`rightEdge`) as they were at the file's last flush.
+ * Yields the intact write transactions of a segment file, oldest first. Stops at the first
+ * incomplete transaction. A transaction is returned as its key-value entries. The first entry is an
+ * `IndexRecord`, and the other entries hold the record batches.
+ *
+ * `flushedEdge` helps to locate the flushed data. Pass the pages that `LmdbPages.rightEdge`
+ * returned at the last flush, or an empty array.
  */
 export function* intactCommits(
   pages: LmdbPages,
@@ -49,8 +51,8 @@ export function* intactCommits(
 }
 
 /**
- * Returns the LMDB values that hold the record batches listed in `record`. Undefined if a value is
- * missing, or if a batch does not match its description in `record`.
+ * Finds the LMDB values that hold the Kafka batches that an `IndexRecord` lists. Returns undefined
+ * if a value is missing, or if a batch does not match the `IndexRecord`.
  */
 function valuesOf(record: IndexRecord, candidates: Candidates): Uint8Array[] | undefined {
   const values: Uint8Array[] = []
@@ -71,9 +73,9 @@ function valuesOf(record: IndexRecord, candidates: Candidates): Uint8Array[] | u
 }
 
 /**
- * All key-value entries of an LMDB file whose values have checksums (sealed-value.ts). They are
- * read from the newer of LMDB's two B-trees, or from the older if only that one is complete.
- * Undefined if neither tree is complete.
+ * Recovers all key-value entries of an LMDB file that is not a segment. LMDB keeps the last two
+ * versions of its B-tree. This function reads the newest version that is complete and whose values
+ * all pass their checksums. Returns undefined if neither version qualifies.
  */
 export function intactSealedValues(pages: LmdbPages): IntactValue[] | undefined {
   for (const { root, entryCount } of pages.metas) {
@@ -107,8 +109,10 @@ interface Span {
   readonly first: number
   readonly last: number
   /**
-   * Where this B-tree leaf page was found, from most to least likely to be intact. 0: in the tree
-   * as of the last flush; 1: in a tree that an LMDB meta page points to; 2: by scanning the file.
+   * How this page was found. A page with a lower rank is more likely to be intact.
+   * - 0: in the B-tree as it was at the last flush
+   * - 1: in a B-tree that the file's header points to
+   * - 2: by scanning the whole file
    */
   readonly rank: number
   entries?: ReadonlyMap<number, Entry>
@@ -122,10 +126,7 @@ class Candidates {
   /** The first key of every B-tree leaf page, ascending. */
   readonly firstKeys: readonly number[]
   readonly #pages: LmdbPages
-  /**
-   * The B-tree leaf pages whose first key is above every key passed to `find` so far, sorted by
-   * descending first key.
-   */
+  /** The leaf pages that `find` has not reached yet. The page with the lowest keys is last. */
   readonly #ahead: Span[] = []
   #current: Span[] = []
   /**
@@ -146,8 +147,8 @@ class Candidates {
       if (lastFlushed !== undefined) add(lastFlushed, 0)
       lastFlushed = leaf
     }
-    // For the B-tree leaf page that was rightmost at the last flush, use the copy in `flushedEdge`:
-    // LMDB may have overwritten that page in the file since then.
+    // LMDB may have reused the last flushed leaf page for other data since the flush. So read that
+    // page's entries from the copy in `flushedEdge`, not from the file.
     if (lastFlushed !== undefined) {
       this.#ahead.push({ ...spanOf(lastFlushed, 0), entries: bySequence(lastFlushed) })
     }
@@ -158,8 +159,9 @@ class Candidates {
   }
 
   /**
-   * Tries each value that a B-tree leaf page holds for the key `sequence`, and returns the first
-   * that `check` accepts. `check` rejects a value by returning undefined or throwing `corrupt`.
+   * Returns the first value for the key `sequence` that `check` accepts. There can be several
+   * candidates, because the file may contain old versions of a leaf page. To reject a value,
+   * `check` returns undefined or throws a `corrupt` error.
    */
   find<T>(sequence: number, check: (value: Uint8Array) => T | undefined): Found<T> | undefined {
     this.#advanceTo(sequence)

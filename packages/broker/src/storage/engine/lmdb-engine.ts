@@ -22,7 +22,7 @@ import type { FlushPoint } from './unsynced-marker.ts'
 
 export interface LmdbEngineOptions {
   readonly directory: string
-  /** With 'memory' the directory is temporary, and only has to survive a killed process. */
+  /** With 'memory', the files must survive a process crash but need not survive a reboot. */
   readonly durability: Durability
   readonly log?: Logger
   /** Overrides the boot id of the operating system; for tests. */
@@ -34,8 +34,8 @@ export interface LmdbEngineOptions {
 }
 
 /**
- * Free disk space is checked before every storage commit. A result of at least `ampleFreeBytes` is
- * cached for `freeBytesCacheMs`, since no disk is fast enough to fill that much space in that time.
+ * Free disk space is checked before every write. While at least `ampleFreeBytes` are free, the
+ * result is cached for `freeBytesCacheMs`. No disk can fill that much space so quickly.
  */
 const ampleFreeBytes = 1024 ** 3
 const freeBytesCacheMs = 10
@@ -108,8 +108,8 @@ class Engine implements StorageEngine {
       files,
       isFlushing,
       beforeFlush: this.durability === 'os' ? () => this.#beforeFlush(name) : undefined,
-      // Only append-only LMDB environments may commit synchronously on the event loop. A commit to
-      // any other environment could block while it reads pages that are not in the page cache.
+      // Allow writes on the event loop only for append-only files. A write to any other file may
+      // need to read uncached pages from disk, which would block the loop.
       direct: isAppendOnly ? this.#direct : undefined,
       log: this.#log,
       onClosed: () => {
@@ -179,8 +179,8 @@ class Engine implements StorageEngine {
   }
 
   /**
-   * Handles a failure to record the last flushed position. Running out of disk space or file
-   * descriptors is not fatal here, because the previously recorded position stays valid.
+   * Called when saving the flushed position has failed. A lack of disk space or file descriptors is
+   * only logged, because the position that was saved earlier is still valid.
    */
   #skipFlushPoint(error: unknown): void {
     if (!['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE'].includes(systemCode(error) ?? '')) throw error

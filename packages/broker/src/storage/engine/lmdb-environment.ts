@@ -1,14 +1,12 @@
-// One LMDB environment. The only file that imports lmdb.
-//
-// Rules for using lmdb-js, each derived from a measurement or from its source code:
-// - Set `safeRestore`. Otherwise an unclean start trusts unflushed pages if the boot id is the
-//   same, and loses acknowledged keys if the device lost its cache meanwhile.
+// Wraps one LMDB environment. No other file imports lmdb. Rules from measurements and its source:
+// - Set `safeRestore`. Otherwise, after a crash without a reboot, lmdb-js trusts unflushed pages.
+//   If the disk lost its cache in the meantime, acknowledged writes would be lost.
 // - Never use `useWritemap` (a full disk causes SIGBUS), `noMetaSync`, `mapAsync` or `getAsync`.
-// - With `noSync`, a power cut may tear any page written since the last flush: see salvage.ts.
-// - LMDB does not detect corruption: the stores must check checksums and missing keys.
+// - With `noSync`, a power cut may damage any page written since the last flush. See salvage.ts.
+// - LMDB does not detect corruption. Callers must verify checksums and detect missing keys.
 //
-// Flushes and commits (except direct-commits.ts) share libuv's thread pool with file deletion and
-// DNS, one thread per environment: set UV_THREADPOOL_SIZE to 8 or more before starting.
+// An environment occupies one libuv pool thread while it flushes or commits asynchronously. File
+// deletion and DNS need the same pool, so set UV_THREADPOOL_SIZE to 8 or more before starting.
 
 import { assert, concatBytes, fillFrom } from '@klamm/base'
 import {
@@ -25,9 +23,9 @@ import type { OpenFiles } from './open-files.ts'
 
 type Database = lmdb.RootDatabase<Uint8Array, Uint8Array>
 
-// On macOS each running LMDB commit holds a System V semaphore with SEM_UNDO; a process may hold
-// only ten of them. Commits run on libuv pool threads and on broker threads, so a process must have
-// at most ten such threads in total.
+// On macOS a process may hold at most ten System V semaphores with SEM_UNDO, and each running LMDB
+// commit holds one. So a process must have at most ten threads that can commit. Count both libuv's
+// pool threads and the threads that run brokers.
 
 const defaultMapBytes = 16 * 1024 * 1024
 
@@ -115,7 +113,7 @@ export interface LmdbEnvironmentOptions {
   readonly files?: OpenFiles | undefined
   /** Whether every storage commit is flushed to disk. */
   readonly isFlushing: boolean
-  /** Runs small storage commits on the event loop. If undefined, they all use the thread pool. */
+  /** Runs small writes on the event loop. If undefined, all writes use the thread pool. */
   readonly direct?: DirectCommits | undefined
   readonly log: Logger
   readonly onClosed: () => void
@@ -155,7 +153,7 @@ export class LmdbEnvironment implements Environment {
     options.files?.used(this)
     if (options.created === undefined) return
     options.direct?.suspendUntil(options.created)
-    // If `created` rejects, the storage commits report the error, since they all wait for it.
+    // Every write waits for `created`, so a failure of `created` is reported by the writes.
     this.#settled = this.#busyUntil(options.created)
   }
 
@@ -181,8 +179,8 @@ export class LmdbEnvironment implements Environment {
     if (database === undefined || isBusy || this.hasFailed) return false
     this.#opened = undefined
     unregisterDatabase(database)
-    // If the database was written to, closing it takes a few microtasks. lmdb-js allows the file to
-    // be reopened in the meantime.
+    // The close can take a few microtasks. There is no need to wait, because lmdb-js can safely
+    // reopen a file that is still closing.
     this.#suspended = Promise.allSettled([this.#suspended, database.close()]).then(() => {})
     return true
   }
@@ -285,15 +283,15 @@ export class LmdbEnvironment implements Environment {
   }
 
   /**
-   * Preallocates pages by writing values and then deleting them. LMDB reuses freed pages, so the
-   * file stays writable when the disk is full. Each value occupies a single page, so LMDB uses the
-   * pages that are already free before it grows the file.
+   * Reserves disk space, so that the file stays writable when the disk is full. Writes dummy values
+   * and deletes them, which leaves free pages for LMDB to reuse. Each value fits in one page, so it
+   * can use any page that is already free instead of growing the file.
    */
   reserve(bytes: number): void {
     this.#ensureOpen()
     const database = this.#use()
     if (freeBytes(this.#options.path) < 2 * bytes) return
-    // No store uses keys of this form.
+    // These dummy keys cannot collide with real data: no real key has this form.
     const keys = Array.from({ length: Math.ceil(bytes / 4_096) }, (_, i) => {
       return Uint8Array.of(0xff, 0xff, i >>> 8, i)
     })
@@ -384,8 +382,8 @@ export class LmdbEnvironment implements Environment {
   /** Fails all later operations, because the disk state is unknown after a write or flush error. */
   #fail(error: unknown): StorageError {
     const { path, name, log } = this.#options
-    // lmdb-js rejects a second promise with LMDB's own error. Left unhandled, that rejection would
-    // end the process before the broker could log the cause.
+    // lmdb-js reports the underlying LMDB error by rejecting the promise `error.commitError`. An
+    // unhandled rejection would end the process before the broker could log the cause.
     if (error instanceof Error && 'commitError' in error) {
       Promise.resolve(error.commitError).catch((cause: unknown) =>
         log.error('an LMDB commit failed', { environment: name, cause: String(cause) }),
@@ -427,7 +425,7 @@ export class LmdbEnvironment implements Environment {
   }
 }
 
-/** Disk space needed by the largest write. With less free, a write error counts as a full disk. */
+/** A write error is blamed on a full disk if less than this is free. No write needs more. */
 const fullBelowBytes = 16 * 1024 * 1024
 
 interface NativeEnvironment {
@@ -458,16 +456,16 @@ interface ReadBufferAllocator {
 
 const addon = Reflect.get(lmdb, 'nativeAddon') as Addon
 /**
- * Protects the buffer that the native code writes into from garbage collection, even if allocating
- * a replacement buffer fails.
+ * Keeps the caller's buffer alive while lmdb-js's native code points to it. If `copyWhole` fails to
+ * switch the native code to another buffer, the caller's buffer stays in this list.
  */
 const pinnedBuffers: Uint8Array[] = []
 
 /**
- * Reads an LMDB value into `target`; returns true if the value is exactly as long as `target`. To
- * avoid copying twice, `target` replaces lmdb-js's global read buffer for this one call (see
- * docs/decisions/0020-checksums-on-read.md); native code never writes past its end. Afterwards the
- * original buffer is restored if `getBinaryFast` returned it, and a new one is allocated if not.
+ * Reads an LMDB value into `target`. Returns true if the value is exactly as long as `target`. To
+ * save a copy, `target` temporarily replaces lmdb-js's global read buffer. The native code never
+ * writes past the end of `target`. Afterwards lmdb-js gets its original buffer back, or a new
+ * buffer if the read did not return the original. See docs/decisions/0020-checksums-on-read.md.
  */
 function copyWhole(database: Database, key: Uint8Array, target: Uint8Array): boolean {
   if (target.length > maxDirectBytes) return false

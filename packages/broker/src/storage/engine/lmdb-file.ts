@@ -14,9 +14,9 @@ export function checkFile(name: string, file: string, isAppendOnly: boolean): vo
 }
 
 /**
- * Returns the reason why LMDB must not open a file, or undefined if the file is safe to open. With
- * `isAppendOnly` no page is ever freed, so the file must be long enough to contain the last page
- * that its header records.
+ * Returns the reason why LMDB must not open a file, or undefined if the file is safe to open. If
+ * `isAppendOnly` is true, also checks for truncation. An append-only file must contain all the
+ * pages that its header counts, whereas other files may legitimately end before their last page.
  */
 export function corruptionReasonOf(file: string, isAppendOnly: boolean): string | undefined {
   const { size } = statSync(file)
@@ -35,8 +35,8 @@ export function corruptionReasonOf(file: string, isAppendOnly: boolean): string 
 }
 
 /**
- * The number of bytes of a file that LMDB uses. A file reused from a deleted LMDB environment is
- * larger than that; LMDB overwrites the rest later.
+ * Returns how many bytes LMDB is using in this file. The file itself can be larger, because a file
+ * that was recycled from a deleted environment keeps its old size.
  */
 export function usedBytesOf(file: string): number {
   const allocatedBytes = statSync(file).blocks * 512

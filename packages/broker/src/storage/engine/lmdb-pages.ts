@@ -54,8 +54,10 @@ export class LmdbPages implements Disposable {
 
   /**
    * Returns the B-tree pages on the path from the root to the last leaf. The file must be intact,
-   * and must not be written to during the call. In an append-only LMDB file, these are the only
-   * pages currently in use that later write transactions can free and reuse.
+   * and must not be written to during the call.
+   *
+   * Appending a key replaces the pages on this path, and LMDB may then overwrite the old versions.
+   * No other page of the tree can be overwritten in an append-only file.
    */
   rightEdge(): Buffer[] {
     const pages: Buffer[] = []
@@ -70,8 +72,8 @@ export class LmdbPages implements Disposable {
   }
 
   /**
-   * Yields the readable leaf pages, in key order, of the B-tree as it was when `edge` was saved.
-   * `edge` is the result of `rightEdge`: the pages from the tree's root to its last leaf.
+   * Yields the readable leaf pages of an earlier version of the B-tree, in key order. `edge` is
+   * what `rightEdge` returned for that version.
    */
   leavesOfSavedTree(edge: readonly Buffer[]): Generator<Leaf> {
     const saved = edge.filter(page => page.length === this.pageBytes)

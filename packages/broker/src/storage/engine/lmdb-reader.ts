@@ -1,7 +1,7 @@
-// A read-only storage engine for inspecting the data directory of a stopped broker. It repairs and
-// removes nothing, and writes only to LMDB's lock tables. LMDB files that a power cut may have left
-// half-written are read from a temporary copy, which holds the state that the next start would
-// recover.
+// A read-only storage engine for inspecting the data directory of a stopped broker. The engine
+// changes nothing in the directory except LMDB's lock tables. If a power cut may have damaged a
+// file, the engine recovers the file into a temporary directory and reads that copy. The caller
+// thus sees the data that the broker would see at its next start.
 
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -64,8 +64,8 @@ export class MemoryEngine implements StorageEngine {
 }
 
 /**
- * A storage commit with more puts than this is merged into the sorted arrays in one pass, because
- * inserting the puts one at a time could shift all entries for every put.
+ * A write with more puts than this is applied as a single merge. Inserting many keys one by one
+ * would be slow, because each insertion can shift the whole sorted array.
  */
 const maxSinglePuts = 16
 
@@ -156,9 +156,9 @@ class MemoryEnvironment implements Environment {
   }
 
   /**
-   * Applies the puts while moving each existing entry at most once. First removes all entries whose
-   * keys sort after the smallest key in `puts`, then appends those entries and the puts in key
-   * order.
+   * Merges the puts into the sorted arrays, moving each existing entry at most once. The method
+   * cuts off the arrays at the first affected key. It then appends the cut-off entries and the puts
+   * in key order.
    */
   #merge(puts: readonly Put[]): void {
     const { keys, values } = this.#contents

@@ -1,7 +1,7 @@
-// Recovers a data directory that had unflushed writes when the machine stopped (decision 26). A
-// file that may be torn (half-written) is never opened with LMDB; instead, its intact contents are
-// copied to a new file. The result is an earlier state of the segment store, as if only the process
-// had been killed.
+// Recovers a data directory after a power cut that may have lost unflushed writes. A file that may
+// be half-written is never opened with LMDB. Instead, the intact contents are copied to a new file.
+// The result is a consistent earlier state of the partition logs, like the state after a process
+// crash. See design decision 26.
 
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -20,28 +20,28 @@ const copyFile = 'salvaged.mdb'
 const tornFile = 'torn.mdb'
 
 /**
- * How many of the newest segments recovery must check if the broker did not record how far it had
- * flushed. Up to eight segments may still have been flushing, one per pool thread. The other two
- * are the active segment and the one opened to follow it.
+ * If the flushed position is unknown, recovery checks this many of the newest segments. The total
+ * covers eight segments that libuv's threads may have been flushing, the active segment, and the
+ * next segment.
  */
 const maxUnflushedSegments = 10
 
 export interface Salvaged {
   readonly name: string
   /**
-   * What recovery after a power cut did with the LMDB environment `name`:
-   * - `copied`: its intact contents were copied to a new file;
-   * - `torn`: it is not a segment (for example, the Raft log), and no complete version of it could
-   *   be recovered;
-   * - `dropped`: it is a segment, and is discarded because its own first write was lost, or because
-   *   a write to an earlier segment was lost.
+   * What recovery after a power cut did with this LMDB environment:
+   * - `copied`: Its intact contents were copied to a new file.
+   * - `torn`: No complete version could be recovered. Used for non-segment data such as the Raft
+   *   log.
+   * - `dropped`: This segment was discarded, because its first write or an earlier write was lost.
    */
   readonly outcome: 'copied' | 'torn' | 'dropped'
 }
 
 /**
- * Returns the LMDB environments among `names` that may have unflushed writes. Segments come last
- * and keep their order in `names`.
+ * Selects the LMDB environments that may have unflushed writes. Each segment file is one
+ * environment. The result lists the other environments first, then the segments in their original
+ * order.
  */
 export function unflushedAmong(
   names: readonly string[],
@@ -82,8 +82,8 @@ export function salvage(
       syncFile(join(scratch, name, 'data.mdb'))
       renameSync(join(scratch, name, 'data.mdb'), join(path, copyFile))
       syncFile(path)
-      // The `.unsynced` marker file holds copies of some B-tree pages (`edge`), which locate the
-      // flushed data in the old data file. They are invalid for the new file, so clear them first.
+      // The `.unsynced` file holds copies of B-tree pages from the damaged data file. Those pages
+      // would be wrong for the recovered file. So erase the copies before swapping in the new file.
       if (name === flushed?.segment) {
         writeMarkerSync(directory, { bootId: undefined, flushed: { segment: name, edge: [] } })
       }
@@ -91,9 +91,9 @@ export function salvage(
       syncFile(path)
     }
   }
-  // These segments are removed because writes before them were lost in the machine shutdown. Remove
-  // the newest first: if this is interrupted, the oldest is still there, so the next start detects
-  // the same loss and removes the rest.
+  // Remove the segments that follow a lost write, newest first. If the removal is interrupted, the
+  // oldest of these segments still exists. The next start then detects the same loss and finishes
+  // the removal.
   for (const name of dropped) {
     renameSync(join(directory, name), join(scratch, `${name}-dropped`))
     syncFile(directory)
@@ -132,12 +132,14 @@ export function* copyIntact(
     if (!isAfterGap) {
       const edge = name === flushed?.segment && !hasCopy ? flushed.edge : []
       const keys = copyCommits(intactCommits(pages, id, edge), join(target, name))
-      // LMDB keys are consecutive numbers across segments, so a gap between two segments reveals
-      // lost writes. Skip this check if a segment between the two was deleted: a segment is deleted
-      // only after all earlier segments have been flushed.
+      // Entries are numbered consecutively across segments, so a jump from one segment to the next
+      // reveals lost writes. Compare only segments with adjacent ids. If a segment in between was
+      // deleted, the previous segment lost nothing, because a deletion happens only after all
+      // earlier segments have been flushed.
       isAfterGap = previous?.id === id - 1 && !follows(keys, previous.keys)
       previous = { id, keys }
-      // Recovery would treat an empty segment that is not the last one as corrupt.
+      // If nothing was recovered, drop this segment and all later segments. The broker would
+      // otherwise find an empty segment in the middle and report corruption.
       isAfterGap ||= keys === undefined
     }
     yield { name, outcome: isAfterGap ? 'dropped' : 'copied' }
@@ -152,8 +154,9 @@ interface KeyRange {
 
 function follows(keys: KeyRange | undefined, before: KeyRange | undefined): boolean {
   if (keys === undefined || before === undefined) return false
-  // LMDB keys are consecutive numbers, with one exception: after finding its newest writes lost or
-  // corrupt, the store skips `keysSkippedAfterLoss` keys to avoid reusing the lost writes' keys.
+  // A segment normally starts at the key where the previous segment ended. A large jump is valid
+  // too. After a data loss, the broker skips `keysSkippedAfterLoss` keys so that it never reuses
+  // the key of a lost write.
   return keys.first === before.end || keys.first >= before.first + keysSkippedAfterLoss
 }
 

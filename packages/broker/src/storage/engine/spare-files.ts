@@ -1,11 +1,11 @@
-// Reuses the files of deleted LMDB environments (segments) for new ones. Their pages are already
-// cached and their disk blocks allocated, and allocating those costs more than the write itself.
+// Recycles the files of deleted segments as new LMDB environments. A recycled file already has disk
+// blocks and cached pages. Allocating both for a new file would cost more than writing the data.
 //
-//   <directory>/.spare-1/data.mdb    a data file kept for reuse; it still holds the deleted data
-//   <directory>/.spare-1/spare       a marker file that flags that data as invalid
+//   <directory>/.spare-1/data.mdb    a file to recycle, which still contains the deleted data
+//   <directory>/.spare-1/spare       a marker that means "the data in this directory is invalid"
 //
-// A new environment keeps the marker file until its creation is durable. Until then a power cut may
-// bring back the deleted data, so startup removes any environment that has the marker file.
+// The marker stays until the new, empty environment has been flushed. Before that flush, a power
+// cut could bring back the deleted data. So startup removes any environment that has the marker.
 
 import {
   closeSync,
@@ -22,24 +22,23 @@ import {
 import { join } from 'node:path'
 import { freeBytes, sync } from '../disk/disk-files.ts'
 
-/** The name of the marker file that flags the creation of an LMDB environment as durable. */
+/** A file with this name shows that its LMDB environment was completely created and flushed. */
 export const createdMarkerFile = 'born'
 /**
- * When an LMDB environment is deleted, its data file may be kept for reuse. This is the name of the
- * marker file, placed beside such a data file, that flags it as possibly still holding deleted
- * data.
+ * A file with this name warns that the data file next to it is recycled. The data file may still
+ * contain the data of a deleted LMDB environment.
  */
 export const spareFile = 'spare'
 const dataFile = 'data.mdb'
 
 /**
- * The maximum number of files kept for reuse. It matches the number of segments that deleting a
- * topic may free at the same time.
+ * The maximum number of files that are kept for reuse. Deleting a topic can free this many segment
+ * files at once.
  */
 const maxSpares = 4
 /**
- * A deleted segment's file is kept for reuse only while the free disk space is at least this
- * multiple of its size.
+ * A deleted segment file is kept for reuse only while the disk has at least this many times the
+ * file's size free.
  */
 const minFreeSpaceFactor = 20
 /** An empty LMDB file consists of two meta pages. */
@@ -91,8 +90,8 @@ export class SpareFiles {
     if (!isKnown || isEnough || !this.#hasSpaceToKeep(dropped)) return false
     await promises.rename(join(dropped, createdMarkerFile), join(dropped, spareFile))
     await promises.rm(join(dropped, 'lock.mdb'), { force: true })
-    // Flush the deleted LMDB environment's directory before renaming it for reuse. Its marker file
-    // must be durable by then, because that file flags the old contents as deleted.
+    // Make the `spare` marker durable before the rename below offers this directory for reuse. If a
+    // power cut lost the marker, the deleted data could be mistaken for live data.
     await sync(dropped)
     this.#count += 1
     const name = `.spare-${this.#count}`
@@ -120,9 +119,9 @@ export class SpareFiles {
   }
 
   /**
-   * Call while a new LMDB environment is still empty, to keep a copy of its data file. `take` later
-   * writes that copy over the start of a deleted environment's data file. This resets LMDB's meta
-   * pages, so the reused file opens as an empty database.
+   * Call this method while a new LMDB environment is still empty. The method saves the empty data
+   * file as a template. `take` writes the template over the start of a recycled file, so that LMDB
+   * sees an empty database.
    */
   opened(environment: string): void {
     if (this.#empty !== undefined) return

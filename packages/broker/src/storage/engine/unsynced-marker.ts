@@ -1,6 +1,6 @@
-// The `.unsynced` marker file of a data directory. It exists while segments are written without a
-// flush per storage commit, and records the boot id of the operating system and the last flushed
-// position.
+// Reads and writes the `.unsynced` file of a data directory. The file exists while the broker
+// writes segments without flushing each write. It tells recovery how much data was flushed. It also
+// holds the boot id of the OS, so that recovery can detect a reboot.
 
 import { existsSync, promises, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -8,16 +8,16 @@ import { sync, syncFile } from '../disk/disk-files.ts'
 import { isObject, parse } from './directory-lock.ts'
 
 /**
- * The position up to which data is flushed. The meta and Raft stores and all segments before
- * `segment` are completely flushed; `segment` itself is flushed up to `edge`.
+ * Describes how much of the data directory is flushed. The segment file named `segment` is flushed
+ * up to `edge`. All earlier segment files, the meta store and the Raft store are fully flushed.
  */
 export interface FlushPoint {
   /** Empty if there is no segment yet. */
   readonly segment: string
   /**
-   * A segment file is an LMDB B-tree. These are copies of its pages on the path from the root to
-   * the last leaf, as they were at the flush; see `LmdbPages.rightEdge`. Empty if no part of the
-   * segment is known to be flushed.
+   * Marks where the flushed data ends in the segment file, which is an LMDB database. The array
+   * holds copies of the B-tree pages from the root to the last flushed leaf. It is empty if no part
+   * of the file is known to be flushed. See `LmdbPages.rightEdge`.
    */
   readonly edge: readonly Buffer[]
 }
@@ -42,8 +42,8 @@ export function readMarker(directory: string): UnsyncedMarker | undefined {
   if (!existsSync(path)) return undefined
   const value = parse(readFileSync(path, 'utf8'))
   const { bootId, suspects, flushed } = isObject(value) ? value : {}
-  // A non-empty `suspects` list means that the machine has rebooted: Klamm 0.1.0 filled it only
-  // after a reboot, with the LMDB environments that it then refused to open.
+  // Only Klamm 0.1.0 wrote the `suspects` field. After a reboot, that version listed the possibly
+  // damaged files there. So a non-empty list proves a reboot, and the stored boot id is ignored.
   const isEarlier = typeof bootId !== 'string' || (Array.isArray(suspects) && suspects.length > 0)
   return { bootId: isEarlier ? undefined : bootId, flushed: flushPointOf(flushed) }
 }

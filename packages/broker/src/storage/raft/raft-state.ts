@@ -1,8 +1,9 @@
-// Opens this node's Raft state and determines its replica identity in the metadata quorum. A
-// replica whose state is missing or corrupt has lost its votes and acknowledged entries, so it must
-// not return as the same voter (RAFT-16). The node then starts empty under a new identity
-// (KIP-853), replicates the metadata, and votes again once it is added as a voter. The corrupt
-// state stays on disk.
+// Opens this node's Raft state and determines the node's identity in the metadata quorum.
+//
+// If the state is missing or corrupt, the node has forgotten how it voted and which entries it
+// acknowledged. Returning as the same voter would be unsafe (invariant RAFT-16). So the node starts
+// empty under a new identity (KIP-853) and replicates the metadata. It votes again once it has been
+// added as a voter. The corrupt state stays on disk.
 
 import { type Random, uuidFrom } from '@klamm/base'
 import { type Logger, type StorageEngine, StorageError } from '@klamm/base/env'
@@ -53,10 +54,10 @@ async function rejoinWithNewIdentity(
   log.error('Raft state is missing or corrupt: rejoining the metadata quorum with a new identity', {
     error,
   })
-  // The loss count is part of the Raft store's name, so incrementing it switches to a new, empty
-  // store. Save the new directory id first. If the broker crashes between the two writes, at worst
-  // it uses the old Raft state under the new id. That is safe: the new id is not in the voter set,
-  // so the node cannot vote.
+  // The first write gives this node a new identity. The second write switches to an empty Raft
+  // store, because the counter is part of the store's name. The order matters. A crash in between
+  // leaves the old Raft state under the new identity. That is safe, because the new identity is not
+  // in the voter set and cannot vote.
   await meta.set(replicaDirectoryIdKey, uuidFrom(random))
   await meta.set(lossCountKey, lossesOf(meta) + 1)
   return await open(options)
@@ -68,9 +69,9 @@ async function open(options: RaftStateOptions): Promise<RaftState> {
   const store = openRaftStore(storage, raftEnvironment(meta))
   try {
     const state = store.load() ?? (await formatStore(options, store, losses))
-    // Check the "formatted" flag on every open: the broker may have crashed after formatting but
-    // before setting the flag. Without the flag, a Raft store that later loses its contents would
-    // be mistaken for a new one.
+    // Remember that this Raft store has been initialized. If the store is ever found empty, the
+    // flag shows that its contents were lost and that the store is not new. Do this on every open,
+    // because the broker may have crashed between initializing the store and setting the flag.
     const isFormatted = formattedFlagKey(losses)
     if (meta.get(isFormatted) !== true) await meta.set(isFormatted, true)
     store.reserve()

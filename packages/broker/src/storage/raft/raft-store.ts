@@ -37,7 +37,7 @@ interface Head {
   readonly lastIndex: LogIndex
 }
 
-/** Space preallocated for elections and metadata changes while the disk is full. */
+/** Disk space that is set aside so that Raft can still write when the disk is full. */
 const spareBytes = 2 * 1024 * 1024
 
 /** Opens the store; call `load` next. Throws StorageError `corrupt`. */

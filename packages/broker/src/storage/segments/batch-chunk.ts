@@ -1,8 +1,9 @@
-// A chunk is the part of a log's batch index that covers up to 1024 consecutive batches, with one
-// row of numbers per batch (see batch-row.ts). Rows before `first` have been removed but may still
-// occupy space; the rows in use are contiguous. Once the rows are saved to disk as a batch index
-// page (see index-pages.ts), they may be evicted: only a summary stays in memory, and reading a row
-// loads the page again.
+// Each partition log has an index with one row of numbers per record batch. The index is split into
+// chunks of up to 1024 consecutive rows. batch-row.ts defines the layout of a row.
+//
+// A chunk's live rows are those from `first` to `end`. Removed rows may still occupy space. Once
+// index-pages.ts has saved a chunk to disk, the rows can be evicted from memory. Only a summary of
+// the chunk then stays in memory, and reading any row loads the chunk again.
 
 import { assert } from '@klamm/base'
 import { isTransactionalBatch, lastSequenceOf } from '@klamm/protocol'
@@ -24,11 +25,11 @@ export const chunkRows = 1024
 const firstCapacity = 4
 
 /**
- * A summary of the record batches that one chunk of the batch index currently lists. It stays in
- * memory, so it can be used without loading the chunk from disk.
+ * Totals and bounds for the record batches in one `BatchChunk`. The summary stays in memory even
+ * when the chunk's rows are only on disk.
  */
 export interface ChunkSummary {
-  /** The last offset of the first batch. `lastOffset` is that of the last batch. */
+  /** The offset of the last record in the chunk's first batch. */
   readonly firstLastOffset: number
   readonly lastOffset: number
   readonly maxTimestamp: number
@@ -38,9 +39,8 @@ export interface ChunkSummary {
 }
 
 /**
- * Describes a batch index page: the on-disk copy of the index entries (rows) for a run of
- * consecutive batches. The page may still contain entries that were removed from the index after it
- * was saved.
+ * Describes the on-disk copy of a `BatchChunk`. The copy may still contain rows that were removed
+ * from the chunk later.
  */
 export interface Page {
   readonly id: number
@@ -68,8 +68,8 @@ export class BatchChunk {
   #words: Uint32Array = noWords
   #signed: Int32Array = noSigned
   /**
-   * The batches whose bytes are still in memory: element i is the batch that index entry (row) i
-   * describes. Undefined if there are no such batches.
+   * The record batches whose bytes are still in memory, by row number. Undefined if there are no
+   * such batches.
    */
   #appended: (Appended | undefined)[] | undefined
   #appendedCount = 0
@@ -96,8 +96,8 @@ export class BatchChunk {
   }
 
   /**
-   * Concatenates chunks (groups of batch index entries) into a new chunk. Each batch whose bytes
-   * are still in memory is updated to point to its index entry in the new chunk.
+   * Concatenates `chunks` into a new chunk. A batch that is still in memory holds a pointer to its
+   * row, so those pointers are redirected to the new chunk.
    */
   static merged(chunks: readonly BatchChunk[]): BatchChunk {
     const merged = new BatchChunk()
@@ -150,7 +150,7 @@ export class BatchChunk {
     return this.#summary
   }
 
-  /** Returns a copy of this chunk's batch index rows, to be written to the index database. */
+  /** Returns a copy of this chunk's rows, for saving to disk. */
   pageRows(): Float64Array {
     return this.#rows(0).slice()
   }
@@ -169,7 +169,7 @@ export class BatchChunk {
     this.#source = source
   }
 
-  /** Adds the batch index row for a new batch, which has no disk location yet. */
+  /** Adds a row for a new record batch. The disk location is filled in later by `setLocation`. */
   append(header: StoredBatchHeader): void {
     const row = this.#newRow()
     const d = row * rowDoubles
@@ -209,7 +209,9 @@ export class BatchChunk {
     return true
   }
 
-  /** Adds a batch index row that was read from disk, and sets the batch's disk location in it. */
+  /**
+   * Adds a row that was read from disk. `segmentId` and `sequence` say where the batch is stored.
+   */
   appendStored(row: Uint8Array, segmentId: number, sequence: number): void {
     assert(row.length === rowBytes, 'a stored index row has the wrong length')
     const at = this.#newRow()
@@ -218,8 +220,8 @@ export class BatchChunk {
   }
 
   /**
-   * Appends copies of the batch index rows [from, to) of `other`. References to batch bytes that
-   * are still in memory are not copied.
+   * Appends copies of rows [from, to) of `other`. The copies do not point to batches that are
+   * cached in memory.
    */
   appendCopies(other: BatchChunk, from: number, to: number): void {
     for (let row = from; row < to; row++) {
@@ -229,8 +231,8 @@ export class BatchChunk {
   }
 
   /**
-   * Links a batch index row to the in-memory copy of the batch that it describes, so that reads can
-   * avoid the disk. The row must not have such a link yet.
+   * Remembers that the batch in this row is in memory, so that reads can avoid the disk. The row
+   * must not have a batch attached yet.
    */
   attachBatch(row: number, appended: Appended): void {
     this.#appended ??= []
@@ -238,10 +240,7 @@ export class BatchChunk {
     this.#appendedCount += 1
   }
 
-  /**
-   * Removes the link from a batch index row to the in-memory batch `appended`. Does nothing if the
-   * row has since been reused for another batch.
-   */
+  /** Undoes `attachBatch`. Does nothing if the row now belongs to a different batch. */
   detachBatch(row: number, appended: Appended): void {
     if (this.appended(row) === appended) this.#detach(row, row + 1)
   }
@@ -250,7 +249,7 @@ export class BatchChunk {
     return this.#appended?.[row]
   }
 
-  /** Returns the batches whose bytes are still in memory, starting at index entry number `row`. */
+  /** Returns the batches in this row and all later rows whose bytes are still in memory. */
   appendedFrom(row: number): Appended[] {
     return this.#appended?.slice(row).filter(each => each !== undefined) ?? []
   }
@@ -290,8 +289,8 @@ export class BatchChunk {
   }
 
   /**
-   * Returns the batch index row number of the first batch that ends at or after `offset`, or `end`
-   * if this chunk lists no such batch.
+   * Finds the first batch that ends at or after `offset`, and returns its row number. Returns
+   * `this.end` if the chunk has no such batch.
    */
   findRow(offset: number): number {
     let low = this.#first
@@ -312,7 +311,7 @@ export class BatchChunk {
     return this.#double(row, rowDouble.baseOffset)
   }
 
-  /** The offset of the last record in the batch that the given batch index row describes. */
+  /** Returns the last offset of the record batch in this row. */
   lastOffset(row: number): number {
     if (this.isEvicted && row === this.#end - 1) return this.summary.lastOffset
     return this.#double(row, rowDouble.baseOffset) + this.#signedWord(row, rowWord.lastOffsetDelta)
@@ -385,7 +384,7 @@ export class BatchChunk {
     const row = this.#end
     assert(
       row < chunkRows && this.#page === undefined,
-      'cannot add an entry to a part of the batch index that is full or already saved',
+      'cannot append to this batch index chunk: it is full or was already saved to disk',
     )
     if (row * rowDoubles >= this.#doubles.length) {
       const capacity = Math.min(chunkRows, Math.max(firstCapacity, row * 4))
@@ -463,8 +462,8 @@ function flagsOf({ marker, isAborted }: StoredBatchHeader): number {
 }
 
 /**
- * Decodes the transaction state (aborted flag, or commit/abort marker) that the batch index stores
- * in the upper bits of a transactional batch's `attributes`; see `rowFlag`.
+ * The index reuses the upper bits of `attributes` to store a batch's transaction state, as defined
+ * in `rowFlag`. This function unpacks those bits into the `isAborted` or `marker` field.
  */
 function withFlags(row: BatchInfo): BatchInfo {
   const flags = row.attributes

@@ -1,8 +1,9 @@
-// The index of one log's batches, in offset order. Each batch has a row, and the rows are grouped
-// into chunks. A batch is addressed by its position in the index, which stays valid until rows are
-// replaced, merged or removed from the front. Each chunk keeps a summary in memory, such as the
-// total size and greatest timestamp of its batches. An operation on a range uses these summaries,
-// so it loads from disk only the chunks at the ends of the range.
+// The index of one log's record batches, in offset order. Each batch has one row, and consecutive
+// rows form a chunk. A chunk can be evicted to disk, but its summary stays in memory. So a query
+// over a range of batches needs to load only the two chunks at the ends of the range.
+//
+// Callers address a batch by a number called its position. Positions become invalid when batches
+// are replaced, when chunks are merged, or when batches are removed from the front.
 
 import { assert } from '@klamm/base'
 import { BatchChunk, chunkRows } from './batch-chunk.ts'
@@ -14,9 +15,8 @@ import type { BatchInfo, StoredBatchHeader } from './store-api.ts'
 const rowBits = 10
 const rowMask = chunkRows - 1
 /**
- * The batch index is stored in chunks. A new chunk normally absorbs the preceding chunk only if
- * that one is at most twice as large. A chunk that lists at most this many batches is exempt from
- * the rule.
+ * `mergeIntoPrevious` normally stops at an earlier chunk that is more than twice as large as the
+ * new chunk. An earlier chunk with at most this many rows is merged despite that size ratio.
  */
 const smallChunkRows = 32
 
@@ -27,9 +27,9 @@ export class BatchIndex {
   #chunks: BatchChunk[] = []
 
   /**
-   * The `IndexPages` object saves this index to disk. It also lowers a segment file's count of
-   * batches in use when a batch is removed, so that unused files can be deleted. If `pages` is
-   * omitted, the index stays in memory and no counts are updated.
+   * `pages` saves this index to disk. `pages` is also told about removed batches, so that a segment
+   * file can be deleted once none of its batches is in use. Without `pages`, the index exists only
+   * in memory.
    */
   constructor(pages?: IndexPages, logNumber = 0) {
     this.#pages = pages
@@ -84,7 +84,9 @@ export class BatchIndex {
     return chunk
   }
 
-  /** Adds a batch index row that was read from disk, and sets the batch's disk location in it. */
+  /**
+   * Adds a row that was read from disk. `segmentId` and `sequence` say where the batch is stored.
+   */
   appendStored(row: Uint8Array, segmentId: number, sequence: number): void {
     this.#chunkForNext().appendStored(row, segmentId, sequence)
   }
@@ -119,8 +121,8 @@ export class BatchIndex {
   }
 
   /**
-   * The key under which the batch is stored in its segment file; -1 until the batch is added to a
-   * storage commit (an LMDB write transaction).
+   * Returns the batch's LMDB key in its segment file. Returns -1 while the batch is still queued
+   * for writing.
    */
   sequence(n: number): number {
     return this.#chunk(n).sequence(n & rowMask)
@@ -261,10 +263,10 @@ export class BatchIndex {
   }
 
   /**
-   * Replaces the batches at positions [from, to) with those of `other`, which is left empty. A
-   * batch that is not yet durable holds a direct reference to its index row, so that row must not
-   * move. The index rows at or after `to` stay in place. Those before `from` may be copied
-   * elsewhere, so their batches must already be durable.
+   * Replaces the batches at positions [from, to) with the batches of `other`, and empties `other`.
+   *
+   * All batches before `from` must already be durable. Their rows may be moved, and a batch that is
+   * not yet durable holds a pointer to its row. Rows at or after `to` never move.
    */
   replace(from: number, to: number, other: BatchIndex): void {
     this.#release(from, to)
@@ -276,8 +278,8 @@ export class BatchIndex {
     if (first !== undefined && (from & rowMask) > first.first) {
       if (fromAt === toAt) {
         inserted.unshift(this.#copied(first, from & rowMask))
-        // Mark this chunk of index rows as changed even if [from, to) is empty: recovery may insert
-        // batches without removing any.
+        // This chunk loses its leading rows to the copy, so mark the chunk as changed. `#release`
+        // does not mark it when recovery inserts batches without removing any.
         this.#pages?.changed(first, this)
       } else {
         first.removeFrom(from & rowMask)
@@ -291,11 +293,12 @@ export class BatchIndex {
   }
 
   /**
-   * Merges a chunk of batch index rows that has never been saved to disk with the chunks before it.
-   * Working backwards, it absorbs each chunk that is at most twice as large as the result so far.
-   * This way each row is rewritten only a few times, even if the log grows by only a few batches
-   * between index checkpoints. Must not be called while any batch is still queued for writing to
-   * disk. Returns the number of rows copied.
+   * Merges a new, unsaved chunk with the chunks before it, and returns the number of rows copied.
+   * Do not call this method while any batch is queued for writing.
+   *
+   * The merge proceeds backwards. It stops at a chunk that has more than twice the rows collected
+   * so far. Large chunks are thus rarely rewritten, even if every index checkpoint adds only a few
+   * rows.
    */
   mergeIntoPrevious(chunk: BatchChunk, pages: IndexPages): number {
     const chunks = this.#chunks
@@ -315,8 +318,8 @@ export class BatchIndex {
   }
 
   /**
-   * Splits the batch index positions [from, to) by chunk (a group of consecutive index rows). Calls
-   * `visit` with each chunk and the range of row numbers within that chunk.
+   * Calls `visit` for each chunk that has batches at positions [from, to). The callback's `first`
+   * and `end` are row numbers within that chunk.
    */
   #visit(
     from: number,
@@ -398,9 +401,9 @@ export class BatchIndex {
 }
 
 /**
- * Whether batch index rows [first, end) are the whole chunk and the chunk has been saved to disk.
- * If so, the precomputed totals in `chunk.summary` can be used instead of reading each row. A saved
- * chunk never lists a batch that is still queued for writing.
+ * Whether `chunk.summary` can be used instead of reading rows [first, end). The range must cover
+ * the whole chunk. The chunk must also have been saved, because only then is it certain that none
+ * of its batches is still queued for writing.
  */
 function isSummarized(chunk: BatchChunk, first: number, end: number): boolean {
   return chunk.page !== undefined && end - first === chunk.size
