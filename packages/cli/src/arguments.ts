@@ -43,8 +43,8 @@ export function parseNameValue(
 }
 
 /**
- * A parser like `parseNameValue` for `--property`. It accepts only the given boolean (`switches`)
- * and string (`texts`) property names.
+ * Returns a parser for `--property name=value` that rejects unknown names. `switches` lists the
+ * names of the boolean properties, and `texts` lists the names of the string properties.
  */
 export function properties(
   switches: readonly string[],

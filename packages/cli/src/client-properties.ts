@@ -20,8 +20,8 @@ const providers: ReadonlyMap<string, Provider> = new Map<string, Provider>([
 const reference = /\$\{([^}:$]*):(?:([^}:$]*):)?([^}$]*)\}/g
 
 /**
- * The values of these keys are not trimmed, so they keep a leading or trailing escaped space. Klamm
- * and librdkafka define these keys; Kafka does not.
+ * The properties whose values are not trimmed, so that a user name or password can start or end
+ * with a space. Kafka's trimming does not apply, because only Klamm and librdkafka have these two.
  */
 const verbatimKeys = ['sasl.username', 'sasl.password']
 

@@ -14,7 +14,10 @@ type SecurityOptions = Pick<KafkaOptions, 'ssl' | 'sasl'>
 const protocols = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL']
 const mechanisms = 'PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or AWS_MSK_IAM'
 
-/** The keys that can supply each of Kafka's configs, in order of precedence. */
+/**
+ * Maps a Kafka config name to the property names that can set it in a `--command-config` file. The
+ * first property in the list that has a value is used.
+ */
 const sources: Readonly<Record<string, readonly string[]>> = {
   'ssl.truststore.certificates': ['ssl.truststore.certificates', 'ssl.ca.pem'],
   'ssl.truststore.location': ['ssl.truststore.location', 'ssl.ca.location'],
@@ -47,8 +50,8 @@ export function readCommandConfig(path: string): SecurityOptions {
 }
 
 /**
- * Quotes the first word of a value for an error message. The rest is omitted, because a stray
- * backslash may have appended the next line, which may contain a password.
+ * Quotes the first word of a property value for an error message. The rest could reveal a password,
+ * because a stray backslash at the end of a line joins the next line to the value.
  */
 function firstWord(value: string): string {
   const [word = ''] = /^[^\s=:]{0,40}/.exec(value) ?? []

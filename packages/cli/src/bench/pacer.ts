@@ -10,7 +10,8 @@ import type { LoadSettings } from './settings.ts'
 
 export interface Sink {
   /**
-   * Whether a record is complete when `markComplete` reports it, instead of when `send` resolves.
+   * If true, a record is complete only when `markComplete` is called for it. If false, a record is
+   * complete when `send` resolves.
    */
   readonly isEndToEnd: boolean
   /** Sends `count` records with consecutive sequence numbers, starting at `first`. */
@@ -25,17 +26,17 @@ interface Pending {
 type PacerSettings = Pick<LoadSettings, 'rate' | 'maxInFlight' | 'recordBytes'>
 
 /**
- * Timers have a resolution of 1 ms, so a record may be sent up to this much ahead of schedule. The
- * latency of such a record is measured from its actual send time. This keeps the timer's delay from
- * being added to every latency.
+ * A record may be sent up to this many ms ahead of schedule. Timers have a resolution of 1 ms, so
+ * waiting for the exact time would add the timer's delay to every latency. The latency of an early
+ * record is measured from its actual send time.
  */
 const earlyMs = 1
 /** Limits for one `send` call. Larger calls would not reduce the time per record any further. */
 const maxSend = { records: 1_000, bytes: 256 * 1_024 }
 /**
- * A record that is still unsent when the run ends has its waiting time recorded as its latency, and
- * there can be very many such records. To save work, a range of records is split into at most this
- * many groups, and one latency is computed per group.
+ * Limits the work of computing latencies for many records at once. The records are split into at
+ * most this many groups, and each group gets one latency. This matters at the end of a run, when a
+ * huge number of records may be overdue and each one's waiting time counts as a latency.
  */
 const maxGroups = 10_000
 

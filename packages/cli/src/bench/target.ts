@@ -51,7 +51,8 @@ export class Targets {
     if (!this.#mayHaveCreated) return true
     try {
       for (const queue of this.#queues) await queue.delete()
-      // Searching by name also finds topics that were created by a request that reported failure.
+      // A request to create a topic can report a failure even though the topic was created. So list
+      // the cluster's topics, and delete every topic whose name marks it as part of this run.
       const topics = (await this.#admin.listTopics()).filter(name => name.includes(this.#name))
       if (topics.length > 0) await this.#admin.deleteTopics({ topics })
       return true

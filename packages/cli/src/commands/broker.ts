@@ -124,9 +124,8 @@ async function runBroker(path: string | undefined): Promise<void> {
   )
   // Write the compile cache now: Node writes it only on a clean exit, so a crash would lose it.
   flushCompileCache()
-  // Load these modules now (they are needed for metrics and for `listen`), before
-  // `collectAfterStart` changes V8's flags. V8 recompiles modules that are loaded after its flags
-  // change.
+  // Load these modules before `collectAfterStart` changes V8's flags, because V8 recompiles any
+  // module that is loaded after the change. The metrics endpoint and `listen` need them later.
   nodeModule('http')
   nodeModule('cluster')
   collectAfterStart()

@@ -13,8 +13,7 @@ import { isHumanReadable, printFields, printRows, printStatus, write } from '../
 const healthPollIntervalMs = 500
 
 /**
- * The minimum timeout, in ms, of each request of a health check. It applies even if less time than
- * this remains before --timeout expires.
+ * Each request of a health check gets at least this timeout, even if --timeout has almost expired.
  */
 const minRequestTimeoutMs = 2_000
 
@@ -94,8 +93,8 @@ function health(): Command {
 }
 
 /**
- * Returns a description of each health problem. `limit` returns the call options that restrict a
- * request to the remaining time.
+ * Returns a description of each health problem. The function `limit` supplies the timeout for each
+ * admin request, based on how much of --timeout is left.
  */
 async function problems(
   admin: Admin,

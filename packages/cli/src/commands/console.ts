@@ -45,8 +45,8 @@ export function consoleCommand(): Command {
     )
     .option(
       '--no-token',
-      'if users must log in, do not also require the access token; by default a token is ' +
-        'required, which is read from KLAMM_CONSOLE_TOKEN or else generated at random',
+      'do not require an access token; allowed only if users log in (see --login). By default, ' +
+        'the token is read from KLAMM_CONSOLE_TOKEN or else generated at random',
     )
     .option(
       '--allowed-host <name>',

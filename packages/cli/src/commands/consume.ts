@@ -24,8 +24,8 @@ interface ConsumeOptions {
 }
 
 /**
- * When the command stops, a write to standard output that is still in progress may take one more
- * second. The close timeout must leave time for the offset commit after that write.
+ * The minimum timeout for closing the consumer. Closing first waits up to one second for a pending
+ * write to standard output. The timeout must leave time to commit the offsets after that wait.
  */
 const minCloseTimeoutMs = 2_000
 

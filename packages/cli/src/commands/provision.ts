@@ -215,8 +215,8 @@ async function runWithProgress<T>(
   begin: () => Promise<T>,
   showsProgress: boolean,
 ): Promise<T> {
-  // Skip only the operations that have already finished, so that the steps of an operation that an
-  // earlier command left running are printed too.
+  // An earlier command may have left an operation running, and its steps should be printed too. So
+  // skip only the operations that have already finished.
   const over = ((await cluster.status())?.operations ?? []).filter(each => each.state !== 'running')
   const known = new Set(over.map(({ id }) => id))
   const work = begin()

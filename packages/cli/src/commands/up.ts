@@ -146,8 +146,9 @@ async function serveConsole(
   options: UpOptions,
 ): Promise<ConsoleServer | undefined> {
   const { isRestricted, isLoopbackOnly, login } = cluster.localAccess()
-  // The console must not bypass ACLs. If access is restricted and users cannot log in, the console
-  // has to be run separately, with `klamm console --command-config`.
+  // On a cluster with restricted access, the console must not let visitors bypass the ACLs. So
+  // visitors must log in to the console, which needs a SCRAM or PLAIN listener. Without such a
+  // listener, the user has to run `klamm console --command-config` with explicit credentials.
   const isUnusable = isRestricted && login === undefined
   if (!options.console || (isUnusable && options.consolePort === undefined)) return undefined
   if (isUnusable) {

@@ -68,8 +68,9 @@ function noticeWaiting(consumer: Consumer, { topic, groupId, start = 'latest' }:
     start === 'latest' && groupId === undefined
       ? `waiting for new records in ${topic} (--from start reads the earlier ones; Ctrl-C stops)`
       : `waiting for records in ${topic} (Ctrl-C stops)`
-  // Joining a group can take a while, so print the notice first. Without a group, print it once the
-  // start position is set, so that any record produced after the notice is consumed.
+  // Joining a group can take a while, so print the "waiting" message before the join. When reading
+  // only new records without a group, print the message after the start offsets are known. A record
+  // that the user produces after seeing the message is then sure to be consumed.
   if (groupId !== undefined) printStatus(`joining group ${groupId} and ${waiting}`)
   else if (start !== 'latest') printStatus(waiting)
   else consumer.joined().then(() => printStatus(waiting), ignore)

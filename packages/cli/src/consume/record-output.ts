@@ -21,14 +21,18 @@ export class RecordOutput {
   /** A write that is blocked until the reader drains the pipe. */
   #blocked: Promise<void> | undefined
 
-  /** Takes over error handling for standard output from the listener in main.ts. */
+  /**
+   * Adds a second 'error' handler to standard output. The handler in main.ts detects the second
+   * handler, and then leaves write errors to this class.
+   */
   constructor() {
     process.stdout.off('error', ignore).on('error', ignore)
   }
 
   /** Resolves with whether all of the chunk was written. */
   async write(chunk: Buffer, signal: AbortSignal): Promise<boolean> {
-    // Wait for an earlier write that was abandoned because its partition was revoked.
+    // An earlier write may still be blocked on a full pipe. Its caller stops waiting when the
+    // partition is revoked, but the write itself continues. Let that write finish first.
     if (!(await this.#unblocked(signal))) return false
     if (this.#isFile) this.#writeFile(chunk)
     else this.#writeStream(chunk)

@@ -1,19 +1,22 @@
-// The layout of one batch's index entry (row): 72 bytes, read and written in place, so that an
-// index of millions of batches is a few typed arrays. Segment files store the same rows, so the
-// index can be rebuilt by copying them. Only bytes 24 to 31 and 52 to 55 differ between the two.
+// The layout of a row, the 72-byte index entry that describes one record batch. Rows are accessed
+// in place, so an index of millions of batches is only a few typed arrays.
 //
+// Batches are stored in segment files, which are LMDB databases. One LMDB value may hold several
+// batches. A segment file also stores the row of each batch, so that the index can be rebuilt.
+
+// The fields, by byte position:
 //   byte   field
 //      0   baseOffset f64       8 maxTimestamp f64   16 producerId f64
-//     24   in the index:  sequence f64, the LMDB key of the value holding the batch; -1 until known
+//     24   in the index:  sequence f64, the LMDB key that the batch is stored under; -1 until known
 //          in a segment:  the log's numeric id u32, then the row's kind u32 (see `rowKind`)
 //     32   lastOffsetDelta i32  36 leaderEpoch i32    40 size u32        44 crc u32
 //     48   offsetInValue u32, the byte position of the batch within its LMDB value
 //     52   in the index:  segment id u32
-//          in a segment:  valueIndex u32, which value of its LMDB transaction holds the batch
+//          in a segment:  valueIndex u32, the position of the batch's value in the LMDB transaction
 //     56   baseSequence i32     60 producerEpoch i32  64 attributes i32  68 recordCount i32
 //
-// Numbers are in native byte order, like everything in an LMDB file. The crc is the batch's own: it
-// covers all but the batch's first 21 bytes, which are verified against the row's fields instead.
+// Numbers are in native byte order, like everything in an LMDB file. The crc is copied from the
+// batch. It does not cover the batch's first 21 bytes, so those bytes are compared with the row.
 
 import { constants, int32At } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
@@ -49,10 +52,11 @@ export const rowWord = constants({
 })
 
 /**
- * Flags that a transactional batch's index entry stores in the upper 16 bits of `attributes`.
- * Earlier releases stored no transactional batches, so their entries are unaffected. A transaction
- * marker has no producer sequence number, so its entry stores the coordinator epoch in
- * `baseSequence`.
+ * Flags for transactional batches. The flags are stored in the upper 16 bits of an index entry's
+ * `attributes`. Earlier releases stored no transactional batches, so old entries stay valid.
+ *
+ * A transaction marker has no producer sequence number. Its index entry uses the `baseSequence`
+ * field for the coordinator epoch instead.
  */
 export const rowFlag = constants({
   commitMarker: 1 << 16,
@@ -102,7 +106,10 @@ export interface ExpectedBatch {
 /** The byte position in a batch at which the data covered by the CRC starts. */
 const crcStart = batchField.attributes
 
-/** Throws StorageError `corrupt` unless the bytes are the batch that was appended (STO-2). */
+/**
+ * Checks the CRC and the header of a batch that was read from disk. Throws a StorageError with the
+ * code `corrupt` if they do not match `expected`. See invariant STO-2 in docs/invariants.md.
+ */
 export function verifyBatch(bytes: Uint8Array, expected: ExpectedBatch, where: string): void {
   const crc = crc32c(checkedPart(bytes, 0, expected, where))
   if (crc !== expected.crc || bytes.length !== expected.size) throw corruptBatch(expected, where)

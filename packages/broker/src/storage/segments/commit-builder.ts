@@ -1,6 +1,6 @@
-// Builds one storage commit (an LMDB write transaction) from queued entries: packs the batches into
-// storage values, encodes the index record that lists the commit's changes to each log, and stores
-// each batch's disk location in its log's batch index. Does no I/O.
+// Turns queued writes into one LMDB write transaction, without doing any I/O. The transaction
+// stores the record batches, together with a list of the changes that it makes to each log. The
+// builder also updates each batch's index entry with the batch's location on disk.
 
 import { assert } from '@klamm/base'
 import type { Put } from '@klamm/base/env'
@@ -30,10 +30,7 @@ export interface Commit {
 export class CommitBuilder {
   readonly #table: LogTable
   readonly #segments: Segments
-  /**
-   * The next unused LMDB key; keys are consecutive numbers. The next write transaction uses it for
-   * its first entry, which lists the changes that the transaction makes to the logs.
-   */
+  /** The next unused LMDB key. Keys are consecutive numbers. */
   #sequence: number
   #commitNumber: number
 
@@ -68,8 +65,8 @@ export class CommitBuilder {
     let valueBytes = 0
     for (const value of values) valueBytes += value.length
 
-    // Assign each batch its disk location first. The index record built next (this storage commit's
-    // list of changes) includes the location of every batch.
+    // Assign the disk locations first, because the list of changes that `#record` encodes includes
+    // the location of every batch.
     for (const item of batches) this.#place(item, segment.id, recordSequence)
     const record = this.#record(queued, isCheckpoint, {
       segmentId: segment.id,
@@ -123,8 +120,8 @@ export class CommitBuilder {
   }
 
   #writeBatch(writer: IndexRecordWriter, item: Appended): void {
-    // If the log was truncated or deleted while this batch was queued, the batch is never written,
-    // so leave it out of the index record (this storage commit's list of changes).
+    // A batch is dead if its log was truncated or deleted while the batch was queued. A dead batch
+    // is never written to disk, so leave it out of the list of changes.
     if (item.isDead) return
     const { state, chunk, row, endOffset } = item
     const recorded = this.#recorded(state.number)
@@ -166,8 +163,8 @@ export class CommitBuilder {
         recorded.highWatermark = Math.min(recorded.highWatermark, offset)
         recorded.cleanEndOffset = Math.min(recorded.cleanEndOffset, offset)
         recorded.fingerprint = subtractFingerprints(recorded.fingerprint, change.removed)
-        // Use the end offset recorded on disk rather than `offset`, because batches that were
-        // removed while still queued were never written.
+        // The log on disk may end before `offset`, because a truncation also cancels batches that
+        // are still queued. So store the end offset that the log really has on disk.
         writer.truncate(number, recorded.endOffset, recorded.fingerprint)
         break
       }

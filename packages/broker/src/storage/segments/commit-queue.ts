@@ -1,5 +1,5 @@
-// Group commit, with one write queue for all logs. Items that arrive while a storage commit (an
-// LMDB write transaction) is in flight share the next one, so commits grow with the load.
+// One write queue for all logs, with group commit. Writes that arrive during an LMDB write
+// transaction share the next transaction, so transactions grow with the load.
 
 import { assert } from '@klamm/base'
 import type { Clock, Logger } from '@klamm/base/env'
@@ -14,14 +14,14 @@ import { SegmentFlusher } from './segment-flusher.ts'
 import { type Segment, type Segments, segmentName } from './segments.ts'
 
 /**
- * While one storage commit is in flight, a second one starts only if enough data is queued to fill
- * it. Otherwise the second commit waits and collects more writes.
+ * The maximum number of LMDB write transactions in flight. A second transaction starts only if at
+ * least `commitBytes` are queued. Until then, the queue collects more writes.
  */
 const maxCommitsInFlight = 2
 
 /**
- * The maximum number of queued writes in one storage commit; it bounds the commit's index record
- * (its list of changes). The limit is lifted while `whenEmpty` is waiting for the queue to drain.
+ * The maximum number of queued writes in one LMDB transaction. This bounds the list of changes that
+ * is stored with the transaction. `whenEmpty` lifts the limit in order to drain the queue.
  */
 const maxCommitItems = 16_384
 
@@ -32,8 +32,8 @@ const maxCommitItems = 16_384
 const preopenThreshold = 0.75
 
 /**
- * A storage commit needs free disk space of twice its size (its LMDB pages may occupy that much),
- * plus this margin. With less, it waits, because running out of space would stop the broker.
+ * An LMDB transaction may occupy twice its size on disk. The queue pauses unless that much space
+ * plus this margin is free, because running out of space would stop the broker.
  */
 const spareBytes = 1024 * 1024
 
@@ -57,9 +57,9 @@ export interface CommitQueueOptions {
   /** Called when batches have become durable and may be evicted from memory. */
   readonly onCommitted: () => void
   readonly onFailure: (error: unknown) => void
-  /** Throttles storage commits. By default they run at the speed of the disk. */
+  /** Throttles the writes to disk. By default they run at the speed of the disk. */
   readonly pace?: DiskThrottle | undefined
-  /** Whether storage commits complete before they are flushed, and must be flushed later. */
+  /** True if LMDB commits without an fsync, so that the queue must flush the files later. */
   readonly flushesLater: boolean
   readonly clock: Pick<Clock, 'setTimer'> | undefined
 }
@@ -70,7 +70,7 @@ export class CommitQueue {
   readonly #queue = new Fifo<Queued>()
   /** Bytes of batches in `#queue`. */
   #waitingBytes = 0
-  /** Bytes of batches in `#queue` and in storage commits in flight. */
+  /** Bytes of batches that are in `#queue` or are being written to disk. */
   #queuedBytes = 0
   /** Total bytes of batches queued since the store was opened. */
   #appendedBytes = 0
@@ -176,8 +176,8 @@ export class CommitQueue {
   }
 
   /**
-   * Resolves when the queue is drained or has failed. Does not wait for disk space to be freed: a
-   * full disk fails the queue.
+   * Resolves when the queue is empty and no write is in flight, or when the queue has failed. If
+   * the disk is full during this wait, the queue fails instead of waiting for free space.
    */
   async idle(): Promise<void> {
     if (this.#isIdle) return
@@ -187,10 +187,10 @@ export class CommitQueue {
   }
 
   /**
-   * Calls `capture` as soon as every queued write has been passed to the storage engine. The call
-   * comes from a microtask, so it never interrupts another operation on the store. To drain the
-   * queue, storage commits ignore `commitBytes` and `maxCommitItems` until then, provided that the
-   * disk has space for everything queued. Rejects if the queue fails.
+   * Calls `capture` as soon as every queued write has been passed to LMDB. `capture` runs in a
+   * microtask, so it never interrupts another operation on the store. Rejects if the queue fails.
+   *
+   * To drain the queue, the next LMDB transaction may exceed its size limits if the disk has room.
    */
   whenEmpty<T>(capture: () => T): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>()
@@ -209,7 +209,7 @@ export class CommitQueue {
     if (this.#failure !== undefined) throw this.#failure
   }
 
-  /** Removes the segment files that have become unused since the last storage commit completed. */
+  /** Removes unused segment files without waiting for the next write to trigger the removal. */
   dropReleased(): void {
     if (this.#active === undefined || this.#failure !== undefined) return
     this.#dropWhenFlushed(false, this.#active)
@@ -264,8 +264,8 @@ export class CommitQueue {
   #commitWaiting(): void {
     const { segmentBytes, commitBytes } = this.#options
     while (this.#failure === undefined && (this.#queue.size > 0 || this.#isSealing)) {
-      // While `whenEmpty` waits for the queue to drain, allow only one storage commit in flight, so
-      // that the next one can start as soon as it completes and take everything that is queued.
+      // While `whenEmpty` is waiting, allow only one LMDB transaction in flight. When that
+      // transaction completes, the next transaction can start at once and drain the whole queue.
       const isFull = this.#waitingBytes >= commitBytes && this.#onEmpty === undefined
       if (this.#inFlight >= (isFull ? maxCommitsInFlight : 1)) return
       if (this.#mustWait()) return
@@ -297,8 +297,8 @@ export class CommitQueue {
     const { segments, builder, log } = this.#options
     if (sealed !== undefined) {
       segments.sealed(sealed)
-      // Flush the sealed segment now. If storage commits are not flushed individually, this limits
-      // the amount of data that remains to be flushed at a clean shutdown.
+      // Flush the finished segment file now. When LMDB runs without fsync, this leaves less data to
+      // flush at a clean shutdown.
       if (this.#flusher === undefined) {
         segments
           .environment(sealed.id)
@@ -393,8 +393,8 @@ export class CommitQueue {
     const [segmentId, item] = [this.#checkpointed, this.#durableItem]
     if (this.#flusher === undefined) segments.dropReleased(segmentId, item)
     else {
-      // `isCheckpoint` is true only for the first write to a new segment file. The previous file
-      // has then just been completed, so flush without delay.
+      // Flush without delay if a segment file is waiting to be removed, or after a segment roll.
+      // `isCheckpoint` indicates a roll, because only the first write to a new file sets it.
       const isUrgent = isCheckpoint || segments.hasReleased(segmentId, item)
       this.#flusher.committed(segments.environment(id), { segmentId, item }, isUrgent)
     }
@@ -447,9 +447,9 @@ function newDone(): PromiseWithResolvers<void> {
 }
 
 /**
- * Truncating or deleting a log cancels its queued batches. A queued change `item` may refer to
- * those batches (a new log start offset may lie past them), so it must share a storage commit with
- * the truncation or deletion. Returns that operation's serial number in the queue, or 0 if none.
+ * Returns the serial number of the last queued write that must be committed with `item`, or 0.
+ * Suppose that `item` moves the log start offset past queued batches, and deleting the log then
+ * cancels those batches. Committed alone, `item` would refer to data that was never written.
  */
 function undoneBy(item: Queued): number {
   if (item.kind === 'batch' || item.kind === 'create' || item.kind === 'delete') return 0

@@ -21,14 +21,13 @@ import type { LogSnapshot, SegmentStoreOptions } from './store-api.ts'
 /** An index checkpoint is due after this many bytes of batches, however few batches that is. */
 const checkpointBytes = 256 * 1024 * 1024
 /**
- * The batch index is normally saved to disk after a threshold number of new entries. When the store
- * closes, an index that was never saved is saved only if it has reached this fraction of the
- * threshold.
+ * A small batch index is not worth saving when the store closes. If the index has never been saved,
+ * it needs at least this fraction of the number of entries that normally triggers a save.
  */
 const minRowsFractionAtClose = 1 / 16
 /**
- * The number of batch index pages that one call of `#releaseStep` loads, to subtract their deleted
- * batches from the segments' batch counts. Each call blocks the event loop for a few ms.
+ * The maximum number of index pages that `#releaseStep` reads from disk in one call. The reads are
+ * synchronous, and this many pages block the event loop for a few milliseconds.
  */
 const stepPages = 32
 
@@ -46,8 +45,8 @@ export class IndexCheckpointer implements PagesListener {
   readonly #store: LoadedStore
   readonly #options: IndexCheckpointerOptions
   /**
-   * Whether recovery found that data was lost. If so, the next start must replay all index records
-   * (each storage commit's list of changes) again, to find out which data is still missing.
+   * Whether recovery found that data was lost. If so, the index is saved without its header. That
+   * forces the next startup to replay all segment files, and so to check for the loss again.
    */
   readonly #hasLoss: boolean
   #lastRecord: Uint8Array | undefined
@@ -83,8 +82,8 @@ export class IndexCheckpointer implements PagesListener {
     this.#lastRecord = record
     this.#rows += record.length / rowBytes
     this.#bytes += bytes
-    // After a segment roll the previous segment may be removed, which would invalidate an index
-    // checkpoint that ends in that segment. So force a new checkpoint.
+    // A saved index refers to the last write that it includes. After a segment roll, the file that
+    // holds that write may be removed, which would make the saved index unusable. So save again.
     this.#isForced ||= isCheckpoint && this.#store.file.isInUse
     this.#startIfDue()
   }
@@ -175,8 +174,8 @@ export class IndexCheckpointer implements PagesListener {
     if (this.#isClosed) return
     void this.#unlessFailed(() => {
       pages.releaseDiscarded(stepPages)
-      // An index checkpoint is triggered when `#rows` reaches a threshold, so raise it to get one
-      // sooner. Until then, a restart would have to load the deleted batches' index pages again.
+      // Add to `#rows` so that the index is saved sooner. If the broker restarts before that save,
+      // it has to read the index pages of the deleted batches all over again.
       this.#rows += pages.pageRows
       this.#options.queue.dropReleased()
       if (pages.hasDiscarded) this.onDiscarded()
@@ -192,8 +191,8 @@ export class IndexCheckpointer implements PagesListener {
     try {
       await this.#store.file.commit(captured.puts)
     } catch (error) {
-      // The index file may be corrupt in a part that startup does not read. Unless it is marked
-      // corrupt, the next run would fail in the same way.
+      // The write may have failed on a corrupt part of the index file. Startup might not notice the
+      // corruption, and the same write would then fail again. So mark the file for a rebuild.
       if (!(error instanceof StorageError && error.code === 'full')) this.onUnreadable(error)
       throw error
     }
@@ -201,8 +200,9 @@ export class IndexCheckpointer implements PagesListener {
   }
 
   /**
-   * Collects the writes of an index checkpoint. Returns undefined if some deleted batches have yet
-   * to be subtracted from their segments' batch counts, or if the disk is too full.
+   * Returns the database writes that save the current state of the batch indexes. Returns undefined
+   * if the disk is too full. Also returns undefined while the per-segment batch counts still
+   * include deleted batches, because those counts are saved too.
    */
   #capture(): Captured | undefined {
     const { pages, recovered, file } = this.#store

@@ -1,16 +1,17 @@
-// The database `index` holds the batch indexes of all logs and the checkpoint loaded at start-up
-// (docs/decisions/0053-the-batch-index-on-disk.md). It is rebuilt from the segment files if it is
-// missing or does not match them. Each write transaction leaves it consistent.
-//
-// An index has one row per batch, and is stored in pages of up to 1024 rows. Each page has two
-// entries: `page` holds its rows, and `chunk` summarizes them. A key is a type and a number:
+// Reads and writes the LMDB database named `index`. This database holds a saved copy of every log's
+// batch index, called the checkpoint, which the broker loads at startup. Every write transaction
+// leaves the checkpoint consistent. If the checkpoint is missing or does not match the segment
+// files, the broker rebuilds it. See docs/decisions/0053-the-batch-index-on-disk.md.
+
+// A batch index has one row per batch, and is saved in pages of up to 1024 rows.
+// Each database key consists of a type and a number:
 //
 //   type    number        value
 //   header  0             the position of the last segment write that the checkpoint includes, and
 //                         how many batches in each segment file are still in use
-//   log     log's number  the log's offsets, headers of deleted batches, and producer snapshot
+//   log     numeric id    the log's offsets, headers of deleted batches, and producer snapshot
 //   page    page id       the page's rows, in their in-memory layout: see batch-row.ts
-//   chunk   page id       the page's offsets, size, greatest timestamp and checksum
+//   chunk   page id       a summary of the page: offsets, size, greatest timestamp and checksum
 
 import { present } from '@klamm/base'
 import { type Environment, type Put, type StorageEngine, StorageError } from '@klamm/base/env'
@@ -39,7 +40,7 @@ export interface SavedHeader {
   readonly position: RecordPosition
   readonly nextLogNumber: number
   readonly nextPageId: number
-  /** The numbers of logs and batch index pages, stored so that a missing key can be detected. */
+  /** How many logs and index pages were saved. Startup uses these counts to detect missing data. */
   readonly logCount: number
   readonly pageCount: number
   readonly segments: readonly SavedSegment[]
@@ -92,7 +93,10 @@ export class IndexFile {
     throw unusable(`has version ${header.version}, not ${indexVersion}`)
   }
 
-  /** Calls `visit` for each saved log. Its `retainedHeaders` bytes are valid only in that call. */
+  /**
+   * Calls `visit` with the saved state of each log. The buffer `log.retainedHeaders` is valid only
+   * until `visit` returns.
+   */
   readLogs(visit: (number: number, log: SavedLog) => void): void {
     this.#visit('log', (number, value) => visit(number, value as SavedLog))
   }

@@ -1,7 +1,8 @@
-// A log's batch index has one row per record batch, and groups the rows into chunks. This file
-// stores the chunks of all logs on disk, one page per chunk, and caches a bounded number of pages
-// in memory. It tracks the chunks that changed since they were saved, and reports to `Segments`
-// which batches are no longer live (no longer part of any log).
+// Saves the batch indexes of all logs to disk, and caches a bounded part of them in memory.
+//
+// A batch index has one row per record batch. A chunk is a group of consecutive rows, and a page is
+// the copy of a chunk on disk. When rows are removed, this module also updates each segment file's
+// count of batches in use.
 
 import { present } from '@klamm/base'
 import type { Put } from '@klamm/base/env'
@@ -14,10 +15,7 @@ import type { Segments } from './segments.ts'
 import type { StoreSizes } from './store-api.ts'
 
 const defaultCacheBytes = 16 * 1024 * 1024
-/**
- * The bytes of memory that a cached batch index page uses in addition to its rows, for an
- * ArrayBuffer and three views.
- */
+/** The memory overhead of one cached index page: an ArrayBuffer and three typed array objects. */
 const pageOverheadBytes = 512
 /**
  * Limits how many batch index entries (rows) one checkpoint may copy when it merges small chunks of
@@ -29,14 +27,14 @@ const mergeRowLimit = { least: 262_144, perUnsavedRow: 6 }
 /** The callbacks through which `IndexPages` communicates with the running segment store. */
 export interface PagesListener {
   /**
-   * Returns the serial number of the latest write (an append or other log change) that was queued
-   * for the disk. Removing a batch from its log records this number. The batch's segment file is
-   * then kept until the write with that number is durable.
+   * Returns the serial number of the last write that was queued for the disk. When a batch is
+   * removed from a log, the batch's segment file must be kept until this write is durable.
    */
   lastItem(): number
   /**
-   * Called when a run of batches was removed from a log while their index entries were only on
-   * disk, not in memory. The listener must call `releaseDiscarded` later to read those entries.
+   * Called when batches were removed from a log, but their index entries are not in memory. Only
+   * those entries show which segment files hold the batches. The listener must therefore call
+   * `releaseDiscarded` later, which loads the entries and updates the files' batch counts.
    */
   onDiscarded(): void
   /**
@@ -79,8 +77,8 @@ export class IndexPages implements PageSource {
    */
   readonly #changed = new Map<BatchChunk, BatchIndex>()
   /**
-   * Chunks (groups of consecutive entries) that were removed from a batch index while they were
-   * only on disk, not in memory. `Segments` still counts their batches as part of a log.
+   * Removed parts of batch indexes that `releaseDiscarded` has yet to read from disk. Until then,
+   * the segment files count the batches in these parts as still in use.
    */
   readonly #discarded = new Fifo<BatchChunk>()
   #freedIds: number[] = []
@@ -138,8 +136,8 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Reports to `Segments` that some batches are no longer part of any log. `chunk` is the part of
-   * the batch index that lists them, at positions [first, end).
+   * Subtracts removed batches from their segment files' counts of batches in use. The batches are
+   * given by their index entries, at positions [first, end) of `chunk`.
    */
   release(chunk: BatchChunk, first: number, end: number): void {
     const change = this.listener.lastItem()
@@ -150,9 +148,9 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Call this when a whole chunk (a group of consecutive entries) is removed from a batch index.
-   * `Segments` must learn that the chunk's batches are no longer part of any log. If the chunk is
-   * in memory, that is reported now; otherwise `releaseDiscarded` reports it later.
+   * Call this after removing a whole chunk of entries from a batch index. The chunk's batches are
+   * then subtracted from their segment files' counts of batches in use. This requires reading the
+   * entries, so a chunk that is not in memory is left for `releaseDiscarded`.
    */
   discard(chunk: BatchChunk): void {
     if (chunk.isEvicted) {
@@ -166,9 +164,9 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Finishes the removal of batches whose index entries were only on disk when the batches left
-   * their log. Reads up to `maxPages` pages of such entries, and reports to `Segments` that the
-   * batches they list are no longer part of any log.
+   * Finishes the work that `discard` postponed. Reads up to `maxPages` removed index pages from
+   * disk, and subtracts the batches on each page from their segment files' counts of batches in
+   * use.
    */
   releaseDiscarded(maxPages = Number.POSITIVE_INFINITY): void {
     for (let i = 0; i < maxPages; i++) {
@@ -206,10 +204,11 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Saves all changes to the batch indexes by appending write operations to `puts`. Must not be
-   * called while any batch is still queued for writing to disk. After committing `puts`, and before
-   * the next save, call the returned function: it allows the saved index entries to be evicted from
-   * memory.
+   * Appends to `puts` the database writes that save all changes to the batch indexes. Must not be
+   * called while any batch is still queued for writing to disk.
+   *
+   * Returns a function that lets the cache evict the saved entries. Call that function after `puts`
+   * has been written to the database, and before the next `save`.
    */
   save(puts: Put[]): () => void {
     for (const id of this.#freedIds) puts.push(...pageDeletes(id))
@@ -247,8 +246,8 @@ export class IndexPages implements PageSource {
   #cache(chunk: BatchChunk, { rowCount }: Page): void {
     const bytes = rowCount * rowBytes + pageOverheadBytes
     if (this.#cachedBytes + bytes > this.#maxCachedBytes) {
-      // Evict several pages in one pass, because each new iterator over a Map must first skip the
-      // entries that were deleted from it.
+      // Evict down to 90% of the limit. Evicting one page at a time would be slow, because every
+      // new iteration over a Map starts by skipping the slots of previously deleted entries.
       for (const oldest of this.#cached.keys()) {
         if (this.#cachedBytes + bytes <= this.#maxCachedBytes * 0.9) break
         this.#uncache(oldest)

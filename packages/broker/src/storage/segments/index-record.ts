@@ -1,17 +1,16 @@
-// Each storage commit (storage engine transaction) starts with an index record that lists, in
-// order, its changes to the logs. The batch index is rebuilt from these records, not from batches.
+// Encodes and decodes index records. An index record is the ordered list of changes that one LMDB
+// transaction makes to the logs. Replaying the lists rebuilds the index without reading any batch.
 
-// Layout:
-//   key s      index record: a header, then one 72-byte row per batch or other change
-//   key s+1 …  n storage values, each holding one or more record batches
-//   key s+1+n  the index record of the next storage commit
+// A segment file is an LMDB database whose keys are numbers. Each LMDB transaction writes:
+//   key s           the index record: a header, then one 72-byte row per batch or other change
+//   keys s+1 … s+n  n LMDB values, each holding one or more record batches
 //
 //   header  0 magic u32   4 crc u32 of all that follows   8 segment id u32   12 flags u32
-//          16 storage commit number f64   24 this record's key (s) f64   32 value count (n) u32
+//          16 LMDB transaction's serial number f64   24 the key s f64   32 the count n u32
 //          36 row count u32   40 total size of the n values u32   44 checkpoint row count u32
 //
-// Keys and storage commit numbers are consecutive across segments, so missing index records are
-// detected as well as corrupt ones (invariant STO-2).
+// The next transaction starts at key s+n+1. Keys and serial numbers continue from one segment file
+// to the next, so recovery can detect a missing index record. See STO-2 in docs/invariants.md.
 //
 // Rows that describe batches are defined in batch-row.ts. Other rows store their fields as doubles:
 //
@@ -67,10 +66,7 @@ export const rowKind = constants({
   delete: 11,
 })
 
-/**
- * The row kinds for batches whose data is written in this storage commit (storage engine
- * transaction): appended batches, and batches that replace older ones.
- */
+/** The two ways that a batch is written: appended to a log, or in place of older batches. */
 type BatchKind = 'batch' | 'replacement'
 
 /**
@@ -97,9 +93,9 @@ export const maxLogIdBytes = 39
 const idAt = 32
 
 /**
- * A log change, such as a truncation, is stored as a fixed-size array of 64-bit floats. These are
- * the array indexes of the change's numeric fields. Index 3 is skipped, because those bytes
- * identify the log and the kind of change.
+ * A change to a log, such as a truncation, is stored as an array of 64-bit floats. This lists the
+ * array elements that hold the change's numeric fields. Element 3 is not available, because it
+ * holds the log's numeric id and the kind of change.
  */
 const numberAt = [0, 1, 2, 4, 5, 6] as const
 
@@ -109,7 +105,7 @@ export interface IndexRecordHeader {
   readonly segmentId: number
   readonly isCheckpoint: boolean
   readonly commitNumber: number
-  /** The key under which the index record is stored in its segment. */
+  /** The LMDB key that this list of changes is stored under. LMDB keys are serial numbers. */
   readonly sequence: number
   readonly valueCount: number
   readonly valueBytes: number
@@ -121,8 +117,8 @@ export interface IndexRecordHeader {
 }
 
 /**
- * A point in the store's history: the location and CRC of an index record. Each storage engine
- * transaction writes one index record, which lists the transaction's changes to the logs.
+ * Identifies one LMDB write transaction. Every transaction stores a list of the changes that it
+ * makes to the logs. The fields give the location and the CRC of that list.
  */
 export interface RecordPosition {
   readonly segmentId: number
@@ -144,8 +140,8 @@ export interface PlacedBatch extends ExpectedBatch {
 }
 
 /**
- * Encodes an index record: a table with one row for each log change in a storage engine
- * transaction. The number of rows must be known in advance.
+ * Encodes the list of appends, truncations and other changes that one LMDB transaction makes to the
+ * logs. Each change becomes a fixed-size row. The number of rows must be known in advance.
  */
 export class IndexRecordWriter {
   readonly #bytes: Uint8Array
@@ -247,8 +243,8 @@ export class IndexRecordWriter {
 }
 
 /**
- * A table with one row for each log change in a storage engine transaction. The table was read from
- * disk and has passed its checksum.
+ * Decodes the list of appends, truncations and other changes that one LMDB transaction made to the
+ * logs. Each change is a fixed-size row. The constructor verifies the list's checksum.
  */
 export class IndexRecord {
   readonly header: IndexRecordHeader
@@ -302,8 +298,8 @@ export class IndexRecord {
   }
 
   /**
-   * Returns a numeric field, such as an offset, of the log change (a truncation, for example) at
-   * position `row`. The table at the top of this file lists the fields of each kind of change.
+   * Returns a numeric field of the change at position `row`, such as the offset of a truncation.
+   * The table at the top of this file lists the fields of each kind of change.
    */
   number(row: number, which: 0 | 1 | 2 | 3 | 4 | 5): number {
     return this.#doubles[headerDoubles + row * rowDoubles + numberAt[which]] ?? Number.NaN
@@ -343,17 +339,14 @@ export class IndexRecord {
     return fingerprintOf(this.baseOffset(row), this.#word(row, rowWord.crc))
   }
 
-  /**
-   * A segment is a key-value database. Returns the key under which the data of the batch described
-   * by `row` is stored.
-   */
+  /** Returns the LMDB key for reading the batch that `row` describes. */
   valueSequence(row: number): number {
     return this.header.sequence + 1 + this.#word(row, rowWord.valueIndex)
   }
 
   /**
-   * Returns the batches that this index record lists, grouped by the storage value (key-value
-   * entry) that holds them.
+   * Several batches can share one LMDB value. Returns one array of batches for each value that this
+   * LMDB transaction wrote.
    */
   batchesByValue(): PlacedBatch[][] {
     const values = Array.from({ length: this.header.valueCount }, (): PlacedBatch[] => [])

@@ -1,8 +1,9 @@
-// Loads the logs of a store. Each storage commit has written an index record, which lists its
-// changes, to a segment. If the index checkpoint (the saved batch index) matches the segments
-// exactly, it is loaded and only the later index records are replayed; otherwise all index records
-// are replayed. Only a full replay may conclude that data is lost, so the checkpoint affects how
-// long startup takes, but never its result.
+// Loads all logs at startup. There are two ways to restore their batch indexes:
+// - Load the saved indexes, and replay only the writes that were made after the save.
+// - Rebuild the indexes by replaying every write in the segment files.
+//
+// If the first way finds any inconsistency or data loss, startup falls back to the second way. The
+// saved indexes therefore make startup faster, but never change its result.
 
 import { type Put, type StorageEngine, StorageError } from '@klamm/base/env'
 import { BatchChunk } from './batch-chunk.ts'
@@ -22,20 +23,16 @@ import type { SegmentStoreOptions, StoreSizes } from './store-api.ts'
  */
 const minCheckpointRows = 65_536
 /**
- * The cost of an index checkpoint grows with the number of changed logs, so a checkpoint is delayed
- * until there are this many new batch index rows per log.
+ * Saving the batch indexes costs more when more logs have changed. To spread that cost, a store
+ * with many logs waits for an average of this many new index entries per log between saves.
  */
 const checkpointRowsPerLog = 16
 /**
- * While startup rebuilds the batch index from the segments, it limits memory use by saving the
- * index to disk after every N new index rows. N is this factor times the number of rows between two
- * regular saves of the index (`checkpointRowsOf`).
+ * A rebuild of the batch index at startup saves its progress to disk, to limit memory use. It
+ * collects this many times more entries between saves than a running broker does.
  */
 const spillFactor = 4
-/**
- * The disk space that must remain free for the logs after a write of the batch index. `hasSpaceFor`
- * adds this margin to its allowance for the write itself and for LMDB page padding.
- */
+/** The disk space that a write of the batch index must leave free for the logs. */
 const spareBytes = 4 * 1024 * 1024
 
 export interface LoadOptions
@@ -81,9 +78,9 @@ export async function loadStore(engine: StorageEngine, options: LoadOptions): Pr
 }
 
 /**
- * Loads the logs without writing to `engine`, by rebuilding the batch index from all segments. If
- * the store is large, parts of the rebuilt index are moved out of memory into the storage engine
- * that `scratch` returns; otherwise `scratch` is never called.
+ * Loads the logs without writing to `engine`. The index of the batches is always rebuilt from the
+ * segment files. If the index grows too large for memory, this function calls `scratch` to get a
+ * second storage engine, and writes the index there.
  */
 export function inspectStore(
   engine: StorageEngine,
@@ -149,7 +146,7 @@ function restore(header: SavedHeader, ids: readonly number[], parts: Parts): Res
   const unknown = ids.find(id => id <= position.segmentId && !listed.has(id))
   if (unknown !== undefined) throw unusable(`does not list ${segmentName(unknown)}`)
   if (!ids.includes(position.segmentId)) {
-    throw unusable(`ends in ${segmentName(position.segmentId)}, which no longer exists`)
+    throw unusable(`refers to ${segmentName(position.segmentId)}, which no longer exists`)
   }
   pages.nextId = header.nextPageId
   pages.count = header.pageCount
@@ -203,11 +200,11 @@ function verify(recovered: Recovered, ids: readonly number[], segments: Segments
     count -= state.index.size
     bytes -= state.sizeBytes
   }
-  // Each segment file has a count of its undeleted batches, and is removed when that count reaches
-  // zero. A wrong count must therefore not survive a restart.
+  // A segment file is removed when its count of batches in use reaches zero, so a wrong count could
+  // lose data. Throwing here makes startup rebuild the index and the counts.
   if (count !== 0 || bytes !== 0) {
     throw unusable(
-      'is inconsistent: per-segment and per-log batch counts or sizes have different totals',
+      'is inconsistent: the segments and the logs disagree on the number or size of the batches',
     )
   }
 }

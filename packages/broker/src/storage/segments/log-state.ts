@@ -32,14 +32,16 @@ export interface RecoveredState {
 /** A range of consecutive positions in a log's batch index. */
 export interface Range {
   readonly from: number
-  /** The position after the last one in the range. */
+  /** The end of the range, exclusive. */
   readonly to: number
 }
 
 /**
- * Invariants: `startOffset <= endOffset`, and no batch ends after `endOffset`. If the log start
- * offset passes a batch that is still queued to be written to disk, the batch is written anyway,
- * and stays in the batch index until it has left that queue.
+ * Invariants: `startOffset <= endOffset`, and no batch ends after `endOffset`.
+ *
+ * The index may briefly hold batches below `startOffset`. This happens when `startOffset` advances
+ * beyond a batch that is still in the write queue. The batch is written to disk anyway, and stays
+ * in the index until it has left the queue.
  */
 export class LogState {
   readonly number: number
@@ -106,8 +108,8 @@ export class LogState {
   }
 
   /**
-   * The headers of selected batches below the log start offset. The batches themselves are deleted,
-   * but their headers are needed to rebuild producer state.
+   * The batch headers that were kept when the log start offset advanced and their batches were
+   * deleted. These headers are needed to rebuild producer state.
    */
   get retainedHeaders(): BatchIndex {
     return this.#retainedHeaders
@@ -118,8 +120,8 @@ export class LogState {
   }
 
   /**
-   * Changes to logs are numbered as they are queued for writing. This is the number of this log's
-   * deletion, or 0 if the log was not deleted.
+   * Every write in the store's write queue has a serial number. If this log was deleted, this is
+   * the serial number of the delete operation. Otherwise it is 0.
    */
   get deletedBy(): number {
     return this.#deletedBy
@@ -148,8 +150,8 @@ export class LogState {
   }
 
   /**
-   * Removes the batches from index position `n` on and sets the log end offset. `change` is the
-   * position of this truncation in the queue of storage writes.
+   * Removes the batch at index position `n` and all later batches, and sets the log end offset.
+   * `change` is the serial number that the write queue gives to this truncation.
    */
   truncate(n: number, endOffset: number, change: number): void {
     assert(endOffset >= this.#startOffset, 'truncation must not go below the log start offset')
@@ -197,8 +199,8 @@ export class LogState {
       if (to === index.end) return undefined
       const found = index.expected(to)
       if (found.baseOffset !== baseOffset || found.crc !== crc) return undefined
-      // The indexed batch has the expected offset and CRC, but it may not be durable yet: the log
-      // may have been truncated, and an identical batch appended again.
+      // Suppose that the log was truncated after the caller read this batch, and an identical batch
+      // was then appended. The offset and CRC match, but the new batch may not be durable yet.
       if (index.lastOffset(to) >= this.#durableEndOffset) return undefined
       to = index.next(to)
     }
@@ -244,9 +246,9 @@ export class LogState {
       n = index.previous(n)
     ) {
       const appended = index.appended(n)
-      // This loop walks backward. Batches are evicted oldest first, so once it finds an evicted
-      // batch, the older ones are normally evicted too. Compaction can leave older batches in
-      // memory, but those are evicted later, when the cache reaches its size limit.
+      // Stop at the first batch that is no longer in memory. The loop goes from newest to oldest,
+      // and older batches are normally evicted first. Compaction can leave an older batch in
+      // memory, but the cache evicts such a batch when it reaches its size limit.
       if (appended === undefined) return
       if (appended.isDurable) appended.evict()
     }
@@ -296,8 +298,8 @@ export class LogState {
   }
 
   /**
-   * Resolves the `whenDurable` promises that are due and calls `onDurable`, after the durable end
-   * or start offset advanced.
+   * Call this after the durable end offset or the durable start offset has advanced. Resolves the
+   * `whenDurable` promises whose offset was reached, and calls `onDurable`.
    */
   notifyDurable(): void {
     this.trim()

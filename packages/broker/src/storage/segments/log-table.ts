@@ -1,6 +1,5 @@
-// The state of all logs as recorded by the storage commits (storage engine transactions) so far,
-// excluding changes that are still queued for writing. Checkpoints of the logs' state are written
-// from this table, and recovery rebuilds it.
+// The state of every log as written to LMDB so far, without the changes that are still queued.
+// Checkpoints save this table to disk, and recovery rebuilds the table at startup.
 
 import { assert } from '@klamm/base'
 import { BatchIndex } from './batch-index.ts'
@@ -74,8 +73,8 @@ export class LogTable {
   }
 
   /**
-   * The number of rows that `writeCheckpoint` will write: two per log (its id and its state), plus
-   * one per retained header of a deleted batch.
+   * The number of rows that `writeCheckpoint` will write. Each log needs one row for its id, one
+   * row for its state, and one row for each entry of its `retainedHeaders`.
    */
   get checkpointRows(): number {
     let rows = this.#logs.size * 2

@@ -1,5 +1,5 @@
-// The entries that wait in the queue for a storage commit (a storage engine transaction): an
-// appended batch, batches that replace existing ones (as in compaction), or another log change.
+// The types of write that can wait in the store's write queue: an appended batch, batches that
+// replace existing batches (as in compaction), and any other change to a log.
 
 import type { BatchChunk } from './batch-chunk.ts'
 import type { BatchIndex } from './batch-index.ts'
@@ -21,22 +21,22 @@ export class Appended {
   /** The offset after the batch's last record. */
   readonly endOffset: number
   /**
-   * The batch's bytes: a view of the request buffer in which the batch arrived (the view keeps that
-   * buffer alive), or of the storage value into which it was packed with other batches. Empty after
-   * the batch is evicted from memory.
+   * The batch's bytes, or an empty array once the batch is evicted from memory. At first this is a
+   * view of the request buffer, and keeps that buffer alive. If the batch is later packed with
+   * other batches for writing, this becomes a view of the packed copy.
    */
   bytes: Uint8Array
   readonly sizeInBytes: number
   isDurable = false
   /**
-   * Changes to logs are numbered as they are queued for writing. This is the number of the
-   * truncation or log deletion that removed this batch, or 0 if the batch was not removed. Once it
-   * is nonzero, `row` no longer refers to this batch.
+   * Every write in the write queue has a serial number. If a truncation or a log deletion removed
+   * this batch, this is the serial number of that operation. Otherwise it is 0. A removed batch has
+   * no index entry, so its `row` field is no longer valid.
    */
   undoneBy = 0
   /**
-   * A storage commit packs its batches into one or more key-value entries. This is the index of the
-   * entry that holds this batch; it is set while the storage commit is built.
+   * One LMDB transaction writes an array of values, and each value holds one or more batches. This
+   * is the array position of the value that holds this batch. `layOut` sets it.
    */
   valueIndex = 0
   offsetInValue = 0
@@ -57,9 +57,10 @@ export class Appended {
   }
 
   /**
-   * Evicts the batch from memory; later reads go to its segment on disk. `bytes` is cleared
-   * explicitly because this object may outlive the eviction: when a queue's array grows, the old
-   * backing array still refers to this object, and V8 treats that old array as live until a full
+   * Evicts the batch from memory, so that later reads go to disk.
+   *
+   * `bytes` is cleared because this object may stay alive for a long time. When a queue's array
+   * grows, the old backing array still refers to this object, and V8 keeps that array until a full
    * GC.
    */
   evict(): void {
@@ -77,8 +78,8 @@ export interface Replacement {
   readonly fromOffset: number
   readonly toOffset: number
   /**
-   * The sum of the fingerprints (hashes of base offset and CRC) of the old batches in the range,
-   * which `batches` replace. It is subtracted from the log's checksum.
+   * A log's checksum is the sum of the hashes of its batches. This is the amount to subtract from
+   * the checksum for the batches that are being replaced.
    */
   readonly removed: number
   readonly batches: readonly Appended[]
@@ -95,9 +96,9 @@ export interface Change {
    */
   readonly offset: number
   /**
-   * A log's checksum is the sum of the hashes of its batches. If `kind` is `truncate` or `start` (a
-   * new log start offset), this is the sum for the removed batches, to be subtracted from the
-   * checksum. A truncation omits batches still waiting to be written: they never reach the disk.
+   * The amount to subtract from the log's checksum, which is the sum of the hashes of its batches.
+   * Used by the kinds that remove batches, `truncate` and `start`. For a truncation, the amount
+   * excludes batches that were still queued, because those were never added to the checksum.
    */
   readonly removed: number
   /**
@@ -106,8 +107,8 @@ export interface Change {
    */
   readonly cleanEndOffset: number
   /**
-   * If `kind` is `start` (a new log start offset): the headers of deleted batches that the caller
-   * of `setLogStartOffset` keeps in order to rebuild producer state.
+   * Used only if `kind` is `start`. Advancing the log start offset deletes batches, but some of
+   * their headers are still needed to rebuild producer state. These are the headers to keep.
    */
   readonly retainedHeaders: BatchIndex
   /**

@@ -31,11 +31,13 @@ const minSampleMs = 1_000
 const stepPauseMs = 10
 
 /**
- * To remove a segment file, a broker must first copy its remaining batches, which needs free space.
- * When the disk is nearly full, the broker may use a fraction of the free space for that, within
- * these bounds. Even at the upper bound, two brokers on one disk have enough space. The fraction is
- * chosen at random every time. With a fixed fraction, three or more brokers on one disk would all
- * start copying together, and all stop for lack of space before any had emptied a segment.
+ * The range for the share of free space that a broker may use to reclaim space on a full disk.
+ * Reclaiming needs space, because the batches still in use are copied out of a segment file before
+ * the file is removed.
+ *
+ * Brokers may share a disk. The share is below half, so two brokers always have enough room. Three
+ * brokers with a fixed share would start copying together, and all run out of room before
+ * finishing. So the share is chosen at random each time, which lets some brokers go first.
  */
 const usableFraction = { least: 0.25, most: 0.45 }
 
@@ -43,8 +45,8 @@ export class ReclaimTask implements AsyncDisposable {
   readonly #options: ReclaimOptions
   readonly #scope: TaskScope
   /**
-   * The current sample of the store's append rate: the time this task has slept, and the bytes
-   * appended during that time. Reset each time the rate is evaluated.
+   * The total duration of this task's recent sleeps, and the bytes appended during those sleeps.
+   * `#pause` computes the store's append rate from these totals, and then resets them.
    */
   #sample = { ms: 0, bytes: 0 }
 

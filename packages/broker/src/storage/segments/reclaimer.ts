@@ -15,15 +15,14 @@ import type { StoredLog } from './stored-log.ts'
  */
 const stepBytes = 1024 * 1024
 /**
- * A segment file is emptied in steps, by moving its undeleted batches elsewhere. To find them, one
- * step scans the batch lists of at most this many storage engine transactions. Such a scan occupies
- * the event loop for a few ms.
+ * Limits how much of a segment file one call of `Reclaimer.step` searches for batches to move. The
+ * unit is LMDB write transactions. Searching this many blocks the event loop for a few ms.
  */
 const stepRecords = 1_000
 /**
- * Limits the batch index pages loaded from disk per step when batches are moved out of an old
- * segment file. Each batch must be looked up in its own log's index. Many logs share a segment, so
- * every batch may require a different page.
+ * The maximum number of index pages that one call of `Reclaimer.step` reads from disk. The step
+ * looks up each batch of a segment file in the index of the batch's log. Many logs share the file,
+ * so every lookup may need a different page.
  */
 const stepPages = 64
 
@@ -31,9 +30,9 @@ const stepPages = 64
 interface Victim {
   readonly segment: Segment
   /**
-   * Where the scan for batches to move out of the segment continues. The segment stores lists of
-   * its batches (index records): `sequence` is the key of the next list, and `row` is the next
-   * position in that list.
+   * The position at which to resume scanning the segment file. The file stores one list of batches
+   * per LMDB transaction. `sequence` is the LMDB key of the list to read next, and `row` is the
+   * position within that list.
    */
   sequence: number
   row: number
@@ -65,14 +64,15 @@ const wastefulShare = 0.1
 const mostlyDeadBytes = 8 * 1024 * 1024
 
 /**
- * Selects the next segment to empty, if any: the one with the smallest share of live (not deleted)
- * batches. Over all segments, the size of the deleted batches must exceed:
- * - the size of the live batches, so that more is freed than moved;
- * - the size of one segment. Retention deletes the oldest batches gradually, so up to one segment
- *   of deleted batches is normal, and that space is soon freed without moving anything.
+ * Returns the segment with the smallest share of batches still in use, if moving those batches out
+ * is worthwhile. Moving is worthwhile when the total size of the deleted batches in all segments
+ * exceeds both of these:
+ * - The total size of the batches in use. More space is then freed than copied.
+ * - The size of one segment. Retention normally leaves up to one segment of deleted batches, and
+ *   soon frees that space without any copying.
  *
- * `availableBytes` is set when the disk is full. Then only segments whose live batches fit into
- * that space are considered, and a smaller amount of deleted data suffices (see `isWasteful`).
+ * `availableBytes` is set when the disk is full. The batches to move must then fit into that space,
+ * but less deleted data is enough to justify the move. See `isWasteful`.
  */
 export function worstSegment(
   segments: readonly Segment[],
@@ -122,10 +122,12 @@ export class Reclaimer {
   }
 
   /**
-   * Moves a few undeleted batches from an old segment to the newest one, so that the old segment
-   * can eventually be removed. `worstSegment` selects it from `segments`, given `availableBytes`.
-   * If that finds none and `isQuiet` is true (little is being appended), a segment with mostly
-   * deleted batches is selected. Resolves to true if there may be more to do.
+   * Does one step of emptying an old segment file, so that the file can eventually be removed. A
+   * step moves a few batches that are still in use to the newest segment. Resolves to true if there
+   * may be more to do.
+   *
+   * `worstSegment` chooses the segment to empty. `isQuiet` means that little is being appended. In
+   * that case, any segment that consists mostly of deleted batches also qualifies.
    */
   async step(segments: readonly Segment[], availableBytes: number | undefined, isQuiet: boolean) {
     // Wait until recently deleted batches have been subtracted from the segments' batch counts.
@@ -133,10 +135,9 @@ export class Reclaimer {
     if (this.#options.pages.hasDiscarded) return false
     const victim = this.#victimOf(segments, availableBytes, isQuiet && availableBytes === undefined)
     if (victim === undefined) return false
-    // To remove a segment file, its undeleted batches must first be copied to the newest segment.
-    // Pause the copying if they no longer fit into the free disk space, for example because other
-    // brokers on this disk are copying too. Those brokers then have enough space to finish and
-    // remove their old segments, which frees space for this broker.
+    // Pause if the batches that remain to be copied no longer fit on the disk. This can happen when
+    // several brokers share the disk and copy at the same time. Pausing leaves room for the other
+    // brokers to finish. They then remove their old segments, which frees space for this broker.
     if (victim.segment.liveBytes > (availableBytes ?? Number.POSITIVE_INFINITY)) return false
     try {
       const moves = findMoves(victim, this.#options)
@@ -161,10 +162,9 @@ export class Reclaimer {
   }
 
   /**
-   * Before an old segment file can be removed, it is scanned and its undeleted batches are moved to
-   * the newest segment. This method is called at the end of a scan. It starts another, because
-   * concurrent log changes may have left batches behind. If the scan moved nothing, the segment is
-   * excluded from further attempts instead.
+   * Called when the search for batches to move reaches the end of the segment file. If the search
+   * found batches, it is repeated, because concurrent changes to the logs may have left some
+   * batches behind. If the search found none, the reclaimer gives up on this segment.
    */
   #restartScan(victim: Victim): void {
     if (!victim.hasMoved) this.#skipSegment(victim, undefined)
@@ -206,9 +206,10 @@ function findMoves(victim: Victim, options: ReclaimerOptions): Moves | undefined
 }
 
 /**
- * Collects in `moves` the batches that must be copied out of a segment before it can be removed.
- * Checks the batches listed in `record`, from `firstRow` on, and skips those already deleted or
- * moved. May stop early to limit the work per call; returns the row at which to continue.
+ * Finds the batches that one LMDB transaction wrote and that are still in use, and adds them to
+ * `moves`. `record` is the transaction's list of changes, and the search starts at position
+ * `firstRow` in that list. Returns the position at which to continue, because the search may stop
+ * early to limit the work per call.
  */
 function addMoves(
   moves: Moves,

@@ -1,11 +1,11 @@
-// Each storage commit (storage engine transaction) writes an index record that lists its changes to
-// the logs. Recovery replays these records in order (all, or only those after an index checkpoint)
-// and checks that none is missing. A log that lacks batches is reported as corrupt. If the newest
-// storage commits are missing, recovery sets `lostTail`, since any log may then have lost its end.
+// Rebuilds the state of the logs at startup. Every LMDB transaction stored a list of its changes,
+// called an index record. Recovery replays these lists in order, and checks that none is missing.
 //
-// Storage commits are atomic and become durable in order, so a crash never leaves a partial index
-// record: an invalid one means corruption. Recovery then skips the rest of that segment. The next
-// segment starts with every log's offsets and checksum, which show which logs have lost batches.
+// Transactions are atomic and become durable in order, so a crash cannot leave a partial list. An
+// invalid list therefore means corruption, and recovery skips the rest of that segment file. The
+// next file begins with a checksum of every log. A log that does not match is reported as corrupt.
+// If the newest transactions are missing, any log may have lost its last records. Recovery reports
+// that case as `lostTail`.
 
 import { type Environment, StorageError } from '@klamm/base/env'
 import { BatchIndex } from './batch-index.ts'
@@ -41,7 +41,7 @@ export interface Recovered {
    * The newest non-empty segment, or undefined if the last writes to it are corrupt or missing.
    */
   readonly active: Segment | undefined
-  /** The id of the next segment, if it was opened in advance. */
+  /** The id of the newest segment file, if it was created ahead of a roll and is still empty. */
   readonly ahead: number | undefined
   /**
    * The position of the last valid index record, and the total size of the replayed index records.
@@ -54,10 +54,9 @@ export interface Recovered {
 }
 
 /**
- * The store has two counters: one for storage engine transactions, and one for the keys that they
- * write. If the newest transactions are lost, the last values of the counters are unknown. To avoid
- * reusing a value, both are advanced by this amount, which is more than they can advance while one
- * segment file is written.
+ * LMDB keys and LMDB transactions both get serial numbers, which must never be reused. When the
+ * newest writes are lost, recovery cannot know which numbers they used. So it skips this many
+ * numbers, which is more than a whole segment file can use.
  */
 export const keysSkippedAfterLoss = 2 ** 32
 
@@ -85,13 +84,14 @@ export interface RecoveryOptions {
   readonly segments: Segments
   readonly pages: IndexPages
   /**
-   * The store writes its key-value entries under consecutive numeric keys. This is a number that
-   * the key counter is known to have reached. If recovery ends below it, writes were lost.
+   * Detects the loss of the newest writes. LMDB keys are serial numbers, and the store is known to
+   * have used every key below this one. If the segment files end at an earlier key, writes were
+   * lost.
    */
   readonly minEndSequence: number
   /**
-   * The state loaded from an index checkpoint (the saved batch index). If set, only later index
-   * records are replayed, and a missing one among them counts as corruption.
+   * The state of the logs as loaded from the saved index, if there is one. Recovery then replays
+   * only the writes that were made after the save, and treats a gap in those writes as corruption.
    */
   readonly restored?: RestoredLogs | undefined
   /**
@@ -127,7 +127,10 @@ class Recovery {
   #nextSequence = 0
   #nextCommitNumber = 0
   readonly #damaged: DamagedSegment[] = []
-  /** Set when corruption is found, and cleared by a valid index record in a later segment. */
+  /**
+   * Set if the newest writes may be lost. Corruption in a segment sets this field. A valid write in
+   * a later segment clears it, because the corrupt part was then not the end of the data.
+   */
   #lostTail: StorageError | undefined
 
   constructor(options: RecoveryOptions) {
@@ -158,9 +161,9 @@ class Recovery {
     }
     const segment = this.#segments.add(id, first ?? 0)
     const mayJump = first !== this.#nextSequence
-    // When recovery starts from the saved batch index, a gap in the later writes is an error. A
-    // producer state snapshot was saved with the index for each log, and a missing write may have
-    // truncated the log, which would invalidate that snapshot.
+    // Suppose that recovery started from the saved index, and some later writes are missing. One of
+    // them could have been a truncation, which would invalidate the producer snapshot that was
+    // saved for that log. So a gap is an error in this case.
     const isGap = mayJump && this.#options.restored !== undefined
     if (first === undefined || first < this.#nextSequence || isGap) {
       throw corruptSegmentError(id, `does not start at the expected key ${this.#nextSequence}`)
@@ -180,7 +183,7 @@ class Recovery {
     if (record?.position.crc !== crc) {
       throw corruptSegmentError(
         segmentId,
-        `lacks the last write covered by the saved batch index (database key ${sequence})`,
+        `does not match the saved batch index: LMDB entry ${sequence} is missing or different`,
       )
     }
     this.#advancePast(record)
@@ -325,9 +328,11 @@ class Recovery {
   }
 
   /**
-   * The entry at `row` gives a log's numeric id and its string id. Returns the log already
-   * recovered under that numeric id, if any. After lost writes, a numeric id can be reused for a
-   * different log; if the string ids differ, deletes the old log and returns undefined.
+   * Returns the log that `row` describes, if recovery has already seen that log.
+   *
+   * A log has a numeric id and a string id, and both must match. If the write that created a log
+   * was lost, the broker may have given the same numeric id to a new log. In that case this method
+   * deletes the old log and returns undefined.
    */
   #findKnownLog(record: IndexRecord, row: number): RecordedLog | undefined {
     const number = record.logNumber(row)
@@ -360,12 +365,14 @@ class Recovery {
 }
 
 /**
- * Replays the log change at position `row` of `record`, such as an append or a truncation.
+ * Replays one change to a log, such as an append or a truncation. `record` is a stored list of
+ * changes, and `row` is the position of the change in that list.
  *
- * A segment that recorded a truncation or replacement may have been removed, while an older segment
- * still holds the obsolete batches. This is safe, because changes are replayed in order, and each
- * one overrides older batches at the same offsets. Segments can thus be removed in any order. At
- * the end, recovery verifies each log's batches against its stored checksum (`fingerprint`).
+ * Segment files can be removed in any order. Suppose that the file that held a truncation is gone,
+ * but an older file still holds the truncated batches. Replay then adds those batches to the index
+ * again. This is harmless, because later changes override older batches at the same offsets. The
+ * same holds for batches that compaction replaced. At the end, recovery verifies each log's batches
+ * against the log's stored checksum.
  */
 function applyRow(
   record: IndexRecord,
@@ -428,9 +435,9 @@ function applyRow(
 }
 
 /**
- * Replays a replacement of batches, as done by compaction. In the index record, the entry at `row`
- * gives the offset range whose batches are removed, and the entries that follow list the new
- * batches. Returns the row number after the last of these entries.
+ * Replays a replacement of batches, as done by compaction. `record` is a stored list of changes.
+ * The row at position `row` gives the offset range to remove, and each row after it describes one
+ * new batch. Returns the position of the first row that is not part of the replacement.
  */
 function replace(
   record: IndexRecord,

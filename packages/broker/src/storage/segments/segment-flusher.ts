@@ -1,26 +1,28 @@
-// With durability 'os', a storage commit (one transaction of the storage engine) is acknowledged
-// once it is in the page cache. This class flushes segment files in the background, in write order,
-// so that a power cut loses only the newest storage commits. It reports flush progress, because an
-// obsolete segment may be removed only after the storage commits that made it obsolete are flushed.
+// Flushes segment files in the background when `durability` is 'os'. In that mode, a write is
+// acknowledged as soon as it is in the page cache. Files are flushed in write order, so a power cut
+// loses only the newest writes.
+//
+// The flusher reports its progress, because a segment file may be removed only after the writes
+// that deleted or moved its batches have been flushed.
 
 import type { Clock, Environment, Timer } from '@klamm/base/env'
 
 /**
- * The delay from a storage commit to the start of its flush. The flush starts later if the previous
+ * The delay between a write and the start of its fsync. The flush starts later if the previous
  * flush is still running.
  */
 const flushDelayMs = 1_000
 
-/** How far the store had written when a storage commit completed. */
+/** Identifies the latest write to disk, so that the flusher can report what has been flushed. */
 export interface CommitPosition {
   /**
-   * The newest segment that has received its first storage commit (LMDB transaction). That
-   * transaction records the state of every log.
+   * The id of the newest segment file that has been written to. The first write to every segment
+   * file saves the state of all logs.
    */
   readonly segmentId: number
   /**
-   * The number of queued writes (appends and other log changes) that have been written since the
-   * store was opened. They are written in order, so this also identifies the last of them.
+   * The serial number of the last completed write. Appends and other changes to the logs get their
+   * serial numbers from the write queue, and complete in that order.
    */
   readonly item: number
 }
@@ -51,8 +53,8 @@ export class SegmentFlusher {
   }
 
   /**
-   * Called when a storage commit is in the page cache. With `isUrgent`, the flush starts without
-   * the usual delay.
+   * Schedules a flush of a segment file. Call this after each LMDB transaction, whose data is then
+   * only in the page cache. If `isUrgent` is true, the flush starts without the usual delay.
    */
   committed(environment: Environment, progress: CommitPosition, isUrgent: boolean): void {
     this.#dirty.add(environment)
@@ -65,8 +67,8 @@ export class SegmentFlusher {
   async flush(): Promise<void> {
     this.#start()
     this.#nextRound ??= Promise.withResolvers()
-    // Also wait for the next round, not only for `#flushing`: if the disk cannot keep up, flush
-    // rounds run back to back and `#flushing` never settles.
+    // `#flushing` settles only when nothing is left to flush, which may never happen on a busy
+    // disk. So stop waiting as soon as the next pass over the unflushed files has completed.
     await Promise.race([this.#flushing, this.#nextRound.promise])
   }
 

@@ -1,11 +1,11 @@
-// Stores a broker's logs in shared, append-only segment files (LMDB environments).
+// Stores all logs of a broker in shared, append-only segment files. Each file is an LMDB database.
 //
-// An appended batch is added to its log's batch index, cached, and queued for writing. One storage
-// commit (an LMDB transaction) then makes queued batches of all logs durable, with their index
-// entries. A read looks batches up in the index and takes them from the cache or from a segment;
-// every read from a segment is verified. Data in a segment is never modified or deleted:
-// truncations, new start offsets and log deletions are appended as index entries. A segment is
-// removed whole once no log uses any of its batches: see reclaimer.ts.
+// An append adds the batch to its log's index, to a cache, and to the write queue. One LMDB
+// transaction then writes the queued batches of all logs. A read finds batches through the index,
+// and takes them from the cache or from disk. Every batch that is read from disk is verified.
+//
+// Stored data is never modified. Even a truncation or a deletion is only appended to the newest
+// file. A file is removed as a whole once no log uses any of its batches. See reclaimer.ts.
 
 import { assert } from '@klamm/base'
 import { type Durability, type Logger, type StorageEngine, StorageError } from '@klamm/base/env'

@@ -1,7 +1,8 @@
-// Manages the segments. Each is one database file (an LMDB environment) that holds batches of many
-// logs. Segments are created in order, written to one at a time, and removed whole when they have
-// no live batch (one that is still part of a log). If the batch index saved on disk already covers
-// a segment, that segment is not opened until it is first read.
+// Manages the segment files. Unlike in Kafka, a segment is an LMDB database that holds batches of
+// many logs. The store writes to one segment at a time, in the order of their ids. A batch is
+// "live" while it is part of a log, and a segment is removed when it has no live batch left.
+//
+// Startup opens only the segments that it must replay. Any other segment is opened on first use.
 
 import { assert } from '@klamm/base'
 import { type Environment, type Logger, type StorageEngine, StorageError } from '@klamm/base/env'
@@ -31,10 +32,7 @@ export function segmentIds(names: readonly string[]): number[] {
   return ids.filter(id => id !== undefined).sort((a, b) => a - b)
 }
 
-/**
- * Encodes the sequence number of a key-value entry as the entry's key: 8 bytes, big-endian, so that
- * keys sort numerically.
- */
+/** Encodes a serial number as an LMDB key: 8 bytes, big-endian, so that keys sort numerically. */
 export function sequenceKey(sequence: number, key: Uint8Array = new Uint8Array(8)): Uint8Array {
   const high = Math.floor(sequence / 0x1_0000_0000)
   key[0] = high >>> 24
@@ -56,23 +54,19 @@ export function sequenceOfKey(key: Uint8Array): number {
 
 export interface Segment {
   readonly id: number
-  /**
-   * The sequence number (key) of the segment's first key-value entry, which is the index record
-   * that lists the contents of the segment's first storage commit.
-   */
+  /** The first LMDB key in this segment file. LMDB keys are serial numbers. */
   readonly firstSequence: number
   /** The total size of the data stored in the segment: record batches and their index entries. */
   bytes: number
   /**
-   * The number and total size of the segment's batches that are still part of any of the logs that
-   * share the segment. The size includes each batch's index entry.
+   * The number and total size of the batches in this segment that have not been deleted or moved.
+   * The size includes each batch's index entry.
    */
   liveCount: number
   liveBytes: number
   /**
-   * The store numbers all log changes in write order. This is the number of the last change (such
-   * as a truncation) that deleted a batch of this segment. The segment is not removed until that
-   * change is durable.
+   * The write queue's serial number for the last operation that deleted a batch of this segment,
+   * such as a truncation. The segment file must be kept until that operation is durable.
    */
   releasedBy: number
 }
@@ -143,8 +137,8 @@ export class Segments {
     const segment = this.get(id)
     segment.liveCount += 1
     segment.liveBytes += sizeInBytes + rowBytes
-    // The segment is in use, so it is no longer a candidate for removal. The active segment can be
-    // such a candidate if all its earlier batches were deleted.
+    // Suppose that every batch in the active segment was deleted, so the segment was marked for
+    // removal. The segment has now received a new batch, so it must be unmarked.
     this.#released.delete(segment)
   }
 
@@ -195,10 +189,11 @@ export class Segments {
   }
 
   /**
-   * Removes, in the background, segments whose batches are no longer used by any log. Log changes
-   * are numbered in write order, and those up to `durableChange` are durable. A segment is removed
-   * only if the change that removed its last batch is durable and the segment's id is below
-   * `beforeId`.
+   * Starts to remove the segment files whose batches are no longer used by any log. A file is kept
+   * for now in two cases:
+   * - Its id is `beforeId` or higher.
+   * - The operation that deleted its last batch is not durable yet. `durableChange` is the write
+   *   queue's serial number for the last durable operation.
    */
   dropReleased(beforeId: number, durableChange: number): void {
     if (this.#released.size === 0) return

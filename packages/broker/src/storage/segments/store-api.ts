@@ -60,9 +60,7 @@ export class LogTruncatedError extends Error {
   override readonly name = 'LogTruncatedError'
 }
 
-/**
- * State that the user of a log, such as a replica, has derived from the records before `offset`.
- */
+/** A saved summary of a log's records before `offset`, such as a replica's producer state. */
 export interface LogSnapshot {
   readonly offset: number
   /** Plain data, which is stored as msgpack and must not be modified. */
@@ -98,10 +96,10 @@ export interface SegmentStoreOptions extends StoreSizes {
    */
   readonly onFailure: (error: unknown) => void
   /**
-   * With durability 'os', the clock schedules the flush that follows a storage commit. Without a
-   * clock, segments are flushed only when one is rolled or removed, when the batch index is saved,
-   * and when the store is closed. The clock also spreads the work of a large deletion over event
-   * loop iterations.
+   * Provides the timers for two background jobs:
+   * - Flushing segment files shortly after a write, if `durability` is 'os'. Without a clock, a
+   *   flush happens only on a segment roll, a segment removal, a save of the index, or `close`.
+   * - Spreading the work of a large deletion over several event loop iterations.
    */
   readonly clock?: Pick<Clock, 'setTimer'>
   /** Throttles disk writes to emulate a slow disk. */
@@ -154,10 +152,12 @@ export interface SegmentStore {
    */
   deleteLog(id: string): Promise<void>
   /**
-   * Reclaims disk space by moving a few of the remaining batches out of a segment that holds mostly
-   * deleted batches, so that the segment can eventually be removed. Resolves to true if there may
-   * be more to do. Pass `availableBytes` when the disk is full: segments with less reclaimable
-   * space are then emptied too, provided that the batches to move fit into `availableBytes`.
+   * Does one step of freeing disk space. A step moves a few batches out of a segment file that
+   * holds mostly deleted batches, so that the file can eventually be removed. Resolves to true if
+   * there may be more to do.
+   *
+   * Pass `availableBytes` when the disk is full. The store then also empties files that hold only a
+   * small share of deleted batches, if the batches to move fit into `availableBytes`.
    */
   reclaim(availableBytes?: number): Promise<boolean>
   /**
@@ -176,9 +176,8 @@ export interface SegmentStore {
   /** Bytes appended since the store was opened, durable or not. */
   readonly appendedBytes: number
   /**
-   * The store's write position. Segments are key-value databases whose keys are increasing sequence
-   * numbers, and this is the next key to be written. After `close` the position is final, and can
-   * be passed as `minEndSequence` when the store is opened again.
+   * The store's write position, which is a counter that grows with every write to disk. After
+   * `close`, the position is final. Pass it as `minEndSequence` when the store is opened again.
    */
   readonly endSequence: number
   /** Waits until everything appended is durable, then closes. */
@@ -251,11 +250,12 @@ export interface PartitionLog {
   /** Truncates the log fully and starts it at `offset`. Resolves when that is durable. */
   restart(offset: number): Promise<void>
   /**
-   * Advances the log start offset; it never moves back. `offset` must not exceed `logEndOffset`.
-   * Takes effect immediately for readers; resolves when durable. Space is freed once no log uses
-   * any batch of a segment. `remember` lists the base offsets of deleted batches whose headers the
-   * log must keep (see `retainedHeaders`); each must be below `offset`, or have been kept by an
-   * earlier call.
+   * Advances the log start offset to `offset`, which must not exceed `logEndOffset`. Does nothing
+   * if the log start offset is already that high. Readers see the change immediately, and the
+   * promise resolves when the change is durable. Disk space is freed only in whole segment files.
+   *
+   * `remember` lists the base offsets of the deleted batches whose headers `retainedHeaders` should
+   * return. Each batch must be deleted by this call, or have been remembered by the previous call.
    */
   setLogStartOffset(offset: number, remember?: readonly number[]): Promise<void>
   /**
@@ -264,12 +264,15 @@ export interface PartitionLog {
    */
   retainedHeaders(): Iterable<BatchInfo>
   /**
-   * Replaces consecutive durable batches, obtained from `batches()`. The new batches must lie
-   * within the offset range of the old ones and end at the same offset. Replacing batches with
-   * identical copies moves them to the newest segment. Resolves to true when durable, or to false
-   * if the log no longer contains `replaced`. Replacements on one log run one at a time. A new
-   * transactional batch inherits the header fields `marker` and `isAborted` from the old batch that
-   * contained its base offset.
+   * Replaces the batches in `replaced` with `batches`. Resolves to true when the change is durable,
+   * or to false if the log no longer contains `replaced`. Calls on the same log run one at a time.
+   *
+   * `replaced` must be consecutive durable batches, as returned by `batches()`. The new batches
+   * must lie within the same offset range, and must end at the same offset. They are written to the
+   * newest segment file, so passing identical copies moves the data there.
+   *
+   * A new transactional batch inherits its transaction fields, `marker` and `isAborted`, from the
+   * old batch that contained its base offset.
    */
   replace(replaced: readonly BatchInfo[], batches: readonly StoredBatch[]): Promise<boolean>
   /**
@@ -289,10 +292,11 @@ export interface PartitionLog {
    */
   saveSnapshot(snapshot: LogSnapshot, batchCount: number): void
   /**
-   * Sets `isAborted` of the transactional batch at this base offset. The flag is durable only once
-   * a snapshot from a later `saveSnapshot` call has been stored. After a restart, the caller must
-   * therefore derive the flag again for every transaction that had not yet ended at the offset of
-   * the recovered snapshot.
+   * Sets the `isAborted` flag of the transactional batch at this base offset.
+   *
+   * The flag is not durable until a later snapshot has been stored, so a restart can lose it. After
+   * a restart, the caller must set the flag again for every aborted transaction that ended at or
+   * after the offset of the recovered snapshot.
    */
   setAborted(baseOffset: number, isAborted: boolean): void
   /**

@@ -7,10 +7,11 @@ import { checkedPart, verifyBatch } from './batch-row.ts'
 import type { Segments } from './segments.ts'
 
 /**
- * Returns the batches at these positions of the batch index, as buffers of whole batches. Each
- * cached batch has its own buffer. Consecutive batches from disk share one buffer, so that even
- * small ones can be written to a socket without another copy. Throws StorageError `corrupt` if
- * verification fails; `where` names the log in the error message.
+ * Returns the bytes of the batches at the index positions `rows`. Throws a StorageError with the
+ * code `corrupt` if a batch fails verification. `where` names the log in that error.
+ *
+ * A cached batch is returned in its own buffer. Consecutive batches from disk are read into one
+ * shared buffer, so that small batches need not be joined again before they are sent to a socket.
  */
 export function storedBatches(
   segments: Segments,
@@ -67,9 +68,9 @@ function fromSegments(
 }
 
 /**
- * Finds the end of a run of batches that are adjacent on disk, so that the run can be read in one
- * operation. `rows` lists batches by their position in the batch index, and the run starts at
- * `rows[first]`. A run lies within one LMDB value; the result is a byte position in that value.
+ * Finds how much can be read from disk in one operation, starting with the batch `rows[first]`. The
+ * read includes the following batches in `rows` for as long as they are adjacent within the same
+ * LMDB value. Returns the byte position in that value at which the read ends.
  */
 function endOfRun(index: BatchIndex, rows: readonly number[], first: number): number {
   const sequence = index.sequence(rows[first] as number)

@@ -40,7 +40,10 @@ export class StoredLog implements PartitionLog {
   readonly id: string
   readonly #context: StoredLogContext
   #state: LogState
-  /** Resolves when the last change is durable. Calls that change nothing return this promise. */
+  /**
+   * Resolves when the latest change to the log's bounds is durable. A method such as `truncate`
+   * returns this promise when it has nothing to do.
+   */
   #changed: Promise<void>
   #onDurable: ((durableEndOffset: number) => void) | undefined
   /** Set while a `replace` call is waiting for its new batches to become durable. */
@@ -153,8 +156,8 @@ export class StoredLog implements PartitionLog {
     if (toOffset < state.startOffset) return this.restart(toOffset)
     const { index } = state
     const n = index.findPosition(toOffset)
-    // If truncation removes the batch that contains the log start offset, truncate the log fully
-    // and start it at that batch's base offset.
+    // The log start offset can lie inside a batch. Removing that batch would put the log end offset
+    // below the log start offset. So start an empty log at the batch's base offset instead.
     const removesLogStart = n < index.end && index.baseOffset(n) < state.startOffset
     if (removesLogStart) return this.restart(index.baseOffset(n))
     const before = index.previous(n)
@@ -209,8 +212,8 @@ export class StoredLog implements PartitionLog {
   }
 
   /**
-   * Whether the batch with this base offset is stored in this segment, in the key-value entry whose
-   * key is `sequence`.
+   * Whether the batch at `baseOffset` is currently stored at the given place on disk. The place is
+   * the segment file `segmentId` and, within that file, the LMDB key `sequence`.
    */
   isStoredAt(baseOffset: number, segmentId: number, sequence: number): boolean {
     const { index, first } = this.#state
@@ -379,8 +382,8 @@ function checkBatch(batch: Uint8Array, header: StoredBatchHeader): void {
 }
 
 /**
- * Copies `marker` and `isAborted` from the batch index, because a transaction marker may have
- * arrived since the caller read the header.
+ * Returns `header` with its transaction fields updated from the log's index. The caller's copy may
+ * be stale, because the transaction may have ended since the caller read the header.
  */
 function withTransactionFlags(header: StoredBatchHeader, index: BatchIndex): StoredBatchHeader {
   if (!isTransactionalBatch(header)) return header
@@ -394,9 +397,9 @@ function checkWithin(batches: readonly Appended[], fromOffset: number, toOffset:
     assert(chunk.baseOffset(row) >= offset, 'replacement batches must be in offset order')
     offset = endOffset
   }
-  // Recovery discards an old batch when it finds a newer write at the same offsets. If the new
-  // batches ended at a lower offset than the old ones, the old batches beyond that offset could
-  // therefore reappear after a restart.
+  // Recovery discards an old batch when it finds a newer write at the same offsets. Suppose that
+  // the new batches ended before the old batches did. Then no newer batch would cover the last old
+  // batches, and those batches could reappear after a restart.
   assert(offset === toOffset, 'a replacement must end where the replaced batches end')
 }
 
@@ -417,7 +420,7 @@ function headersOf(
     })
     assert(
       source !== undefined,
-      'cannot keep a batch header for producer state recovery: no batch has this base offset',
+      'cannot retain the header of a batch: the log has no batch with this base offset',
       () => `${offset}`,
     )
     headers.appendCopy(source, source.findPosition(offset))

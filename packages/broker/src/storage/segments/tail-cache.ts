@@ -5,10 +5,12 @@ import { Fifo } from './fifo.ts'
 import type { Appended } from './queue-entries.ts'
 
 /**
- * Invariant: the cache holds every batch that is not yet durable, regardless of size. It holds a
- * durable batch only if the batch is among the last `maxBytes` appended. Evicting a batch early
- * (see `PartitionLog.uncache`) deliberately does not make room for more batches. With more room,
- * batches would stay cached long enough to reach V8's old generation, which is costly to collect.
+ * A batch stays in the cache at least until it is durable, even if the cache exceeds `maxBytes`. A
+ * durable batch is evicted once it is no longer within the most recent `maxBytes` of appended data.
+ *
+ * A batch that `PartitionLog.uncache` evicts early still counts toward `maxBytes`, on purpose. If
+ * it did not, the other batches would stay cached for longer. They would then reach V8's old
+ * generation, where garbage collection is expensive.
  */
 export class TailCache {
   readonly #maxBytes: number

@@ -7,14 +7,14 @@ import { uninitialized } from '../uninitialized.ts'
 import type { Appended } from './queue-entries.ts'
 
 /**
- * A batch of at least this size gets its own LMDB value. Packing it with other batches would
- * save the padding up to a whole LMDB page, but the copy costs more than that saving is worth.
+ * A batch of at least this size is stored alone in an LMDB value. Combining batches wastes less
+ * disk space, but requires copying them. For a large batch, the saving is not worth the copy.
  */
 const standaloneBatchBytes = 16 * 1024
 /**
- * If one log's small batches in an LMDB transaction total at least this size, they do not share an
- * LMDB value with batches of other logs. One full batch at Kafka's default batch.size, a little
- * under 16 KiB, reaches this size.
+ * A log gets LMDB values of its own if it writes at least this many bytes of small batches in one
+ * LMDB transaction. Below this size, its batches share values with other logs. The threshold is low
+ * enough that one full batch at Kafka's default batch.size of 16 KiB exceeds it.
  */
 const unsharedValueBytes = 14 * 1024
 /**
@@ -29,8 +29,8 @@ export interface PackableBatch extends Pick<Appended, 'bytes' | 'valueIndex' | '
 }
 
 /**
- * Packs the batches into buffers, each to be stored as one LMDB value, and returns the buffers.
- * Sets `valueIndex` and `offsetInValue` of each batch to its position in them.
+ * Packs the batches into buffers and returns the buffers. Each buffer becomes one LMDB value. Also
+ * stores each batch's location in the batch's `valueIndex` and `offsetInValue` fields.
  */
 export function layOut(batches: readonly PackableBatch[]): Uint8Array[] {
   const values: Uint8Array[] = []
