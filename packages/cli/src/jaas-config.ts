@@ -42,8 +42,9 @@ export function jaasOptions(text: string): ReadonlyMap<string, string> {
     }
     if (!isSymbol(token, '=')) continue
     const [value, next, afterNext] = tokens.slice(i + 1, i + 4)
-    // Accept an unquoted value only if `;` or another option follows it. A word token ends at a
-    // character such as `/` or `!`, so the value would otherwise be silently truncated.
+    // The tokenizer ends an unquoted value at a character such as `/` or `!`, so `password=a/b`
+    // would silently be read as `a`. To prevent that, accept an unquoted value only if `;` or
+    // another option follows.
     const isWhole = isSymbol(next, ';') || (next?.kind === 'word' && isSymbol(afterNext, '='))
     if (value?.kind === 'string' || (value?.kind === 'word' && isWhole)) {
       options.set(tokens[i - 1]?.text.toLowerCase() ?? '', value.text)

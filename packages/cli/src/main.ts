@@ -26,8 +26,8 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 // A notice that cannot be written must not keep the command from finishing its work.
 process.stderr.on('error', () => {})
 
-// This exit code remains only if the promise of `run` never settles. Node uses the same code for an
-// unsettled top-level await.
+// If the promise from `run()` never settles, the process exits with code 13. Node uses the same
+// code for an unsettled top-level await.
 process.exitCode = 13
 void import('./run.ts').then(async ({ run }) => {
   process.exitCode = await run(process.argv.slice(2))

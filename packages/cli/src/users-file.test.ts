@@ -46,7 +46,7 @@ test('a password may contain colons and number signs', () => {
 test.each([
   ['pw # the admin', 'part of the password'],
   ['p\u00a0w', 'non-breaking space'],
-  ['"pw"', 'quotes are part of the password'],
+  ['"pw"', 'quotes are treated as part of the password'],
   ['$2y$05$abc', 'looks like a hash'],
 ])('the password %j is used as written, with a warning', (password, warning) => {
   expect(parse(`a:${password}`)).toEqual({
@@ -79,7 +79,7 @@ test.each(['', '# alice:secret\n'])('%j does not start a cluster without authent
 test('reports stored users that look like comments, and users missing from the cluster', () => {
   expect(differences([alice], ['alice', 'bob'])).toEqual([])
   expect(differences([alice], ['# name'])).toEqual([
-    expect.stringContaining("a user '# name', which looks like a comment"),
+    expect.stringContaining("a user '# name', probably created from a comment"),
     expect.stringContaining("to add alice, run 'klamm user create'"),
   ])
 })

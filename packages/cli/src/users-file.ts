@@ -8,9 +8,9 @@ export interface User {
 }
 
 export interface UsersFile {
-  /** The users in file order; never empty. */
+  /** The users, in the order in which the file lists them. There is at least one user. */
   readonly users: readonly User[]
-  /** Warnings about input that was changed or skipped unexpectedly. They contain no passwords. */
+  /** Warnings about lines that look like mistakes. A warning never contains a password. */
   readonly warnings: readonly string[]
 }
 
@@ -21,14 +21,15 @@ export interface UsersFile {
 const comment = /^(?:#|;|\/\/)/
 
 /**
- * Matches a column header left over from a spreadsheet, which would otherwise become the first user
- * and therefore the super user.
+ * Matches a spreadsheet's column header, such as `name:password`. The parser skips such a line.
+ * Otherwise the header would become the first user, and the first user is the super user.
  */
 const header = /^"?(?:name|user|user ?name|login)"?\s*:\s*"?(?:password|pass|passwd|pwd?)"?$/i
 
 /**
- * A line such as `user:password` may be a column header, but `user` is also a common account name
- * in test setups.
+ * Matches a line for an account named `user`, which is common in test setups. The line
+ * `user:password` also looks like a column header. The parser skips the line as a header only if it
+ * is the first of several entries.
  */
 const testAccount = /^user:/
 
@@ -95,7 +96,7 @@ function passwordWarning(written: string): string | undefined {
   if (invisible.test(password) || password.includes('\u00a0')) {
     return 'the password contains a non-breaking space or an invisible character'
   }
-  if (/^(["']).*\1$/.test(password)) return 'the quotes are part of the password'
+  if (/^(["']).*\1$/.test(password)) return 'the quotes are treated as part of the password'
   if (/^\$(?:2[aby]|apr1|[156])\$|^\{SHA\}/.test(password)) {
     return 'the password looks like a hash; it is used as plain text'
   }
@@ -103,9 +104,11 @@ function passwordWarning(written: string): string | undefined {
 }
 
 /**
- * Compares the users file with the users that the cluster has stored, and returns warnings about
- * the differences. The two can differ because the file is applied only to a cluster that has no
- * users yet, and because an earlier release of Klamm created users from comment lines.
+ * Returns warnings about differences between the users file and the users stored in the cluster.
+ * There are two kinds of difference:
+ * - A user is only in the file. The file is applied only to a cluster that has no users yet.
+ * - A stored user name looks like a comment. An earlier release of Klamm mistook comment lines in
+ *   the file for users.
  */
 export function differences(users: readonly User[], stored: readonly string[]): string[] {
   const names = new Set(stored)
@@ -114,7 +117,7 @@ export function differences(users: readonly User[], stored: readonly string[]): 
     .filter(name => comment.test(name.trim()))
     .map(
       name =>
-        `the cluster has a user '${name}', which looks like a comment in the users file; ` +
+        `the cluster has a user '${name}', probably created from a comment in the users file; ` +
         "remove it with 'klamm user delete'",
     )
   if (missing.length > 0) {

@@ -78,7 +78,7 @@ export const diagnostics = {
    * consumers set `records`.
    */
   consumerFetch: plain('consumer.fetch'),
-  /** Traces one handler call: { clientId, groupId, topic, partition, offset, messages, around }. */
+  /** Traces one handler call. `ProcessEvent` describes the event's fields. */
   consumerProcess: tracing<ProcessEvent>('consumer.process'),
   /** An offset commit succeeded or failed: { clientId, groupId, offsets, error }. */
   consumerCommit: plain('consumer.commit'),

@@ -16,9 +16,9 @@ export const nextCandidateMs = 1_000
 export const shareForOneBroker = 1 / 3
 
 /**
- * A broker is considered unresponsive if it has not responded for this many ms, in addition to any
- * long-poll wait. The client then refreshes metadata to detect a failover, instead of waiting for
- * the request timeout.
+ * A broker is considered unresponsive after this many ms without a response. For a long-polling
+ * request, the request's maximum wait is added to this limit. The client then refreshes metadata to
+ * detect a failover, instead of waiting for the request to time out.
  */
 export const silentMs = 2_000
 
@@ -28,7 +28,10 @@ export const silentMs = 2_000
  */
 export const silentBrokerRefreshMs = 500
 
-/** Maximum response size, without the length prefix: a Fetch may return 50 MiB plus one batch. */
+/**
+ * The maximum size of a response, excluding the length prefix. The limit is high because a Fetch
+ * response may contain 50 MiB plus one record batch.
+ */
 export const maxResponseBytes = 256 * 1024 * 1024
 
 /**
@@ -38,13 +41,14 @@ export const maxResponseBytes = 256 * 1024 * 1024
  */
 export const maxEagerlyDecodedHeaders = 64
 
-/** A message with more headers than this decodes them again each time they are read. */
+/** Decoded headers are cached only if the message has at most this many headers. */
 export const maxCachedHeaders = 10_000
 
 /**
- * A consumer stops adding messages to a batch for `eachBatch` once the batch has this many headers.
- * This is also the maximum number of headers that a consumer decodes for a record that it cannot
- * deserialize.
+ * Limits the memory that decoded headers can use, in two places:
+ * - A consumer ends a batch for `eachBatch` once its messages have this many headers in total.
+ * - When a key or value cannot be deserialized, the error report omits the record's headers if
+ *   there are more than this many.
  */
 export const maxDecodedHeaders = 1_000_000
 

@@ -100,8 +100,8 @@ export function resolveOptions(options: KafkaOptions): ResolvedOptions {
 }
 
 /**
- * Splits the `brokers` option into its entries. JavaScript callers may pass a number, which is
- * converted to a string so that the address parser's error can suggest the intended address.
+ * Splits the `brokers` option into its entries. A JavaScript caller may pass a number by mistake.
+ * The number is converted to a string, so that the address parser can suggest a correct address.
  */
 function entriesOf(brokers: unknown): readonly unknown[] {
   if (Array.isArray(brokers)) return brokers
@@ -123,8 +123,8 @@ export function parseAddress(text: string): Address {
   if (/^[a-z_]+:\/\//i.test(text)) {
     throw invalid(`brokers: ${shown} is a URL; write host:port (for TLS, set the option \`ssl\`)`)
   }
-  // An IPv6 address without brackets has no port. Text counts as such an address if it contains
-  // `::` or has all the colon-separated groups.
+  // Detect an IPv6 address without brackets, because its last colon does not introduce a port. Such
+  // an address either contains `::` or is written out in full.
   const isBareV6 = /^(?!\[)[^@]*::[^@]*$|^(?:[\da-f]+:){6}[^@]+$/i.test(text)
   const match = isBareV6 ? [text, text] : /^(?:\[([^\]]+)\]|([^:[\]@]*))(?::(\d+))?$/.exec(text)
   const host = match?.[1] ?? match?.[2]

@@ -11,9 +11,9 @@ export interface SenderOptions {
   /** Records up to this size are known to be within the topic's size limit. */
   readonly safeBytes: number
   /**
-   * When a record larger than `safeBytes` is acknowledged, the sender assumes that records of that
-   * size are within the topic's size limit too. The size learned in this way is capped at this
-   * value.
+   * The upper limit for the record size that the sender can learn to be safe. After a record is
+   * acknowledged, the sender treats records of the same size as safe, meaning within the topic's
+   * size limit.
    */
   readonly maxSafeBytes: number
   /** Records up to this size are probably within the topic's size limit; see `maxSoloSends`. */
@@ -31,11 +31,12 @@ const maxPendingRecords = 10_000
 const maxPendingBytes = 8 * 1024 * 1024
 
 /**
- * A record that is larger than all earlier ones may exceed the topic's size limit, so it is sent
- * alone instead of pipelined. That is slow if the input lines keep getting longer. After this many
- * records have been sent alone, the sender therefore also pipelines records of up to twice the
- * largest acknowledged size. `presumedBytes` caps that doubled size. If line lengths are in random
- * order, the sender rarely has to send this many records alone.
+ * The number of records that are sent alone before the sender starts to guess which sizes are safe.
+ *
+ * A record that is larger than all earlier records may exceed the topic's size limit, so the record
+ * is sent alone instead of pipelined. This is rare if line lengths are random, but slow if the
+ * lines keep getting longer. So the sender eventually guesses that twice the largest acknowledged
+ * size is safe too. The guess never exceeds `presumedBytes`.
  */
 const maxSoloSends = 32
 
@@ -72,7 +73,10 @@ export class LineSender {
     return this.#until(() => this.pending === 0)
   }
 
-  /** Describes what was stored after a failure at `line`. Call it when no record is pending. */
+  /**
+   * Returns a message that tells the user which records were stored, given that `line` failed. Call
+   * this method only when no record is pending.
+   */
   summary(topic: string, line: number): string {
     const parts = [
       `${counted(this.stored, 'record')} ${this.stored === 1 ? 'was' : 'were'} stored in ${topic}`,

@@ -117,7 +117,7 @@ export class ProduceRun {
     } catch (error) {
       if (signal.aborted) return undefined
       if (error instanceof ConfigError) {
-        throw new ConfigError(`${error.message} (or use --binary if it is not text)`)
+        throw new ConfigError(`${error.message} (or use --binary if the input is not text)`)
       }
       if (!(error instanceof LineTooLongError)) throw error
       this.#line += 1
@@ -172,7 +172,7 @@ export class ProduceRun {
   }
 }
 
-const separatorAdvice = 'fix the line, or give a key for such lines with -k'
+const separatorAdvice = 'fix the line, or use -k to set a default key'
 
 /**
  * Prints a notice if the first line contains a carriage return. Text that uses CR alone as its line

@@ -59,7 +59,7 @@ export async function topicExists(kafka: Kafka, topic: string): Promise<boolean>
 }
 
 /**
- * Creates the topic by requesting its metadata. As for any producer, this works only if
+ * Creates the topic the way a producer does, by requesting the topic's metadata. This works only if
  * auto.create.topics.enable is set on the brokers.
  */
 export async function autoCreate(kafka: Kafka, admin: Admin, topic: string): Promise<void> {

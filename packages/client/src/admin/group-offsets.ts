@@ -188,7 +188,10 @@ export function checkOffsets(
   }
 }
 
-/** Returns the first partition's error if it means that the coordinator has moved. */
+/**
+ * Returns an error if the response shows that the group's coordinator has moved or is unavailable.
+ * Only the error code of the first partition is checked.
+ */
 function movedError(
   partitions: readonly { readonly errorCode: number }[],
   groupId: string,

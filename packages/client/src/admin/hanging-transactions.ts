@@ -66,8 +66,9 @@ export async function findHangingTransactions(
 }
 
 /**
- * Writes an abort marker to the partition. Rejects with INVALID_TXN_STATE if the transaction is not
- * hanging: the coordinator could still commit such a transaction in its other partitions.
+ * Aborts a hanging transaction by writing an abort marker to the partition. If the transaction is
+ * not hanging, the call rejects with INVALID_TXN_STATE. Aborting would then be unsafe, because the
+ * coordinator could still commit the transaction in other partitions.
  */
 export async function abortTransaction(
   core: ClientCore,

@@ -29,8 +29,8 @@ export interface FoundOffset extends TopicPartition {
   /** -1 if no record matches. */
   readonly offset: number
   /**
-   * The record's timestamp in ms since the epoch; -1 if none matches, or for `earliest` and
-   * `latest`.
+   * The record's Unix timestamp in ms. The value is -1 if no record matches the query, or if the
+   * query asked for `earliest` or `latest`.
    */
   readonly timestamp: number
   /** -1 when unknown. */

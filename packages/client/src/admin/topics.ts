@@ -52,9 +52,9 @@ export interface CreateTopicsRequest {
 }
 
 /**
- * Whether to retry a request to the controller. Retriable errors, such as there being no active
- * controller, are retried. UNKNOWN_TOPIC_OR_PARTITION and REQUEST_TIMED_OUT are not, because they
- * are the controller's own response, which is final.
+ * Whether to retry a failed request to the controller. Kafka classifies UNKNOWN_TOPIC_OR_PARTITION
+ * and REQUEST_TIMED_OUT as retriable, but here these two errors are the controller's final
+ * response. All other retriable errors are retried.
  */
 const isRetriableByController = ({ code, retriable }: KafkaError): boolean =>
   retriable && code !== 'UNKNOWN_TOPIC_OR_PARTITION' && code !== 'REQUEST_TIMED_OUT'

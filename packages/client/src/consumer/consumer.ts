@@ -50,9 +50,9 @@ export interface ConsumerGroupMetadata {
 
 export interface GroupMetadataOptions extends SignalOptions {
   /**
-   * If set, `groupMetadata` rejects with ILLEGAL_GENERATION when the consumer has lost the
-   * partition since delivering this message or batch. The coordinator cannot detect that loss once
-   * the member has rejoined.
+   * The message or batch whose offsets the transaction will commit. If the consumer has lost that
+   * partition since the delivery, `groupMetadata` rejects with ILLEGAL_GENERATION. The coordinator
+   * cannot make this check, because a member that has rejoined has a valid generation again.
    */
   readonly of?: Message<unknown, unknown> | Batch<unknown, unknown> | undefined
 }
@@ -149,7 +149,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
       engine.stopping.signal.addEventListener('abort', onAbort)
       signal?.addEventListener('abort', onAbort)
       if (signal?.aborted === true) onAbort()
-      // A handler that never returns does not keep `run` pending after `close` has finished.
+      // Race against `engine.stopped`, so that `run` ends after `close` even if a handler hangs.
       await Promise.race([loop.run(), engine.stopped])
     } catch (error) {
       const fatal = KafkaError.is(error) ? error : handlerError(error)
@@ -210,7 +210,8 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * does not wait for the revocation.
    */
   async groupMetadata({ of, signal }: GroupMetadataOptions = {}): Promise<ConsumerGroupMetadata> {
-    // Also works during `close`, because running handlers still commit their transactions.
+    // This method must work while the consumer is closing, because handlers that are still running
+    // need it to commit their transactions.
     const { committer, waiters } = this.#engine ?? this.#requireEngine('groupMetadata')
     const { groupId } = this.#options
     if (committer === undefined || groupId === undefined) throw noGroupError()
@@ -299,12 +300,13 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Stops gracefully: waits for running handlers, commits their offsets, ends `run` and iterators,
-   * and leaves the group. The consumer can be run again afterwards.
+   * Stops the consumer gracefully. The consumer waits for running handlers, commits their offsets,
+   * ends `run` and the iterators, and leaves the group. It can be run again afterwards.
    *
-   * If a handler awaits `stop`, that call resolves once the other handlers have returned and their
-   * offsets are committed. The stop completes when the calling handler returns. That handler's
-   * message is committed unless the handler throws.
+   * A handler may await `stop`. To avoid a deadlock, the promise then resolves early, as soon as
+   * all other handlers have returned and their offsets are committed. The consumer finishes
+   * stopping after the calling handler returns. The offset of that handler's message is committed
+   * unless the handler throws.
    */
   async stop({ timeoutMs = closeTimeoutMs }: { readonly timeoutMs?: number } = {}): Promise<void> {
     await this.#stopFor(timeoutMs, {})
@@ -320,8 +322,9 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Like `close`, but resolves only when the consumer is fully closed, even if a handler calls it.
-   * That handler's message is not committed.
+   * Closes the consumer and resolves only when it is fully closed. If a message handler calls this
+   * method, the consumer does not wait for that handler and does not commit the offset of its
+   * message. By contrast, `close` would resolve early and finish after the handler returns.
    */
   async [closeWithoutCaller](timeoutMs: number): Promise<void> {
     this.#isClosed = true
@@ -381,9 +384,10 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * If a message handler has called `stop`, waits until the consumer has fully stopped. `run` and
-   * the iterators call this before they end. The handler's own `stop` call resolves too early for
-   * this purpose, because the consumer cannot finish stopping until the handler has returned.
+   * If a message handler has called `stop`, waits until the consumer has fully stopped. A `stop`
+   * call from a handler resolves early, because the consumer cannot finish stopping until the
+   * handler returns. So `run` and the iterators call this method to wait for the rest of the
+   * shutdown.
    */
   async #finishStopOfHandler(engine: Engine<K, V>): Promise<void> {
     if (this.#engine === engine && engine.handlers.hasCalledStop) await this.stop()

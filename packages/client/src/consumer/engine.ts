@@ -132,9 +132,9 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
   }
 
   /**
-   * Waits until `condition` is true, like `waiters.until`. After a fatal membership error, it
-   * rejects only once the member has left the group. A call from inside a handler rejects
-   * immediately, because the member does not leave until the handler has returned.
+   * Waits until `condition` is true. If a fatal group error occurs, the call rejects after the
+   * member has left the group. But if the caller is a message handler, the call rejects as soon as
+   * the error occurs, because the member cannot leave until the handler returns.
    */
   async until(condition: () => boolean, signal: AbortSignal | undefined): Promise<void> {
     try {
@@ -241,9 +241,9 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
   }
 
   /**
-   * Leaves the group before reporting the failure. When the application sees the failure, it may
-   * exit or restart the consumer, and a restart is not possible while the consumer is still
-   * stopping.
+   * Handles a fatal group error by leaving the group first and reporting the error afterwards. The
+   * application may react to the error by exiting or by restarting the consumer, so the consumer
+   * must have finished stopping by then.
    */
   #membershipFailed(error: KafkaError): void {
     // Fail any handler that is waiting for a commit or for the next group generation, because

@@ -22,8 +22,8 @@ export interface ConsumerEvents {
     readonly protocolName: string
     readonly assignment: readonly TopicPartition[]
     /**
-     * Topics that the leader assigned although this member does not subscribe to them; they are
-     * ignored. KafkaJS leaders do this when members subscribe to different topics.
+     * Topics that this member was assigned but does not subscribe to. The consumer ignores them. A
+     * KafkaJS group leader makes such assignments when members subscribe to different topics.
      */
     readonly unsubscribed: readonly string[]
     /** How long the join took, including the revocation of partitions before it. */

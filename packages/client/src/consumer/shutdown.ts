@@ -18,12 +18,17 @@ export const closeTimeoutMs = 10_000
  */
 const workShare = 0.9
 
-/** How often to check whether a handler that called `stop` is awaiting that call, in ms. */
+/**
+ * When a message handler calls `stop`, the consumer waits for the handler to return. That would
+ * deadlock if the handler awaits `stop`, so the consumer checks for this case at this interval, in
+ * ms.
+ */
 const callerCheckMs = 100
 
 /**
- * How long `stop` waits for the message handler that called it to return, in ms. The limit prevents
- * a deadlock when the handler is itself awaiting `stop` and the consumer fails to detect that.
+ * If a message handler calls `stop`, the consumer waits at most this many ms for the handler to
+ * return. The limit prevents a deadlock if the handler awaits `stop` and the consumer fails to
+ * detect that.
  */
 const callerLimitMs = 2_000
 
@@ -37,7 +42,8 @@ export class CloseDeadlines {
   }
 
   /**
-   * Aborts when the whole timeout has run out, including the time reserved for leaving the group.
+   * Aborts when the entire shutdown timeout has passed. Unlike `work`, this signal also allows time
+   * for leaving the group.
    */
   get all(): AbortSignal {
     return this.#all.signal
@@ -86,10 +92,13 @@ export async function finishHandlers<K, V>(
 }
 
 /**
- * Used when a message handler calls `stop`, which then cannot wait for that handler without a
- * deadlock. Waits for the other handlers to return and then commits the offsets of processed
- * messages. Each of these two steps is limited to `limitMs`. A handler that called `stop` without
- * awaiting it also gets time to return, unless `abandonsCallers` is set. Never rejects.
+ * Does the part of a shutdown that is possible while a message handler is calling `stop`. The
+ * function waits for the other handlers, and then commits the offsets of processed messages. Each
+ * step may take up to `limitMs`. Never rejects.
+ *
+ * The function does not wait for a handler that awaits `stop`, because that would deadlock. A
+ * handler that called `stop` without `await` gets some time to return, unless `abandonsCallers` is
+ * set.
  */
 export async function finishOtherHandlers<K, V>(
   engine: Engine<K, V>,
@@ -102,8 +111,8 @@ export async function finishOtherHandlers<K, V>(
   const { signal } = engine.core.scope
   const partitions = [...engine.owned.values()]
   const grace = whenReturnedOrAwaiting(callers, abandonsCallers ? 0 : callerLimitMs, clock, signal)
-  // Limit the wait to avoid a deadlock: another handler may be waiting for the handler that called
-  // `stop`, or may be awaiting the promise that `stop` returned.
+  // This wait needs a timeout. Another handler may itself be waiting for `stop` to resolve, or for
+  // the handler that called `stop`. Either case would deadlock.
   const ended = Promise.all(
     partitionsToAwait(engine).map(each => handlers.whenDoneOrStopping(each)),
   )
@@ -115,9 +124,9 @@ export async function finishOtherHandlers<K, V>(
 }
 
 /**
- * After a fatal membership error: waits for the running handlers and then leaves the group, which
- * gives this member's partitions to other members. If the consumer is stopped during the wait, this
- * function returns, and `stop` waits and leaves within its own deadlines.
+ * Leaves the group after a fatal membership error. The function first waits for the running
+ * handlers, because leaving hands this member's partitions to other members. If `stop` is called
+ * during the wait, the function returns and `stop` takes over.
  */
 export async function leaveAfterFailure<K, V>(engine: Engine<K, V>): Promise<void> {
   const { core, handlers, group, stopping } = engine
@@ -136,9 +145,10 @@ export async function leaveAfterFailure<K, V>(engine: Engine<K, V>): Promise<voi
 }
 
 /**
- * The partitions whose handlers must return before the member leaves. A failed member owns no
- * partitions, but the coordinator keeps its former partitions assigned to the member until the
- * member leaves or its session expires.
+ * Returns the partitions whose handlers must finish before the member leaves the group. After a
+ * fatal group error, `owned` is already empty, so use the partitions that still have a running
+ * handler. The coordinator does not reassign those partitions until the member leaves or its
+ * session expires.
  */
 function partitionsToAwait<K, V>({ group, handlers, owned }: Engine<K, V>): HandledPartition[] {
   return group?.hasFailed === true ? handlers.busyPartitions() : [...owned.values()]
@@ -157,10 +167,11 @@ function commitIfAllowed<K, V>(
 }
 
 /**
- * Resolves when every handler that called `stop` has returned or is blocked in `await stop()`, or
- * after `limitMs`. A blocked handler is detected by finding it in V8's async stack trace. V8 cannot
- * continue that trace past a promise that is awaited in several places, so await the returned
- * promise in only one place.
+ * Waits until every handler that called `stop` has returned or is blocked in `await stop()`, but no
+ * longer than `limitMs`.
+ *
+ * Await the returned promise in only one place. This function looks for blocked handlers in V8's
+ * async stack trace, and that trace ends at any promise that is awaited in several places.
  */
 async function whenReturnedOrAwaiting(
   callers: readonly Caller[],

@@ -26,8 +26,8 @@ export class ClientHolder<C extends { readonly core: ClientCore }> {
   }
 
   /**
-   * Returns the connected client, which the caller must close. A client that is still connecting is
-   * closed as soon as it has connected.
+   * Releases the connected client and returns it, so that the caller can close it. If a client is
+   * still connecting, returns undefined. That client is closed automatically once it connects.
    */
   disconnect(): C | undefined {
     const client = this.#client

@@ -1,4 +1,4 @@
-// KafkaJS's enums. Each name is both a value and the type of its members.
+// KafkaJS's enums. Each enum is exported as an object, and as a type of the same name.
 
 type ValueOf<T> = T[keyof T]
 

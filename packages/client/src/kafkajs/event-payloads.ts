@@ -4,7 +4,10 @@ import type { TopicOffsets } from './consumer/run-config.ts'
 
 /** The envelope of every event. */
 export interface InstrumentationEvent<T> {
-  /** A sequence number. It is a number at run time, although KafkaJS's types declare a string. */
+  /**
+   * The event's sequence number. As in KafkaJS, the declared type is string but the value is a
+   * number.
+   */
   id: string
   type: string
   /** In ms since the epoch. */

@@ -9,7 +9,7 @@ export interface RetryOptions {
   maxRetryTime?: number
   /** Initial backoff, in ms. Default: 300. */
   initialRetryTime?: number
-  /** Accepted for compatibility and ignored: jitter is not configurable. */
+  /** KafkaJS's jitter setting. Klamm accepts this option but ignores it. */
   factor?: number
   /** Factor by which the backoff grows after each attempt. Default: 2. */
   multiplier?: number

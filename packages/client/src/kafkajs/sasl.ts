@@ -58,8 +58,8 @@ export interface Mechanism {
 }
 
 /**
- * Converts KafkaJS's SASL options to Klamm's. A custom mechanism always receives the host and port
- * of `broker`, even when the connection is to a different broker.
+ * Converts KafkaJS's SASL options to Klamm's. KafkaJS passes a host and port to a custom mechanism.
+ * Here they always come from the `broker` argument, whichever broker the connection is to.
  */
 export function ourSasl(
   given: SASLOptions | Mechanism,

@@ -52,7 +52,7 @@ export function asKafkaJsError(error: unknown): unknown {
   return KafkaError.is(error) ? translate(error) : error
 }
 
-/** Like `asKafkaJsError`, but also wraps other values in a KafkaJSError. */
+/** Converts any thrown value to a KafkaJSError, wrapping the value if necessary. */
 export function kafkaJsErrorOf(error: unknown): KafkaJSError {
   const translated = asKafkaJsError(error)
   if (translated instanceof KafkaJSError) return translated
@@ -69,8 +69,9 @@ export async function translated<T>(attempt: () => T | Promise<T>): Promise<T> {
 }
 
 /**
- * Like `translated`, but for operations that KafkaJS retries. `attempt` has already used up its
- * retries when it fails, so a retriable error is wrapped in KafkaJSNumberOfRetriesExceeded.
+ * Awaits an operation that does its own retries, and converts any error to the matching KafkaJS
+ * error. A retriable error means that the retries ran out, so it is wrapped in
+ * KafkaJSNumberOfRetriesExceeded.
  */
 export async function translatedAfterRetries<T>(attempt: () => T | Promise<T>): Promise<T> {
   try {

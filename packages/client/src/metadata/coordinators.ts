@@ -45,9 +45,10 @@ export class Coordinators {
   }
 
   /**
-   * The brokers that were wrongly reported as a coordinator. Defined only after a lookup failed or
-   * its result proved stale. A broker in a network partition may return a stale coordinator or
-   * none, so the next lookup goes to a random broker outside this set.
+   * Brokers that the next FindCoordinator request must avoid, because each was named as a
+   * coordinator but turned out not to be one. A broker that is cut off from the cluster may keep
+   * giving an outdated answer, so the request goes to a random other broker. Undefined unless the
+   * last lookup failed or proved wrong.
    */
   #staleBrokers: Set<number> | undefined
 
@@ -90,8 +91,8 @@ export class Coordinators {
   async #request(type: CoordinatorType, keys: readonly string[]): Promise<Found> {
     const options = { ...this.#deps, avoided: this.#staleBrokers }
     this.#staleBrokers = undefined
-    // The cache is updated here rather than in each attempt, so that a late response from a stalled
-    // broker is discarded.
+    // `requestAnyBroker` may ask two brokers. Only the response that it returns is cached, so a
+    // late response from a stalled broker cannot overwrite the cache.
     const answers = await requestAnyBroker(options, (target, timeoutMs) =>
       this.#requestFrom(target, timeoutMs, type, keys),
     )

@@ -104,13 +104,14 @@ export class Metadata implements Disposable {
   }
 
   /**
-   * Returns the topic, from the cache if it is fresh. Retries transient failures
-   * (LEADER_NOT_AVAILABLE, a topic being created, no broker reachable). A leaderless partition is
-   * returned with `leaderId` -1 and not waited for.
+   * Returns the topic's metadata, from the cache if the cached copy is fresh. Transient failures
+   * are retried, for example while the topic is being created or no broker is reachable. The method
+   * does not wait for every partition to have a leader. A partition without one has `leaderId` -1.
    *
-   * Rejects with UNKNOWN_TOPIC_OR_PARTITION if the topic stays unknown for 10 s (2 s without
-   * auto-creation), INVALID_TOPIC_EXCEPTION, TOPIC_AUTHORIZATION_FAILED, ERR_ABORTED, ERR_CLOSED,
-   * or the last attempt's error.
+   * Rejects with:
+   * - UNKNOWN_TOPIC_OR_PARTITION if the topic stays unknown for 2 s, or 10 s with auto-creation
+   * - INVALID_TOPIC_EXCEPTION, TOPIC_AUTHORIZATION_FAILED, ERR_ABORTED or ERR_CLOSED
+   * - the error of the last attempt, if the retries run out
    */
   async topic(name: string, options: TopicOptions = {}): Promise<TopicInfo> {
     const { clock } = this.#deps.env
@@ -244,8 +245,8 @@ export class Metadata implements Disposable {
     const deadlineMs = clock.monotonicMs() + (options.timeoutMs ?? requestTimeoutMs)
     const isRetriable = (error: unknown): boolean => {
       if (!KafkaError.is(error)) return false
-      // Treat a malformed response as transient, unless no broker is known yet: then the address is
-      // probably wrong.
+      // Retry after a malformed response only if the client already knows a broker. Otherwise the
+      // bootstrap address is probably wrong.
       if (error.code === 'ERR_PROTOCOL') return this.#deps.brokers.known.size > 0
       if (!error.retriable) return false
       if (error.code !== 'UNKNOWN_TOPIC_OR_PARTITION') return true

@@ -72,7 +72,7 @@ export class Refresher implements Disposable {
     }
   }
 
-  /** Cancels the scheduled refresh, for example when nothing is watched. */
+  /** Cancels the scheduled metadata refresh, if there is one. */
   cancelScheduled(): void {
     this.#timer?.cancel()
     this.#timer = undefined

@@ -12,7 +12,7 @@ export interface MetadataChange {
 
 /** Keeps the metadata of a set of topics fresh until it is disposed of. */
 export interface Watch extends Disposable {
-  /** Replaces the watched topics. Missing metadata is fetched immediately. */
+  /** Replaces the set of watched topics, and immediately fetches any metadata that is missing. */
   update(topics: Iterable<string> | 'all'): void
   /** Calls the listener after each response or leader hint that changes a watched topic. */
   onChange(listener: (change: MetadataChange) => void): void

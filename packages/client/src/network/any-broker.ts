@@ -1,14 +1,14 @@
-// Sends requests that any broker can serve. After a stale response, the next request goes to a
-// different broker. A slow request is also sent to a second broker, so that one hung broker does
-// not block it.
+// Sends requests that any broker can serve. If a broker returned outdated information, the next
+// request goes to a different broker. If a broker is slow to respond, the request is also sent to a
+// second broker, in case the first has hung.
 
 import type { ClientEnv } from '../env.ts'
 import { shareForOneBroker, silentMs } from '../limits.ts'
 import type { Brokers, Target } from './brokers.ts'
 
 /**
- * Delay before a slow request is also sent to a second broker. By then the first connection is
- * marked as not responding, so the second request avoids it.
+ * How long to wait for a response before also asking a second broker, in ms. The delay is longer
+ * than `silentMs`, so the first broker is already marked as unresponsive and is not chosen again.
  */
 const hedgeDelayMs = silentMs + 200
 

@@ -88,8 +88,8 @@ export class Brokers implements AsyncDisposable {
    */
   readonly #channels = new Map<string, Channel>()
   /**
-   * Caches lookups in `#channels` by broker id. Cleared whenever addresses change or channels
-   * close.
+   * A cache that finds a channel by broker id, which avoids a lookup by address in `#channels`. The
+   * cache is cleared when an address changes or a channel closes.
    */
   readonly #channelsById = new Map<number, Partial<Record<Lane, Channel>>>()
   readonly #endpoints = new Map<number, BrokerEndpoint>()
@@ -107,12 +107,15 @@ export class Brokers implements AsyncDisposable {
   }
 
   /**
-   * Sends a request in the highest version that both sides support and resolves with the response,
-   * whatever error codes it holds. Requests with the same broker and `Lane` are written in order,
-   * synchronously if the connection is ready.
+   * Sends a request, using the highest version that both sides support. Resolves with the response
+   * even if the response contains error codes.
    *
-   * Rejects with KafkaError ERR_CONNECTION (the broker may have processed the request),
-   * ERR_REQUEST_TIMEOUT, ERR_ABORTED, ERR_UNSUPPORTED_VERSION, ERR_PROTOCOL or ERR_CLOSED.
+   * Each type of traffic, called a `Lane`, has its own connection to a broker. Requests on one
+   * connection are written in order. If the connection is ready, the write happens synchronously.
+   *
+   * Rejects with a KafkaError whose code is ERR_CONNECTION, ERR_REQUEST_TIMEOUT, ERR_ABORTED,
+   * ERR_UNSUPPORTED_VERSION, ERR_PROTOCOL or ERR_CLOSED. After ERR_CONNECTION, the broker may have
+   * processed the request.
    */
   request<S extends ApiSchema>(
     target: Target,
@@ -186,8 +189,8 @@ export class Brokers implements AsyncDisposable {
   }
 
   /**
-   * Picks a random known broker, connected or not, that is not in `avoided` and is not failing,
-   * slow or throttling. Returns `any` if there is none.
+   * Picks a random broker, which need not be connected yet. Skips brokers that are in `avoided`,
+   * and brokers that are failing, slow or throttling. Returns `'any'` if no broker is left.
    */
   another(avoided: ReadonlySet<number>): Target {
     const ids: number[] = []

@@ -33,8 +33,8 @@ export interface RequestObserver {
    */
   begun(request: RequestTrace): void
   /**
-   * The request was written to the socket. For a request that was not queued, this is called before
-   * `begun`.
+   * Called when the request has been written to the socket. If the request can be written at once,
+   * the observer gets this call before its `begun` call.
    */
   written(request: RequestTrace): void
   /** The request completed with a response or failed with `error`. */

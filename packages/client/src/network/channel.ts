@@ -28,8 +28,9 @@ export interface ChannelOptions {
   /** Returns the id of the broker at this address, once known. */
   readonly brokerId: () => number | undefined
   /**
-   * Called when the connection closes after acks=0 requests were sent. A broker rejects such
-   * requests by closing the connection.
+   * Called when the connection closes after acks=0 requests were sent. Such a request has no
+   * response, so a broker can report an error only by closing the connection. The error may mean
+   * that the partition's leader has changed.
    */
   readonly onStaleMetadata: () => void
   readonly onSilent: () => void
@@ -82,8 +83,11 @@ export class Channel {
   }
 
   /**
-   * True if the last connection attempt failed, the client closed the last connection after a
-   * timeout or a malformed response, responses are overdue, or the broker is throttling the client.
+   * Whether this broker should be avoided, which is the case if:
+   * - the last connection attempt failed
+   * - the client closed the last connection after a timeout or a malformed response
+   * - responses are overdue
+   * - the broker is throttling the client
    */
   get isSuspect(): boolean {
     if (this.#backoff.failures > 0 || this.#connection?.isOverdue === true) return true

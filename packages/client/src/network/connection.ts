@@ -109,7 +109,10 @@ export class Connection {
     return this.#inFlight.size
   }
 
-  /** Whether the broker has not responded for `silentMs`, in addition to any long-poll wait. */
+  /**
+   * Whether the broker has sent no response for `silentMs`. For a long-polling request, that time
+   * starts only after the request's maximum wait.
+   */
   get isSilent(): boolean {
     return this.#isSilent
   }
@@ -239,8 +242,8 @@ export class Connection {
     this.#overdue += 1
     const { clock, requestTimeoutMs, address } = this.#options
     const [oldest = call] = this.#inFlight.values()
-    // Use the oldest request's timeout if it exceeds `requestTimeoutMs`, as it does for a long
-    // poll. Subtract 10% because timers are inexact.
+    // A long poll has a longer timeout than `requestTimeoutMs`, so allow the oldest request its own
+    // timeout. Reduce the limit by 10% because timers are inexact.
     const limitMs = 0.9 * Math.max(requestTimeoutMs, oldest.timeoutMs)
     const silentMs = Math.round(clock.monotonicMs() - this.#oldestAtMs)
     if (silentMs < limitMs) return

@@ -91,8 +91,8 @@ export class SaslAuthenticator {
       const { value, extensions } = await options.oauthBearerProvider()
       const problem = await send(bearerMessage(value, extensions))
       if (problem.byteLength === 0) return
-      // The reply describes an error. The broker fails the exchange after the client acknowledges
-      // that reply (RFC 7628 section 3.2.3).
+      // A non-empty reply describes an error. RFC 7628 section 3.2.3 requires the client to
+      // acknowledge this reply, after which the broker fails the authentication.
       await send(Uint8Array.of(1))
       throw new DecodeError(new TextDecoder().decode(problem))
     } else {

@@ -1,6 +1,6 @@
-// The encoded form of one batch: a `BatchBuilder` while records are being appended, and the
-// finished bytes once the batch has been sent. The bytes are kept for retries. When the accumulator
-// requires it, they are split, or their producer id, epoch and sequence number are rewritten.
+// Holds the encoded bytes of one record batch. The bytes are finalized when the batch is first
+// sent, and are kept for retries. Before a retry, the batch can be split, or its producer id, epoch
+// and sequence number can be rewritten.
 
 import { assert, present } from '@klamm/base'
 import {

@@ -281,7 +281,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     call: SendCall,
     signal: AbortSignal | undefined,
   ): Promise<RecordMetadata[]> {
-    // This `SendCall` was already rejected along with an earlier one of the same `sendBatch()`.
+    // `sendBatch()` submits several calls. A failure of an earlier call may have rejected this one.
     if (call.isOver) return call.promise
     call.generation = this.#flushes.begun()
     if (signal !== undefined) this.#listen(call, signal)

@@ -52,7 +52,10 @@ export class SendCall implements CallFrame {
   /** An upper bound on the size of all records. */
   bytes = 0
   next = 0
-  /** The group of `send()` calls between two flushes to which this call belongs; see `Flushes`. */
+  /**
+   * All `send()` calls between one flush and the next form a generation. This is the generation of
+   * this call; see `Flushes`.
+   */
   generation: Generation | undefined
   /** Removes the listener from the caller's abort signal. */
   stopListening: (() => void) | undefined

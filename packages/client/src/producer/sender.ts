@@ -95,8 +95,8 @@ export class Sender implements Disposable {
   }
 
   /**
-   * Records that a `send()` was aborted, so that unsent batches that contain only aborted records
-   * are dropped.
+   * Called when a `send()` is aborted. The sender then drops any unsent batch whose records have
+   * all been aborted.
    */
   aborted(): void {
     this.#hasAborted = true

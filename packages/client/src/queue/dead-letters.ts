@@ -1,8 +1,9 @@
-// Lists, redrives (adds to the queue again) and removes dead letters. Individual records cannot be
-// deleted from a log, so the offsets of redriven and removed dead letters are stored as ranges in
-// records of the queue's control topic. Each such record also repeats the ranges of all records
-// that its writer had read. A reader therefore needs only the last record, plus any records that
-// were written concurrently with it.
+// Lists dead letters, removes them, or redrives them, which means adding them to the queue again.
+//
+// A single record cannot be deleted from a log. So each removal or redrive writes a list of handled
+// dead letter offsets to the queue's control topic. Every list repeats the lists that its writer
+// had read. A reader therefore needs only the last list, plus any lists written concurrently with
+// it.
 
 import { Buffer } from 'node:buffer'
 import type { StoredRecord } from '@klamm/protocol'
@@ -23,22 +24,21 @@ import type { DeadLetter, ListOptions } from './types.ts'
 export type DeadLetterSelection = { readonly ids: readonly string[] } | { readonly all: true }
 
 /**
- * A header of the records that list which dead letters were redriven or removed. These records are
- * stored in the queue's `.job-control` topic, and the header's value is an offset in that topic.
- * The record's list includes everything listed by the records below that offset, so a reader can
- * skip them.
+ * The name of a header that lets readers skip old records in the queue's `.job-control` topic. A
+ * record there lists the dead letters that were redriven or removed. If its header has the value N,
+ * the record also repeats the lists of all records before offset N.
  */
 const includesHeader = 'klamm.includes'
 
 interface DeadLetterState {
   /**
-   * The id of the dead letter topic. If that topic was re-created, the stored offset ranges of
-   * redriven and removed dead letters no longer apply.
+   * The id of the dead letter topic. The offsets of handled dead letters are stored with this id,
+   * so that they are ignored if the topic is re-created.
    */
   readonly topicId: string
   /**
-   * The offset up to which the queue's `.job-control` topic was read to build `handled`, the offset
-   * ranges of the dead letters that were redriven or removed.
+   * The offset up to which the queue's `.job-control` topic was read. That topic lists the dead
+   * letters that were redriven or removed.
    */
   readonly readUntil: number
   readonly handled: readonly OffsetRange[]
@@ -65,7 +65,7 @@ export class DeadLetters<Data = unknown> {
     this.#stamp = stamp
   }
 
-  /** The oldest dead letters that were neither redriven nor removed. */
+  /** Returns the oldest dead letters, leaving out those that were redriven or removed. */
   async list(options: ListOptions = {}): Promise<DeadLetter<Data>[]> {
     const limit = limitOf('deadLetters.list', options)
     const letters: DeadLetter<Data>[] = []
@@ -120,7 +120,7 @@ export class DeadLetters<Data = unknown> {
     return count
   }
 
-  /** Resolves with false if the dead letter was redriven before. */
+  /** Adds a dead letter's job to the queue again. Resolves with false if that was already done. */
   async #redrive(record: StoredRecord): Promise<boolean> {
     const { topics } = this.#context
     const { id, omitted } = deadLetterFields(record)
@@ -128,7 +128,8 @@ export class DeadLetters<Data = unknown> {
       const problem = `its dead letter does not contain the job data (${omitted})`
       throw new KafkaError('INVALID_RECORD', `cannot redrive job ${id}: ${problem}`)
     }
-    // The job gets a new `klamm.added` time, so that no earlier cancellation applies to it.
+    // A cancellation applies only to jobs that were added before it. Give the job a new
+    // `klamm.added` time, so that an old cancellation does not cancel the redriven job.
     const addedAt = Math.max(this.#stamp(), numberHeader(record.headers, addedHeader) ?? 0)
     const message = redriveMessage(topics, record, addedAt)
     const { isDropped } = await this.#producer.enqueue({ topic: topics.later, ...message })
@@ -139,8 +140,8 @@ export class DeadLetters<Data = unknown> {
   }
 
   /**
-   * Passes the selected dead letters to `handle`, one page at a time. The dead letters that
-   * `handle` returns are recorded as handled (redriven or removed).
+   * Calls `handle` with the selected dead letters, one page at a time. `handle` returns the dead
+   * letters that it redrove or removed, and this method stores their offsets.
    */
   async #handle(
     which: DeadLetterSelection,
@@ -183,13 +184,14 @@ async function readState(context: QueueContext): Promise<DeadLetterState> {
     offsetRange(core, at),
   ])
   const { topicId } = await core.metadata.topic(topics.dead)
-  // Retention has removed the dead letters below the log start offset. Counting them as handled
-  // collapses all ranges below that offset into one.
+  // Retention has deleted the dead letters before the log start offset. Treat them as handled, so
+  // that a single range replaces all the small ranges before that offset.
   let handled: OffsetRange[] = [{ start: 0, end: all.start }]
   /**
-   * Reads offsets `from` to `until` of the queue's `.job-control` topic. Each record lists the
-   * offset ranges of redriven or removed dead letters, which are merged into `handled`. Resolves
-   * with the offset below which the last record read already includes all earlier records' ranges.
+   * Reads the queue's `.job-control` topic from offset `from` to `until`, and adds the offset
+   * ranges in each record to `handled`. Resolves with the `klamm.includes` header of the last
+   * record. The records before that offset need not be read, because the last record repeats their
+   * ranges.
    */
   const merge = async (from: number, until: number): Promise<number> => {
     let includes = 0

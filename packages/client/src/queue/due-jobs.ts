@@ -62,8 +62,8 @@ export function describeOnLeader(
       startOffset,
       endOffset: state.endOffset,
       waiting,
-      // A job that is being copied to the dead letter topic or the schedule topic has not arrived
-      // there yet, so it counts as active.
+      // A job counts as active while the broker is still moving it to the dead letter topic or to
+      // the topic of delayed jobs.
       active: active + state.deadLettering,
       backingOff,
       oldestWaitingAt: oldestWaitingTimestamp < 0 ? undefined : oldestWaitingTimestamp,
@@ -72,7 +72,10 @@ export function describeOnLeader(
   })
 }
 
-/** Apache Kafka reports only the share group's lag, so running jobs are counted as waiting. */
+/**
+ * Counts jobs on Apache Kafka, which reports only the share group's lag. The lag includes running
+ * jobs, so they are counted as waiting.
+ */
 async function describeOnKafka(
   { core, name }: QueueContext,
   partitions: readonly TopicPartition[],

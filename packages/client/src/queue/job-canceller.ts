@@ -21,7 +21,7 @@ export class JobCanceller {
   #firstNeeded = 0
   /** The offset after the last cancellation that this object knows of. */
   #end: number | undefined
-  /** The number of cancellations that are being written. */
+  /** The number of cancellations that have been sent but not acknowledged yet. */
   #unwritten = 0
   /** The offset lookup in progress, shared by concurrent cancellations. */
   #lookup: Promise<void> | undefined
@@ -32,8 +32,8 @@ export class JobCanceller {
   }
 
   /**
-   * Deletes a delayed job or a scheduler by writing a tombstone. Resolves with false if the
-   * schedule topic held no record with this key.
+   * Deletes a delayed job or a job scheduler. Both are stored as keyed records in a topic, so this
+   * method writes a tombstone. Resolves with false if no record had this key.
    */
   async removeScheduled(key: string): Promise<boolean> {
     const tombstone = { topic: this.#context.topics.later, partition: 0, key, value: null }
@@ -50,10 +50,12 @@ export class JobCanceller {
   }
 
   /**
-   * Writes a job cancellation to the queue's `.job-control` topic. Rejects if the cancellations
-   * written since the oldest waiting job was added already fill a worker's cache. Beyond that
-   * limit, a worker would evict cancellations that it still needs, and would have to reread them
-   * from the topic before starting each waiting job.
+   * Writes a job cancellation to the queue's `.job-control` topic. Rejects if there are too many
+   * cancellations.
+   *
+   * Workers cache a limited number of cancellations, and need every cancellation that is newer than
+   * the oldest waiting job. If those did not fit, a worker would have to reread the topic before
+   * starting each job.
    */
   async #request(event: NewEvent): Promise<void> {
     const { name, topics } = this.#context
@@ -65,8 +67,8 @@ export class JobCanceller {
     }
     if (this.#isFull) {
       const problem =
-        `the queue has reached its limit of ${rememberedJobs} cancellations, counted from when ` +
-        'its oldest waiting job was added'
+        `at most ${rememberedJobs} jobs can be cancelled while a job that was added before ` +
+        'those cancellations is still waiting'
       const message =
         `cannot cancel more jobs of queue ${name}: ${problem}; ` +
         'run a worker so that the cancelled jobs are removed'
@@ -92,9 +94,9 @@ export class JobCanceller {
     const end = await offsetAt(core, at, 'latest')
     this.#end = Math.max(this.#end ?? 0, end)
     if (!this.#isFull) return
-    // Cancellations older than the oldest waiting job do not count toward the limit of
-    // `rememberedJobs` cancellations. Look up that job only when the limit appears to be reached,
-    // because `countDueJobs` is expensive and needs more permissions than cancelling does.
+    // Only cancellations that are newer than the oldest waiting job count toward the limit. Finding
+    // that job with `countDueJobs` is expensive and needs more permissions than cancelling does. So
+    // do it only when the limit seems to be reached.
     const { oldestWaitingAt } = await countDueJobs(this.#context)
     const first = oldestWaitingAt === undefined ? -1 : await offsetAt(core, at, oldestWaitingAt)
     this.#firstNeeded = first === -1 ? this.#end : first

@@ -50,10 +50,11 @@ export class JobProducer<Data> {
   }
 
   /**
-   * Returns the wall-clock time to record for a cancellation, a redrive, or a new job with a
-   * `jobId`. A cancellation applies to all jobs with that id that were added at or before its
-   * timestamp. A job that is added after a cancellation but in the same millisecond is therefore
-   * stamped with the next millisecond.
+   * Returns the wall-clock timestamp for cancelling a job, or for adding a job under a known id.
+   *
+   * A cancellation applies to every job with the same id and an equal or earlier timestamp. Suppose
+   * that a job is cancelled and added again within one millisecond. The new job would count as
+   * cancelled, so it gets the next millisecond instead.
    */
   stamp(isCancel: boolean): number {
     const earliest = this.#lastStamp + (this.#isLastCancel && !isCancel ? 1 : 0)

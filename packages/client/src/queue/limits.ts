@@ -34,9 +34,9 @@ export const defaultDeadLetterRetentionMs = 14 * dayMs
 export const defaultDedupMs = dayMs
 
 /**
- * After a dead letter is redriven, the brokers drop further redrives of it as duplicates for this
- * long. This period only has to cover redrives that ran concurrently or were interrupted; completed
- * redrives are recorded in the queue's `.job-control` topic.
+ * When a dead letter is added back to its queue, the brokers drop repeats of that operation for
+ * this long. The period only has to cover concurrent or interrupted attempts. A completed attempt
+ * is noted in the queue's `.job-control` topic, so later calls skip that dead letter.
  */
 export const redriveDedupMs = 7 * dayMs
 
@@ -52,18 +52,21 @@ export const clockSkewMs = 10_000
 export const completionLingerMs = 25
 
 /**
- * An `EventReader` starts a new cache generation when the current one holds this many jobs or
- * bytes. It keeps two generations, so it caches at most twice these amounts.
+ * The limits for each half of an `EventReader`'s cache. When the newer half reaches this many jobs
+ * or bytes, the older half is discarded and a new half is started.
  */
 export const rememberedJobs = 100_000
 export const rememberedBytes = 16 * 1024 * 1024
 
-/** A queue stops reading events when no caller has needed them for this long. */
+/**
+ * A queue stops reading its job events topic after this long without a caller that needs events.
+ */
 export const idleReaderMs = 30_000
 
 /**
- * How long a worker postpones running jobs while it cannot read job cancellations from the queue's
- * `.job-control` topic. This period is longer than a broker failover takes.
+ * A worker holds jobs back until it has read the job cancellations from the queue's `.job-control`
+ * topic. If the reading makes no progress for this long, the worker starts the jobs anyway. The
+ * wait is long enough to outlast a broker failover.
  */
 export const cancellationWaitMs = 20_000
 

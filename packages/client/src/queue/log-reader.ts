@@ -29,8 +29,8 @@ const fetchBytes = 1024 * 1024
 const maxPageBytes = 16 * 1024 * 1024
 
 /**
- * Maximum number of records plus headers returned from one fetch. A single record with more headers
- * than this is skipped as unreadable.
+ * Limits the result of one fetch, counting each record and each header as one object. A record that
+ * alone has more headers than this is skipped as unreadable.
  */
 const maxPageObjects = 200_000
 
@@ -168,8 +168,9 @@ export function pageOf({ batches }: ReturnType<typeof fetchedRecords>, from: num
       }
     } catch (error) {
       if (!(error instanceof RecordsError)) throw error
-      // End the page here, as if it were full. The unreadable batch may have been decompressed up
-      // to the size limit before the error occurred, so it counts as a full page.
+      // Stop here, as if the byte limit had been reached. Before the error, the unreadable batch
+      // may have been decompressed up to the size limit. Reading on could repeat that cost for
+      // every batch.
       pageBytes = maxPageBytes
     }
     if (pageBytes >= maxPageBytes) return { records, nextOffset }

@@ -94,8 +94,8 @@ export function checkLabel(name: string, value: unknown): void {
 }
 
 /**
- * Validates a job id. Its length limit is higher than that of names and keys, because a scheduler
- * or another Kafka client may create longer ids.
+ * Validates a job id. An id may be longer than a job's name or key, because job schedulers and
+ * other Kafka clients can create long ids.
  */
 export function checkJobId(id: unknown): void {
   if (typeof id === 'string' && id !== '' && Buffer.byteLength(id) <= maxJobIdBytes) return
@@ -126,7 +126,8 @@ export function checkQueueOptions<D, R>(options: QueueOptions<D, R>): void {
   }
   const given = settingNames.find(name => options[name] !== undefined)
   if (options.create === false && given !== undefined) {
-    throw invalid(`${given} must not be set with create: false, which never applies settings`)
+    const reason = 'the queue then keeps its existing settings'
+    throw invalid(`${given} must not be set with create: false, because ${reason}`)
   }
   checkSettings(options)
 }

@@ -53,9 +53,9 @@ export class AutoCommit {
     )
     const offsets = [...due.values()].map(({ topic, partition, fetch }) => {
       const { topicId, position: offset, positionEpoch } = fetch
-      // An empty partition has no leader epoch yet, but commit epoch 0 rather than -1.
-      // `NewPartitions.infer` uses committed offsets to detect partitions that were added to a
-      // topic, and does so only if at least one of the offsets has a leader epoch.
+      // An empty partition has no leader epoch yet, so `positionEpoch` is -1. Use 0 instead.
+      // `NewPartitions.infer` detects newly added partitions from a topic's committed offsets, but
+      // it ignores those offsets if none of them has a leader epoch.
       const leaderEpoch = offset === 0 ? Math.max(0, positionEpoch) : positionEpoch
       return { topic, topicId, partition, offset, leaderEpoch }
     })

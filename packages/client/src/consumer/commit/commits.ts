@@ -1,6 +1,6 @@
-// The queue of offset commits. One request is in flight at a time, so commits are not reordered. A
-// commit is sent with the group generation in which the member owns the partitions, and is held
-// back while the generation is about to change.
+// Queues offset commits and sends one request at a time, so that commits are never reordered. Each
+// request carries the group generation in which this member owns the partitions. While the
+// generation is about to change, commits wait in the queue.
 
 import { backoffMs, type Uuid } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
@@ -290,8 +290,9 @@ export class Commits {
   }
 
   /**
-   * Requeues a commit if it can still succeed. If a newer commit for the partition is already
-   * queued, the older commit settles with the newer one instead.
+   * Puts a failed commit back in the queue, unless the commit can no longer succeed. If a newer
+   * commit for the same partition is already queued, only the newer commit is sent, and both
+   * commits get its result.
    */
   #requeue(key: string, pending: PendingCommit): void {
     const newer = this.#waiting.get(key)

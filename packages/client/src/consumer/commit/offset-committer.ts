@@ -61,8 +61,8 @@ export class OffsetCommitter<K, V> {
   }
 
   /**
-   * The member id and generation to commit with. Undefined while commits must wait, and after the
-   * membership has failed.
+   * The member id and generation to send with an offset commit. Undefined while the member is
+   * joining or rejoining the group, and after a fatal group error.
    */
   get identity(): MemberIdentity | undefined {
     const group = this.#deps.group()

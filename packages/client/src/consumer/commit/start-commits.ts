@@ -1,6 +1,7 @@
-// When a partition has no committed offset, commits the offset at which this consumer starts
-// reading it, as soon as that offset is known. Otherwise the next member to be assigned the
-// partition would look up the end offset again, and skip the records written in between.
+// Commits this consumer's start offset in a partition that has no committed offset yet. Suppose
+// that the consumer starts at the end of the partition, and the partition moves to another member
+// before the first commit. That member would look up the end offset again and skip the records
+// written in between. So the start offset is committed as soon as it is known.
 
 import type { Clock } from '@klamm/base/env'
 import { KafkaError } from '../../errors.ts'
@@ -9,8 +10,9 @@ import type { Waiters } from '../waiters.ts'
 import type { AutoCommit, PartitionProgress } from './auto-commit.ts'
 
 /**
- * How long a rebalance waits for the lookup of the consumer's initial positions, in ms. The wait is
- * limited because a partition without a leader cannot be looked up.
+ * Before the consumer gives up partitions in a rebalance, it waits this many ms for its start
+ * offsets to be looked up, so that it can commit them. The limit is needed because the lookup
+ * cannot finish while a partition has no leader.
  */
 const revokeWaitMs = 1_000
 
@@ -37,9 +39,9 @@ export class StartCommits {
   }
 
   /**
-   * Sends a single commit once the initial positions in all partitions are known. With separate
-   * commits, some partitions of a topic could have committed offsets while the rest have none, and
-   * the rest would then look like newly added partitions; see `NewPartitions.infer`.
+   * Commits the start offsets of all waiting partitions together, once every offset is known. With
+   * separate commits, only some partitions of a topic might have a committed offset.
+   * `NewPartitions.infer` would then mistake the other partitions for newly added ones.
    */
   check(): void {
     if (this.#waiting.size === 0) return
@@ -47,7 +49,7 @@ export class StartCommits {
     const partitions = [...this.#waiting].filter(({ state }) => state !== 'removed')
     this.#waiting.clear()
     this.#inFlight += 1
-    // The `commit` event reports a failure, and the periodic commit tries again.
+    // A failure is ignored here. The `commit` event reports it, and the next auto-commit retries.
     void Promise.allSettled([this.#autoCommit.commitProcessed(partitions)]).then(() => {
       this.#inFlight -= 1
       this.#waiters.check()
@@ -55,8 +57,8 @@ export class StartCommits {
   }
 
   /**
-   * Called before partitions are revoked. Waits briefly until the consumer's initial position in
-   * each has been looked up, so that the position can be committed. Never rejects.
+   * Waits briefly until the start offset of every given partition is known. The consumer calls this
+   * method before the partitions are revoked, so that it can commit those offsets. Never rejects.
    */
   async whenPositioned(
     partitions: readonly PartitionProgress[],

@@ -27,8 +27,8 @@ export class Delivery<K, V> {
   }
 
   /**
-   * Suspends delivery: empties the queue, and queues no partitions until `resume` is called.
-   * Callers that are waiting in `whenReady` keep waiting.
+   * Stops delivering messages until `resume` is called. The queue of partitions that have messages
+   * to deliver is cleared and stays empty. Callers of `whenReady` keep waiting.
    */
   suspend(): void {
     this.#isSuspended = true
@@ -89,7 +89,7 @@ export class Delivery<K, V> {
     this.ready(partition)
   }
 
-  /** Resolves when `claim` may return a partition, or when the signal aborts. */
+  /** Resolves when a partition may have messages to deliver, or when the signal aborts. */
   whenReady(signal: AbortSignal): Promise<void> {
     if (this.#head < this.#queue.length || signal.aborted) return Promise.resolve()
     const { promise, resolve } = Promise.withResolvers<void>()

@@ -23,8 +23,8 @@ export class EventLoopYielder {
   }
 
   /**
-   * Whether the last `isDue` call read the clock. That happens about once per ms, or on every call
-   * if calls are further apart.
+   * Whether the last `isDue` call read the clock. `isDue` reads the clock about once per ms, so it
+   * reads the clock every time if it is called less often than that.
    */
   get hasReadClock(): boolean {
     return this.#steps === 0
@@ -39,8 +39,8 @@ export class EventLoopYielder {
     if (this.#steps < this.#stride) return false
     this.#steps = 0
     const nowMs = this.#clock.monotonicMs()
-    // The time between calls varies, so adjust the number of calls per clock read (`#stride`) to
-    // read the clock about once per ms.
+    // Aim to read the clock about once per ms. `#stride` is the number of calls between two clock
+    // reads, so halve it if the reads are too far apart and double it if they are too close.
     const tookMs = nowMs - this.#clockReadAtMs
     if (tookMs > 2) this.#stride = Math.max(1, this.#stride >> 1)
     else if (tookMs < 1) this.#stride = Math.min(maxCallsPerClockRead, this.#stride * 2)

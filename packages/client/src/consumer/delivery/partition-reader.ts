@@ -36,7 +36,7 @@ export class PartitionReader<K, V> {
   #batchEnd = 0
   /** The next offset to deliver. Records before it are skipped. */
   #nextOffset = -1
-  /** A failure that is thrown after the messages before it have been delivered. */
+  /** The error for an unreadable record. It is thrown once all earlier messages are delivered. */
   #pendingFailure: RecordFailed | undefined
 
   constructor(owner: MessageOwner, fetch: FetchPartition, deserializers: Deserializers<K, V>) {
@@ -84,10 +84,10 @@ export class PartitionReader<K, V> {
   }
 
   /**
-   * Returns the buffered messages, usually from whole record batches. Stops adding batches once
-   * their total size reaches `maxBytes`. Returns undefined if no message is buffered. Call
-   * `batchDone` to mark the messages as processed. An unreadable record causes an error only after
-   * the messages before it have been returned.
+   * Returns buffered messages, or undefined if there are none. The method usually reads whole
+   * record batches, until their total size reaches `maxBytes`. If a record is unreadable, the
+   * method returns the earlier messages first and throws on the next call. Call `batchDone` to mark
+   * the returned messages as processed.
    */
   nextBatch(maxBytes: number): Message<K, V>[] | undefined {
     this.#catchUp()

@@ -26,13 +26,16 @@ export interface RecordFailure {
    * similar if a whole batch cannot be read.
    */
   readonly error: KafkaError
-  /** The record's raw key; null for a batch. */
+  /** The record's raw key. Null if the failure concerns a whole record batch. */
   readonly key: Buffer | null
   /** The record's raw value; for a batch, the bytes of the whole batch. */
   readonly value: Buffer | null
   /** Empty if a whole batch failed, or if the record has more than a million headers. */
   readonly headers: readonly RecordHeader[]
-  /** Milliseconds since the Unix epoch; -1 for a batch or a record without a timestamp. */
+  /**
+   * The record's Unix timestamp in ms. The value is -1 if the record has no timestamp, or if the
+   * failure concerns a whole record batch.
+   */
   readonly timestamp: number
 }
 

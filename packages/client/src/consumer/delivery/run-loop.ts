@@ -161,11 +161,11 @@ export class RunLoop<K, V> {
       }
       if (fetch.version === version) fetch.done(message.offset + 1, message.leaderEpoch)
       if (yielder.isDue()) await yielder.yieldNow()
-      // `stop` uses the async context to detect whether the running handler called it. Timers
-      // inherit that context, so renew it: otherwise a `stop` call from an earlier handler's timer
-      // would seem to come from the running handler. Renewing it for each message would reduce
-      // throughput, so `hasReadClock`, which is true about once per millisecond, serves as a rate
-      // limit.
+      // Start a new async context for the following messages. `stop` checks the async context to
+      // see whether the running handler called it. Suppose that an earlier handler set a timer that
+      // calls `stop`. If both handlers shared a context, the call would seem to come from the
+      // running handler. A new context for every message would reduce throughput, so start one only
+      // when `hasReadClock` is true, which is about once per millisecond.
       if (yielder.hasReadClock) task.enter()
     }
   }

@@ -18,14 +18,16 @@ export interface Handler {
   /** The partition whose message this handler is processing. */
   partition(): HandledPartition | undefined
   /**
-   * Whether the handler is expected to return. False if the application calls the iterator's `next`
-   * directly, because the application may then never finish processing the last item.
+   * Whether the application is expected to finish processing the current message. False if the
+   * application calls an iterator's `next` by hand. The consumer may then never learn that the last
+   * message was processed, because the application need not call the iterator again.
    */
   willReturn(): boolean
   /**
-   * Whether the handler can be found in V8's async stack trace, which shows whether it is awaiting
-   * `stop`. False for the body of a `for await` loop, because the application runs that code itself
-   * and the consumer cannot wrap it in a recognizable stack frame.
+   * Whether the consumer can find this handler in V8's async stack trace. `stop` searches the trace
+   * to learn whether the handler is awaiting `stop`, in which case waiting for the handler would
+   * deadlock. False for the body of a `for await` loop. The application runs that code itself, so
+   * the consumer cannot wrap it in a recognizable stack frame.
    */
   readonly isTraceable: boolean
 }
@@ -35,9 +37,9 @@ export interface Caller {
   readonly partition: HandledPartition
   readonly willReturn: boolean
   /**
-   * Whether the handler is blocked awaiting its `stop` call. This is read from V8's async stack
-   * trace, so call this method from code that `stop` awaits. If the handler is the body of a `for
-   * await` loop over messages, the trace cannot identify it, and the result is always true.
+   * Whether the handler is currently awaiting `Consumer.stop`. The answer comes from V8's async
+   * stack trace, so it is valid only in code that `stop` itself awaits. The body of a `for await`
+   * loop cannot be identified in the trace, and is always assumed to be awaiting `stop`.
    */
   isAwaiting(): boolean
 }
@@ -50,8 +52,9 @@ class Wait {
 export class RunningHandlers {
   readonly #handlers = new Map<TrackedTask, Handler>()
   /**
-   * Keyed by `topic-partition` rather than by partition object. A partition that is lost and then
-   * reassigned gets a new object, but a handler that is still running continues to block it.
+   * The map key is the string `topic-partition`, not the partition object. Suppose that a partition
+   * is lost and assigned again while its handler is still running. The partition then has a new
+   * object, but must still wait for the old handler.
    */
   readonly #waits = new Map<string, Wait>()
   #hasCalledStop = false
@@ -84,9 +87,8 @@ export class RunningHandlers {
   }
 
   /**
-   * Returns the handlers from which the current code was called, and records that they have called
-   * `stop`. There may be several, because one handler can run inside another, as with nested
-   * `for await` loops over messages.
+   * Returns the handlers that made the current `stop` call, and marks them as having called `stop`.
+   * There can be several, because handlers can be nested, as in nested `for await` loops.
    */
   noteStopCallers(): Caller[] {
     const callers: Caller[] = []
@@ -114,7 +116,7 @@ export class RunningHandlers {
     return Promise.race([partition.whenIdle(), this.#waitFor(partition).abandoned.promise])
   }
 
-  /** Resolves when the partition's handler has returned or has called `stop` itself. */
+  /** Resolves when the partition's handler returns or calls `Consumer.stop`. */
   whenDoneOrStopping(partition: HandledPartition): Promise<void> {
     return Promise.race([partition.whenIdle(), this.#waitFor(partition).calledStop.promise])
   }

@@ -85,15 +85,15 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
       )
     }
     this.#source.finish()
-    // To avoid a deadlock, the consumer's `stop` uses the async context to detect whether the
-    // application's `for await` loop body called it. Timers inherit that context, so renew it:
-    // otherwise a `stop` call from an earlier iteration's timer would seem to come from the current
-    // iteration.
+    // Start a new async context for the application's `for await` loop. `Consumer.stop` checks the
+    // async context to see whether the current iteration called it, because waiting for that
+    // iteration would deadlock. If all iterations shared a context, a `stop` call from a timer that
+    // an earlier iteration set would seem to come from the current iteration.
     if (this.#yielder.hasReadClock) this.#enterAgain()
     if (!this.#abort.signal.aborted && !this.#isEnded && !this.#yielder.isDue()) {
       try {
         const value = this.#source.take()
-        // Pass an object literal directly: V8 knows its shape, and so resolves the promise faster.
+        // Build the result inline. V8 resolves a promise faster when given an object literal.
         if (value !== undefined && this.#hasEntered) return Promise.resolve({ done: false, value })
         if (value !== undefined) return Promise.resolve(this.#trackedResult(value))
       } catch (error) {
@@ -125,10 +125,12 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
   }
 
   /**
-   * Returns an iterator result whose `value` getter tags the application's `for await` loop with an
-   * async context. If the loop body calls the consumer's `stop`, the tag shows `stop` that waiting
-   * for the body to finish would deadlock. The first `next` call cannot set the tag: it runs before
-   * the loop's first await, so the tag would leak to the code that started the loop.
+   * Returns an iterator result that sets an async context when the application's `for await` loop
+   * reads `value`. `Consumer.stop` uses the context to recognize a call from the loop body. Waiting
+   * for the body to finish would then deadlock.
+   *
+   * The first `next` call cannot set the context itself. That call runs before the loop's first
+   * await, so the code that started the loop would get the context too.
    */
   #trackedResult(value: T): IteratorYieldResult<T> {
     const read = (): T => {

@@ -252,7 +252,8 @@ function forgottenOf(
 ): FetchRequest['forgottenTopicsData'] {
   const byTopic = new Map<string, { wanted: PartitionRequest; partitions: number[] }>()
   for (const wanted of partitionRequests) {
-    // Group by id as well: a re-created topic has two ids under one name.
+    // Use both the topic id and the name, because a re-created topic has a new id but the same
+    // name.
     const key = `${wanted.topicId} ${wanted.topic}`
     const known = byTopic.get(key) ?? { wanted, partitions: [] }
     byTopic.set(key, known)

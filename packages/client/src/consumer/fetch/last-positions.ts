@@ -1,7 +1,6 @@
-// The last positions of partitions that are no longer assigned, with their topic ids. When such a
-// partition is assigned again, the id shows whether the topic was re-created meanwhile. The id is
-// needed because an "unknown topic" error does not prove that the topic was deleted: a broker with
-// stale metadata returns the same error.
+// Remembers the last position and the topic id of each partition that is no longer assigned. If the
+// partition is assigned again, a changed id shows that the topic was re-created. An "unknown topic"
+// error cannot show this, because a broker with stale metadata also returns that error.
 
 import { type Uuid, zeroUuid } from '@klamm/base'
 import { maxLastPositions } from '../../limits.ts'

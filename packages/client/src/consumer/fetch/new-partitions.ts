@@ -23,22 +23,21 @@ export class NewPartitions {
   /** The topics that existed when this consumer subscribed to them, by name. */
   readonly #initial = new Map<string, Topic>()
   /**
-   * For each topic id, the index of the first partition that was created after the group
-   * subscribed. The group leader sends this index in an assignment's user data, or it is inferred
-   * from the group's committed offsets.
+   * Maps a topic id to the first partition that was created after the group subscribed. A member
+   * learns this partition from the group leader, or infers it from the group's committed offsets.
    */
   #firstNewInGroup = new Map<Uuid, number>()
 
-  /** Records a new subscription, `wanted`. `existing` is the current metadata of its topics. */
+  /** Sets the subscription to `wanted`. `existing` is the metadata of the topics that exist now. */
   subscribed(wanted: readonly (string | RegExp)[], existing: readonly Topic[]): void {
     for (const name of this.#initial.keys()) if (!matches(wanted, name)) this.#initial.delete(name)
     for (const topic of existing) {
       const isAdded = matches(wanted, topic.name) && !matches(this.#subscribed, topic.name)
       if (!isAdded) continue
       this.#initial.set(topic.name, topic)
-      // The topic has just been added to the subscription. Forget which of its partitions were
-      // created during an earlier subscription, so that they are no longer read from the beginning
-      // by default.
+      // A partition counts as new, and is read from the beginning, only if it was created after the
+      // subscription. The subscription to this topic starts now, so forget any partitions that
+      // counted as new under an earlier subscription.
       this.#firstNewInGroup.delete(topic.topicId)
     }
     this.#subscribed = wanted
@@ -56,11 +55,13 @@ export class NewPartitions {
   }
 
   /**
-   * Infers from the group's committed offsets which partitions were added to the topic after the
-   * group subscribed. An auto-committing consumer commits all its partitions, so if only partitions
-   * 0 to N have offsets, the rest were added later. At least one offset must have a leader epoch;
-   * otherwise the offsets may come from an administrator or from KafkaJS, and prove nothing. For
-   * the cases in which an old partition is mistaken for a new one, see
+   * Infers from the group's committed offsets which partitions were added after the group
+   * subscribed. A consumer with auto-commit commits an offset for every partition. So if only
+   * partitions 0 to N have offsets, the rest were added later.
+   *
+   * This reasoning does not hold for offsets from an administrator or from KafkaJS. Such offsets
+   * have no leader epoch, so nothing is inferred unless at least one offset has an epoch. An old
+   * partition can still be mistaken for a new one; see
    * docs/decisions/0028-start-offsets-of-new-partitions.md.
    */
   infer(topicId: Uuid, committed: readonly CommittedOffset[]): void {
@@ -72,10 +73,12 @@ export class NewPartitions {
   }
 
   /**
-   * Encodes which partitions were created after the subscription, or returns null if there are
-   * none. The group leader sends the result as the user data of each assignment. The sarama client
-   * copies that data into its next subscription, where a sticky assignor would parse it, so the
-   * data uses the sticky assignor's format.
+   * Encodes the list of newly created partitions, or returns null if there are none. The group
+   * leader sends the result to every member as the user data of its assignment.
+   *
+   * The data uses the sticky assignor's format for compatibility with the Go client sarama. A
+   * sarama member sends the data back when it rejoins, and a sticky assignor must then be able to
+   * parse it.
    */
   encode(topics: readonly Topic[]): Uint8Array | null {
     const firsts = new Map<string, number[]>()
@@ -87,8 +90,10 @@ export class NewPartitions {
   }
 
   /**
-   * Applies the user data of this member's assignment. User data written by other client libraries
-   * has no topic ids, and so matches no topic.
+   * Reads the list of newly created partitions that the group leader put in this member's
+   * assignment; see `encode`. A leader that uses another client library may send unrelated user
+   * data. That data is harmless, because lookups are by topic id and the data contains no topic
+   * ids.
    */
   adopt(userData: Uint8Array | null): void {
     const firsts = userData === null ? undefined : decodeStickyUserData(userData)?.owned
@@ -97,8 +102,8 @@ export class NewPartitions {
   }
 
   /**
-   * The number of the topic's first partition that was created after the subscription; Infinity if
-   * this consumer knows of none.
+   * Returns the index of the first partition that was created after the subscription. Returns
+   * Infinity if the topic has no such partition, as far as this consumer knows.
    */
   #firstNew(name: string, topicId: Uuid): number {
     const inGroup = this.#firstNewInGroup.get(topicId) ?? Number.POSITIVE_INFINITY

@@ -161,9 +161,9 @@ export interface CommittedOffsets {
 const lastVersionByName = 9
 
 /**
- * Fetches a group's committed offsets for these partitions. Rejects with a KafkaError if the
- * request fails or has a top-level error, and invalidates the cached coordinator if it may have
- * moved.
+ * Fetches a group's committed offsets for the given partitions. Rejects with a KafkaError if the
+ * request fails as a whole. If the failure suggests that the coordinator has moved, the cached
+ * coordinator is forgotten.
  */
 export async function committedOffsets(
   core: ClientCore,

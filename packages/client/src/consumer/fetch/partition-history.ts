@@ -21,10 +21,10 @@ export class PartitionHistory {
   readonly #options: Options
   readonly #newPartitions: NewPartitions
   /**
-   * The ids of the topics that have been checked for added partitions. The check treats partitions
-   * without a committed offset as newly added, so it runs only once per topic. A later check could
-   * run when only some members have made their first offset commit, and would mistake the other
-   * members' partitions for new ones.
+   * The ids of the topics that `compare` has already checked for newly added partitions. Each topic
+   * is checked only once, because the check assumes that a partition without a committed offset is
+   * new. Suppose that the check ran again when only some members had committed for the first time.
+   * The partitions of the other members would then be mistaken for new ones.
    */
   #compared: ReadonlySet<Uuid> = new Set()
 
@@ -35,8 +35,8 @@ export class PartitionHistory {
   }
 
   /**
-   * Compares the topics with the group's committed offsets, and records in `NewPartitions` which
-   * partitions are new. Logs a failure instead of rejecting.
+   * Detects partitions that were added after the group subscribed, by looking for partitions that
+   * have no committed offset. The result is stored in `NewPartitions`. A failure is only logged.
    */
   async compare(topics: readonly TopicInfo[], signal: AbortSignal): Promise<void> {
     const { groupId, autoCommit, resetPolicy } = this.#options
@@ -59,10 +59,12 @@ export class PartitionHistory {
   }
 
   /**
-   * Returns the topics that have newly added partitions which may lack a committed offset. The
-   * group leader announces such partitions to the members in the assignments' user data. Other
-   * topics are omitted so that the user data is usually empty: a coordinator cannot convert a
-   * classic group to the KIP-848 protocol while its assignments have user data.
+   * Returns the topics whose newly added partitions the group leader must announce to the members.
+   * A partition needs no announcement once it has a committed offset. If the offsets cannot be
+   * fetched, all topics are returned.
+   *
+   * Announcements travel in the user data of assignments, which should be empty whenever possible.
+   * A coordinator cannot convert a classic group to the KIP-848 protocol while there is user data.
    */
   async withUncommitted(topics: readonly TopicInfo[], signal: AbortSignal): Promise<TopicInfo[]> {
     const { groupId } = this.#options

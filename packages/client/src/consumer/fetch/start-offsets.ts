@@ -1,5 +1,9 @@
-// Determines the start offset of a newly assigned partition. In order of precedence: a pending
-// seek, the committed offset, the log start if the partition is new, and the reset policy.
+// Determines where to start reading a newly assigned partition. The first of these that applies
+// wins:
+// 1. A pending seek.
+// 2. The committed offset.
+// 3. The start of the log, if the partition was created after the subscription.
+// 4. The reset policy.
 
 import type { ClientCore } from '../../core.ts'
 import { invalid, KafkaError } from '../../errors.ts'
@@ -40,8 +44,9 @@ interface StartOffsetsOptions {
   /** Undefined when the partition is no longer assigned. */
   readonly ownedOf: (partition: FetchPartition) => StartingPartition | undefined
   /**
-   * Called when a start offset must be committed so that another consumer would start at the same
-   * offset.
+   * Called for a partition that has no committed offset, unless the reset policy is `earliest`. The
+   * callback should commit the start offset. Otherwise the partition's next owner might start at a
+   * later offset.
    */
   readonly onUncommitted: (partition: StartingPartition) => void
   readonly onProgress: (partition: FetchPartition) => void
@@ -144,7 +149,8 @@ export class StartOffsets {
       const owned = ownedOf(fetch)
       if (owned !== undefined) owned.committed = offset
       if (fetch.version !== version) return
-      // For a re-created topic, an offset fetched by name may be a late commit for the old topic.
+      // If the topic was re-created, ignore an offset that was looked up by topic name instead of
+      // topic id. That offset may have been committed for the old topic.
       if (offset < 0 || (fetch.isRecreated && !isByTopicId)) this.#startWithoutCommit(fetch)
       else fetcher.positions.committed(fetch, version, offset, leaderEpoch)
     } else if (action === 'fail') {

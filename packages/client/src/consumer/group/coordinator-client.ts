@@ -27,7 +27,10 @@ export class CoordinatorClient {
     this.#groupId = groupId
   }
 
-  /** The last client-side error that has no matching `GroupError`, kept to report as the cause. */
+  /**
+   * The last client-side error that had to be reported as a generic `GroupError` code. If the
+   * membership fails with such a code, this error shows the real cause.
+   */
   get cause(): unknown {
     return this.#cause
   }
@@ -54,8 +57,9 @@ export class CoordinatorClient {
       if (error.errno !== undefined) return error.code as GroupFailure
       if (error.retriable) return 'LOST'
       this.#cause = error
-      // A malformed response may have been corrupted in transit, so return a code that the member
-      // retries. Other errors are permanent, so return a fatal code.
+      // Translate the error into a code that the member handles suitably. A malformed response may
+      // have been corrupted in transit, and the member retries UNKNOWN_SERVER_ERROR. Any other
+      // error is permanent, and the member treats UNSUPPORTED_VERSION as fatal.
       return error.code === 'ERR_PROTOCOL' ? 'UNKNOWN_SERVER_ERROR' : 'UNSUPPORTED_VERSION'
     }
   }

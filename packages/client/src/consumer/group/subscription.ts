@@ -6,9 +6,9 @@ import type { MetadataChange, Watch } from '../../metadata/watch.ts'
 import { NewPartitions } from '../fetch/new-partitions.ts'
 
 /**
- * How long the consumer keeps requesting metadata for a deleted topic that matched a pattern, in
- * ms. If the topic is re-created after that, it is found like any new topic, within
- * `metadataMaxAgeMs`.
+ * When a topic that matches a subscribed pattern is deleted, the consumer keeps requesting its
+ * metadata for this many ms, in case the topic is re-created. A later re-creation is noticed within
+ * `metadataMaxAgeMs`, like any new topic.
  */
 const deletedTopicWatchMs = 60_000
 
@@ -19,7 +19,7 @@ export class TopicSubscription implements Disposable {
   #subscribed: readonly (string | RegExp)[]
   /** Topics that match a pattern. */
   #matched = new Set<string>()
-  /** Recently deleted matching topics, each with the monotonic time of its deletion. */
+  /** Topics that matched a pattern and were recently deleted, with the monotonic deletion time. */
   #deleted: (readonly [string, number])[] = []
   readonly #deletedWatch: Watch
   #deletedTimer: Timer | undefined

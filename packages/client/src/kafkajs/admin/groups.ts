@@ -60,8 +60,8 @@ export interface FetchOffsetsQuery {
   /** Default: all topics for which the group has committed offsets. */
   topics?: string[]
   /**
-   * If true, the placeholder offsets that KafkaJS's `resetOffsets` commits (`-1` for the end of the
-   * log, `-2` for its start) are replaced with real offsets, which are then committed.
+   * If true, converts placeholder offsets to real offsets and commits the result. KafkaJS's
+   * `resetOffsets` stores such placeholders: `-1` for the end of the log and `-2` for the start.
    */
   resolveOffsets?: boolean
 }

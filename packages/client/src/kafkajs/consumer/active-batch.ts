@@ -66,8 +66,9 @@ export class ActiveBatch {
   }
 
   /**
-   * Yields to the event loop so that background heartbeats can be sent. As in KafkaJS, it rejects
-   * when the group rebalances, so that a long batch ends without delaying the other members.
+   * Yields to the event loop so that heartbeats can be sent in the background. As in KafkaJS, the
+   * call rejects if the group is rebalancing. The rejection ends a long batch early, so that the
+   * other members need not wait for it.
    */
   readonly heartbeat = async (): Promise<void> => {
     if (this.#yielder.isDue()) await this.#yielder.yieldNow()

@@ -9,7 +9,7 @@ import type { Progress } from './progress.ts'
 
 interface EventContext {
   readonly groupId: string
-  /** The topics subscribed to by name. */
+  /** The topics that the consumer subscribed to by name rather than by pattern. */
   readonly topics: readonly string[]
   readonly events: Events<ConsumerPayloads>
   readonly progress: Progress

@@ -148,9 +148,10 @@ export class Consumer {
     if (config.eachMessage === undefined && config.eachBatch === undefined) {
       throw new KafkaJSNonRetriableError('run requires an eachMessage or eachBatch handler')
     }
-    // If a handler of the previous `run` call is calling `run` again, the previous consumer must
-    // stop without waiting for that handler. Otherwise it would stay in the group and block the
-    // rebalance that the handler is waiting for.
+    // Suppose that a message handler calls `stop` and then awaits `run`. The old session would stay
+    // in the group until the handler returns. But the handler is waiting for the new session to
+    // join, and the old session blocks that rebalance. So stop the old session without waiting for
+    // the handler.
     this.#stopped?.stopWithoutCaller(foreverMs).catch(() => {})
     // Avoid any unnecessary await: applications call `seek` right after calling `run`, and `seek`
     // throws if the `Session` has not been created yet.

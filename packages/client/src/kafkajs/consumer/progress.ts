@@ -29,8 +29,9 @@ export class Progress {
   }
 
   /**
-   * Discards the partition's resolved offset if it is beyond the new batch's `firstOffset`. Such an
-   * offset belongs to a deleted topic of the same name.
+   * Called when a new batch starts. Normally the batch starts at or after the offset up to which
+   * the partition was processed. If the batch starts earlier, the remembered offset belongs to a
+   * deleted topic of the same name, and is discarded.
    */
   batchStarted(topic: string, partition: number, firstOffset: number): void {
     const key = `${topic}-${partition}`

@@ -75,15 +75,15 @@ export class Session {
   }
 
   /**
-   * Waits for running handlers, commits offsets, leaves the group, and closes the connections. If a
-   * handler calls this method, the promise resolves without waiting for that handler, as it does
-   * with `close` of Klamm's own consumer.
+   * Waits for running handlers, commits offsets, leaves the group, and closes the connections. A
+   * handler may await this method. The promise then resolves without waiting for that handler.
    */
   async stop(): Promise<void> {
     this.#isStopped = true
     const closed = this.consumer.close({ timeoutMs: foreverMs })
-    // As in KafkaJS, handlers have no time limit; once they finish, the default close timeout
-    // applies. The error is ignored here because the promise `closed` reports it.
+    // As in KafkaJS, handlers may take as long as they need. Once they finish, call `close` again
+    // to put the default timeout on the rest of the shutdown. A failure of this second call can be
+    // ignored, because `closed` rejects too.
     this.#idle.then(() => this.consumer.close()).catch(() => {})
     await closed
     if (this.#hasReportedStop) return

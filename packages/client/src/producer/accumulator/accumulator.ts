@@ -143,8 +143,8 @@ export class Accumulator<S extends RecordSink, T> {
   }
 
   /**
-   * Expires overdue batches, then returns the batches to send now, grouped by Produce request. If
-   * there are none, `wakeAtMs` is when to call again.
+   * Fails batches that have passed their deadline, then returns the batches to send now, grouped by
+   * Produce request. If there is nothing to send, call this method again at `wakeAtMs`.
    */
   drain(nowMs: number, leaders: LeaderView, isUrgent: boolean): RequestBatches<S, T>[] {
     this.#giveUpOverdue(nowMs, leaders)
@@ -248,8 +248,8 @@ export class Accumulator<S extends RecordSink, T> {
   }
 
   /**
-   * Fails all records. In-flight batches stay queued until their response arrives, but are not
-   * retried.
+   * Reports `failure` for all records immediately. A batch that is in flight is removed only when
+   * its response arrives, and is never retried.
    */
   abandonAll(failure: Failure): void {
     for (const queue of [...this.#active]) {
@@ -416,7 +416,7 @@ export class Accumulator<S extends RecordSink, T> {
 }
 
 /**
- * The result for a batch that is known to be stored only because a later batch was acknowledged.
- * The broker never reported this batch's offset.
+ * The result for a batch whose own acknowledgement never arrived. A later batch was acknowledged,
+ * which proves that this batch was stored too, but its offset is unknown.
  */
 const storedAtUnknownOffset = { kind: 'stored', baseOffset: -1, logAppendTimeMs: -1 } as const

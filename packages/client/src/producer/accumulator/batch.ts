@@ -42,12 +42,13 @@ export interface ProducerIdentity {
 export type BatchState = 'open' | 'closed' | 'inFlight' | 'waiting' | 'settled'
 
 /**
- * Why a batch may be in the log even though the broker returned a sequence error:
- * - `timeout`, `failure`: another batch of the partition timed out or failed with an unknown
- *   outcome. That batch may still arrive on an old connection and fill the sequence gap. The broker
- *   would then also accept a delayed earlier attempt of this batch.
- * - `split`: the batch is part of a larger batch that may be stored as a whole, and brokers only
- *   recognize whole batches as duplicates.
+ * A sequence error normally proves that the broker has not stored the batch. These are the cases in
+ * which an earlier attempt to send the batch may be stored anyway:
+ * - `timeout`, `failure`: The producer gave up on another batch of the partition without learning
+ *   its outcome. That batch may still arrive on an old connection and close the gap in the sequence
+ *   numbers. The broker would then accept a delayed attempt of this batch too.
+ * - `split`: This batch was split off a larger batch that may already be stored. The broker would
+ *   not recognize this part as a duplicate, because it compares only whole batches.
  */
 export type Ambiguity = 'timeout' | 'failure' | 'split'
 
@@ -61,9 +62,8 @@ export interface BatchOptions {
 }
 
 /**
- * A batch of records for one partition. `S` is the type of the record buffer. `T` is the type of
- * the object that represents a `send()` call, which waits for its records to be acknowledged or to
- * fail.
+ * A batch of records for one partition. `S` is the type of the record buffer. `T` represents a
+ * `send()` call that is waiting for the result of its records.
  */
 export class Batch<S extends RecordSink, T> {
   readonly sink: S
@@ -92,8 +92,8 @@ export class Batch<S extends RecordSink, T> {
   /** The epoch of the leader to which this batch was last sent; -1 if unknown. */
   leaderEpoch = -1
   /**
-   * True if the broker may have stored an attempt with the current sequence number, or may still
-   * store it later.
+   * True if this batch was sent with its current sequence number and the outcome is unknown. The
+   * broker may have stored the batch, or may still store it later.
    */
   mayBeStored = false
   /** Set if this batch may be in the log even when the broker returns a sequence error. */
@@ -102,7 +102,7 @@ export class Batch<S extends RecordSink, T> {
   isOutOfSequence = false
   /** True if a later batch with the same producer id and epoch was acknowledged. */
   isFollowed = false
-  /** True if the acknowledgement of a later batch has proved that this batch is committed. */
+  /** True if a later batch was acknowledged in a way that proves that this batch is stored too. */
   isStored = false
   /**
    * True if an earlier batch was dropped, so that this batch's sequence number may not be the one

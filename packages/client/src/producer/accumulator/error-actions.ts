@@ -27,8 +27,8 @@ export interface BatchResponse {
   readonly recordErrors: readonly { readonly index: number; readonly message: string | undefined }[]
   readonly message: string | undefined
   /**
-   * The indexes in the batch of the records that the broker discarded. Only Klamm's schedule
-   * topics, which hold the delayed jobs of a queue, discard records.
+   * The records that the broker discarded, given as indexes into the batch. This happens only in
+   * Klamm's schedule topics, which hold the delayed jobs of a queue.
    */
   readonly dropped?: readonly number[] | undefined
 }
@@ -75,9 +75,9 @@ export function needsMetadataRefresh(error: ErrorName): boolean {
 }
 
 /**
- * Errors that a broker returns before it appends the batch, which therefore prove that this attempt
- * stored nothing. Any other error may come from a leader that appended the batch and then lost its
- * leadership, lost replicas or timed out.
+ * Errors that prove that the broker did not store the batch in this attempt, because they occur
+ * before the append. Other errors prove nothing. For example, the leader may have appended the
+ * batch and then lost its leadership, lost replicas or timed out.
  */
 const beforeAppend: ReadonlySet<ErrorName> = new Set([
   'CORRUPT_MESSAGE',

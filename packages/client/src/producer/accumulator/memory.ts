@@ -4,8 +4,8 @@ import { assert } from '@klamm/base'
 import type { Batch, RecordSink } from './batch.ts'
 
 /**
- * While memory usage is below this fraction of the limit, a new batch preallocates as many bytes as
- * its partition's previous batch had. The rest of the limit is reserved for actual records.
+ * A new batch preallocates the size of the partition's previous batch, but only while less than
+ * this fraction of the memory limit is in use. The remaining memory is kept for actual records.
  */
 const preallocationFraction = 0.5
 

@@ -1,11 +1,10 @@
-// The batches of one partition, in order, and their sequence numbers. Keeps an idempotent
-// producer's records ordered and free of duplicates despite lost or rejected requests (KIP-98,
-// KIP-360).
+// Queues the batches of one partition and assigns their sequence numbers. This keeps an idempotent
+// producer's records ordered and free of duplicates when requests fail (KIP-98, KIP-360).
 //
-// A batch gets its sequence when it is first sent and keeps it, so that a broker recognizes a
-// retry. A dropped batch may leave a gap. The batches after it are then numbered from 0 under a
-// higher epoch, if that cannot duplicate them (see renumbering.ts). The epoch is raised for this
-// partition alone: brokers check sequences per partition.
+// A batch keeps the sequence number of its first attempt, so that a broker recognizes a retry.
+// Giving up on a batch may leave a gap in the numbers, and the broker would reject later batches.
+// So the producer raises its epoch and renumbers them from 0, unless that could store duplicates
+// (see renumbering.ts). Only this partition's epoch changes, because brokers check each separately.
 
 import { assert, present } from '@klamm/base'
 import { addToSequence } from '@klamm/protocol/batch-header'
@@ -32,9 +31,9 @@ export interface SendRules {
 const maxProducerEpoch = 0x7fff
 
 /**
- * How long a leader is assumed to still hold the producer's state after it last acknowledged a
- * batch, in ms. Brokers expire the state of an idle producer after `producer.id.expiration.ms`,
- * which is one day by default.
+ * After a leader acknowledges a batch, the producer assumes for this many ms that the leader still
+ * remembers its sequence numbers. A broker forgets an idle producer after
+ * `producer.id.expiration.ms`, which is one day by default.
  */
 const provenForMs = 60_000
 
@@ -65,16 +64,18 @@ export class PartitionQueue<S extends RecordSink, T> {
   #identity: ProducerIdentity | undefined
   #nextSequence = 0
   /**
-   * Whether the next batch would follow a gap in the sequence numbers, for example because the most
-   * recently sent batch was dropped.
+   * Whether the broker may be missing sequence numbers before `#nextSequence`. This happens, for
+   * example, when the producer gives up on the batch that it sent last.
    */
   #nextFollowsGap = false
   /**
-   * The time and leader epoch at which a leader last accepted a batch with the current producer id
-   * and epoch. Until a leader has done so, only one batch may be in flight. The reason is that a
-   * log without producer state accepts any first sequence number. With two batches in flight, the
-   * leader could reject the first for an unrelated reason and accept the second; the first could
-   * then never be appended (KAFKA-14920).
+   * Evidence that the leader knows this producer's sequence numbers. It holds the time and the
+   * leader epoch of the last acknowledgement for the current producer id and producer epoch.
+   *
+   * Without this evidence, only one batch may be in flight, because a leader accepts any sequence
+   * number from an unknown producer. Suppose that two batches were in flight, and the leader
+   * rejected the first for an unrelated reason. The leader would accept the second batch, and the
+   * first could then never be appended (KAFKA-14920).
    */
   #proof: Proof = unproven
 
@@ -165,9 +166,9 @@ export class PartitionQueue<S extends RecordSink, T> {
   }
 
   /**
-   * Whether the broker may have had no state for this producer when `batch` was created. True if
-   * the last acknowledgement was more than `provenForMs` old at that time, or if no batch has been
-   * acknowledged since the current producer epoch began or the topic was re-created.
+   * Whether the broker may have forgotten this producer, or never known it, when `batch` was
+   * created. This is assumed unless a batch was acknowledged within the preceding `provenForMs`.
+   * Acknowledgements from an earlier producer epoch or from a deleted topic do not count.
    */
   wasIdleBefore(batch: Batch<S, T>): boolean {
     return batch.createdAtMs - this.#proof.atMs > provenForMs
@@ -308,9 +309,9 @@ export class PartitionQueue<S extends RecordSink, T> {
     const { identity } = rules
     if (identity === undefined) return undefined
     if (identity.isTransactional === true) {
-      // After a gap in the sequence numbers, a non-transactional producer must raise its epoch. A
-      // transactional producer can just clear `#nextFollowsGap`: if a dropped batch really left a
-      // gap, the transaction is aborted, and the next transaction has a new epoch.
+      // A transactional producer need not raise its epoch to get past a gap in the sequence
+      // numbers. A gap comes from a failed batch, and a failed batch aborts the transaction. The
+      // next transaction then has a new epoch anyway.
       if (identity !== this.#identity) this.#restart(identity)
       this.#nextFollowsGap = false
       return batch
@@ -334,9 +335,10 @@ export class PartitionQueue<S extends RecordSink, T> {
     if (!isProven || this.#nextFollowsGap || this.#started.length >= maxInFlight) return undefined
     if (this.#identity?.producerId !== identity?.producerId) return undefined
     if (identity?.isTransactional === true && identity !== this.#identity) return undefined
-    // Send no new batch while an earlier batch follows a gap in the sequence numbers or has been
-    // retried. The broker may reject a batch that follows such a gap, and it recognizes a retried
-    // batch as a duplicate only if that batch is among the producer's last five.
+    // Hold back new batches in two cases:
+    // - An earlier batch follows a gap in the sequence numbers, so the broker may reject it.
+    // - An earlier batch has been retried. The broker recognizes a retry as a duplicate only if
+    //   that batch is among the producer's last five.
     if (this.#started.some(({ followsGap, attempts }) => followsGap || attempts > 1)) {
       return undefined
     }
@@ -344,8 +346,8 @@ export class PartitionQueue<S extends RecordSink, T> {
   }
 
   /**
-   * Returns the batch to retry now, if any. Retries are sent one at a time, because a broker would
-   * reject the batches that follow a missing batch.
+   * Returns the batch to retry now, if any. Only one retry is in flight at a time. If that retry
+   * failed, the broker would reject the later batches anyway, as out of sequence.
    */
   #nextToRetry(
     head: Batch<S, T>,

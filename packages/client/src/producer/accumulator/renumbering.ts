@@ -1,6 +1,6 @@
-// Decides when batches may be sent again under a new producer epoch or id. A broker cannot
-// recognize such a batch as a retry, so the old copy must be absent from the log and unable to
-// arrive later.
+// Decides when batches may be resent under a new producer epoch or id. A broker treats such a batch
+// as new, not as a retry. So resending would create a duplicate if an earlier attempt is already in
+// the log or can still arrive.
 //
 // Each function takes the batches of one partition that were sent at least once, oldest first.
 
@@ -10,13 +10,14 @@ import { type Failure, isAfterAppend } from './error-actions.ts'
 type AnyBatch = Batch<RecordSink, unknown>
 
 /**
- * Returns the batch to retry with its sequence number unchanged, or undefined if all batches must
- * be given new sequence numbers first.
+ * Returns the next batch to resend under its existing sequence number. Returns undefined if all
+ * batches must get new sequence numbers first.
  *
- * If an earlier attempt of a batch may be in the log, renumbering could duplicate the batch. So
- * each such batch is first retried unchanged, until the broker has rejected all of them as out of
- * sequence. One rejection is not enough: after a restart, Apache Kafka recognizes only a
- * producer's last batch as a duplicate, and may reject earlier batches that it has stored.
+ * Renumbering a batch that is already in the log would duplicate it. So every batch that may be in
+ * the log is first resent unchanged. Renumbering starts only after the broker has rejected each of
+ * those batches as out of sequence. A single rejection is not enough. After a restart, Apache Kafka
+ * recognizes only a producer's last batch as a duplicate, and may reject earlier batches even
+ * though it has stored them.
  */
 export function nextRetry<B extends AnyBatch>(started: readonly B[]): B | undefined {
   const head = started[0]
@@ -27,26 +28,26 @@ export function nextRetry<B extends AnyBatch>(started: readonly B[]): B | undefi
 }
 
 /**
- * Updates the batches that precede `acknowledged`. Sets `isFollowed` on those with the same
- * producer id and epoch, and also sets `isStored` if the acknowledgement proves that the earlier
- * batch was stored.
+ * Tells the unfinished batches before `acknowledged` that a later batch was acknowledged. In some
+ * cases this proves that an earlier batch was stored too. Only batches with the same producer id
+ * and epoch are affected.
  */
 export function noteAcknowledged(started: readonly AnyBatch[], acknowledged: AnyBatch): void {
   for (const earlier of started) {
     if (earlier === acknowledged) return
     if (earlier.identity !== acknowledged.identity) continue
     earlier.isFollowed = true
-    // Acceptance of a later sequence number does not prove that the earlier batch was stored,
-    // because a broker without producer state accepts any sequence number. So also require that the
-    // same leader is known to have appended the earlier batch.
+    // The acknowledgement alone does not prove that `earlier` was stored, because a broker accepts
+    // any sequence number from a producer that it does not know. It is proof only if both batches
+    // went to the same leader, and the last error for `earlier` occurred after the append.
     const isSameLog = earlier.leaderEpoch === acknowledged.leaderEpoch
     earlier.isStored ||= isSameLog && isAfterAppend(earlier.lastFailure?.code)
   }
 }
 
 /**
- * Records that the producer dropped a batch that the broker may nevertheless have stored. `others`
- * are the other batches that were sent under the same epoch.
+ * Called when the producer gives up on a batch that the broker may still have stored. `others` are
+ * the remaining batches that were sent with the same producer epoch.
  */
 export function noteUnknownOutcome(others: readonly AnyBatch[], hasTimedOut: boolean): void {
   for (const batch of others) {
@@ -56,14 +57,14 @@ export function noteUnknownOutcome(others: readonly AnyBatch[], hasTimedOut: boo
 }
 
 /**
- * Handles a batch that a broker rejected because of its producer id, epoch or sequence number.
- * Returns undefined if the batch can be resent with a new sequence number without causing
- * duplicates or reordering. Otherwise returns the failure to report.
+ * Decides whether a batch can be resent with a new sequence number, after a broker rejected its
+ * producer id, epoch or sequence number. Returns undefined if resending cannot duplicate or reorder
+ * records. Otherwise returns the failure to report.
  *
- * UNKNOWN_PRODUCER_ID means that the broker has no state for this producer. If the producer was
- * idle before this batch (`wasIdle`), the state is assumed to have expired, and the error is
- * treated as a sequence error. Otherwise the broker may have stored an earlier attempt of the batch
- * and then lost the state, so a resend could create a duplicate.
+ * UNKNOWN_PRODUCER_ID means that the broker has no state for this producer. If `wasIdle` is true,
+ * the state probably expired before this batch was sent, so the error does not prevent a resend.
+ * Otherwise the broker may have stored an earlier attempt and then lost the state, so a resend
+ * could create a duplicate.
  */
 export function renumberingFailure(
   batch: AnyBatch,

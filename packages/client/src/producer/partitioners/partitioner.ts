@@ -1,5 +1,5 @@
-// The partitioner interface, which chooses a partition for records without an explicit one. It is
-// called once per record, in order, and not again for retries.
+// The interface for partitioners. A partitioner chooses the partition for each record that does not
+// specify a partition. The producer calls it once per record, in order, and not for retries.
 
 /**
  * The record to partition. It is valid only until `partition()` returns, because the object is

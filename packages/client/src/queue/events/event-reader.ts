@@ -35,17 +35,19 @@ export class EventReader {
   #current = new Generation()
   #previous = new Generation()
   /**
-   * The offset and time at which the events in `#current` start. When the events before this point
-   * are evicted, it becomes the new value of `#from`.
+   * The offset and time at which the newer half of the event cache, `#current`, begins. When the
+   * older half is evicted, the whole cache begins here.
    */
   #currentStart = { offset: 0, timeMs: 0 }
-  /** Every event at or after this offset or time is either cached or has yet to be read. */
+  /**
+   * Where the event cache begins. No event from this offset or time onward was skipped or evicted.
+   */
   #from = { offset: never, timeMs: never }
   #isRewinding = false
   #wantedMs = never
   /**
-   * The next read, which continues to the end of the log and is shared by all pending `cover()`
-   * calls. It starts when the previous read ends.
+   * The read that will start when the current read ends. It reads to the end of the log, so all
+   * waiting `cover()` calls can share it.
    */
   #next: Promise<void> | undefined
   #last: Promise<unknown> = Promise.resolve()
@@ -98,7 +100,8 @@ export class EventReader {
     const { at } = this.#options
     const { start, end } = await offsetRange(core, at)
     if (this.#tail === undefined || wantedMs < this.#from.timeMs) {
-      // Go back a little further, to avoid another rewind for a job that is only slightly older.
+      // Start reading a little before `wantedMs`. Otherwise a later request for a slightly older
+      // job would force the reader to start over again.
       const timeMs = Math.max(0, Math.floor(wantedMs) - clockSkewMs)
       const found = start === end || timeMs === never ? -1 : await offsetAt(core, at, timeMs)
       const offset = found === -1 ? end : Math.min(found, end)
@@ -135,8 +138,8 @@ export class EventReader {
       const events = generation.jobs.get(event.id) ?? {}
       events[event.type] = event
       generation.jobs.set(event.id, events)
-      // The first `maxLabelLength` characters of a job id do not count toward the cache's byte
-      // limit, because the limit on the number of cached jobs already bounds their memory.
+      // Count only the part of the job id beyond `maxLabelLength`. The memory for ids up to that
+      // length is already bounded by the limit on the number of cached jobs.
       generation.bytes += Math.max(0, event.id.length - maxLabelLength)
       generation.bytes += (event.value?.length ?? 0) + (event.error?.length ?? 0)
       onEvent(event)

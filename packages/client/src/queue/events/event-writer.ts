@@ -39,8 +39,8 @@ export class EventWriter {
   }
 
   /**
-   * Reports that a job completed without a result. Jobs that complete shortly after this one are
-   * reported in the same record.
+   * Reports that a job completed without a return value. Such completions are collected for a short
+   * time and then written as one record.
    */
   completed(id: string, addedAt: number | undefined): void {
     this.#completed.push(addedAt === undefined ? id : [id, addedAt])

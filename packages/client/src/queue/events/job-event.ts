@@ -42,9 +42,7 @@ export interface JobEvent extends NewEvent {
 /** The latest event of each type for one job id. */
 export type JobEvents = Partial<Record<EventType, JobEvent>>
 
-/**
- * A job id, paired with the time at which the job was added if the job has a `klamm.added` header.
- */
+/** A job id, or a pair of the id and the time when the job was added, if that time is known. */
 export type CompletedJob = string | readonly [id: string, addedAt: number]
 
 export function eventMessage(event: NewEvent, partition = 0): ProducerMessage {

@@ -23,8 +23,8 @@ import {
 const defaultWaitMs = 300_000
 
 /**
- * The read positions in the events topic and the dead letter topic at the time a job was added. The
- * job's events cannot have lower offsets.
+ * How far the events topic and the dead letter topic had been read when a job was added. All events
+ * for that job are at or after these offsets.
  */
 export interface ReaderPositions {
   readonly events: number | undefined
@@ -152,9 +152,9 @@ export class JobWatcher<Result> {
     })
     await Promise.all(covering)
     // Callers use `addedAt` to ignore the events of an earlier job with the same id. An
-    // automatically generated id has no earlier job, unless an application reuses it as a `jobId`.
-    // So omit `addedAt` for such an id. This avoids comparing the time in the id with times in
-    // events, which may come from another client's clock.
+    // automatically generated id contains its creation time, `generatedAt`. If the job was added at
+    // that time, no earlier job can have had the id, so omit `addedAt`. This avoids a comparison
+    // with event times that may come from another client's clock.
     return { addedAt: addedAt === generatedAt ? undefined : addedAt }
   }
 

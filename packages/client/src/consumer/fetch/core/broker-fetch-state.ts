@@ -12,8 +12,9 @@ export class BrokerFetchState {
    */
   inFlight: FetchPlan | undefined
   /**
-   * The in-flight express fetch: an extra request that does not wait for data, for partitions that
-   * the long-polling session fetch does not include.
+   * The express fetch that is in flight, if any. An express fetch is a second request, sent while
+   * the broker holds the long-polling fetch. It covers partitions that are not in the long poll,
+   * and does not wait for new records.
    */
   express: FetchPlan | undefined
   /** The id of the last request to this broker; 0 before the first. */

@@ -12,8 +12,8 @@ export type ResetPolicy = 'earliest' | 'latest' | 'none'
 
 export interface FetcherOptions {
   /**
-   * The limit on the total of buffered bytes and bytes requested by in-flight fetches. A single
-   * oversized batch may exceed it.
+   * The maximum number of bytes that are buffered or requested by in-flight fetches, in total. The
+   * limit may be exceeded to fetch a single record batch that is larger than the limit.
    */
   readonly maxBufferedBytes: number
   /**
@@ -31,8 +31,8 @@ export interface FetcherOptions {
 }
 
 /**
- * A partition in a Fetch request, with its `version` counter and fetch offset at the time the
- * request was sent.
+ * A partition in a Fetch request. `version` and `fetchOffset` are copied from the partition when
+ * the request is sent, so that a stale response can be detected.
  */
 export interface PlannedPartition {
   readonly partition: FetchPartition

@@ -1,6 +1,7 @@
 // The fetch state of one assigned partition: its offsets, buffered batches, leader and end offsets.
 //
-//   processed ─▶ position ─(processing)─▶ takenOffset ─(buffered)─▶ fetchOffset ─▶ not fetched
+// Records before `position` are processed. Records from there to `takenOffset` are being processed.
+// Records from `takenOffset` to `fetchOffset` are buffered. Later records are not fetched yet.
 
 import { assert, zeroUuid } from '@klamm/base'
 import type { FetchedBatch } from './fetched-batches.ts'
@@ -66,9 +67,9 @@ export class FetchPartition {
   /** The id of the in-flight fetch that includes this partition, if any. */
   inFlightFetchId: number | undefined
   /**
-   * Set to the id of the in-flight long-polling fetch when an express fetch finds no new records
-   * for this partition. Express fetches are extra, non-waiting fetches for the partitions that the
-   * long poll omits. They skip this partition until the long poll completes.
+   * The id of the long-polling fetch during which this partition was found to have no new records.
+   * While a long poll is in flight, the consumer reads the broker's other partitions with extra
+   * fetches that return at once. Those fetches skip this partition until that long poll completes.
    */
   caughtUpDuring: number | undefined
   /** The size of the next batch, if it did not fit in the last fetch. */
@@ -150,8 +151,8 @@ export class FetchPartition {
   }
 
   /**
-   * Moves the position to the committed offset. The position is unknown until that offset has been
-   * looked up.
+   * Forgets the current position, so that the consumer looks up the committed offset and resumes
+   * from there.
    */
   reposition(): void {
     this.#seekEpoch += 1
@@ -210,8 +211,8 @@ export class FetchPartition {
   /** Marks all offsets before `offset` as processed. */
   done(offset: number, leaderEpoch: number): void {
     if (!this.hasPosition || offset < this.position) return
-    // The application can commit a message after `rewind` has moved the position back to redeliver
-    // it. Everything before `offset` is then processed, so skip ahead instead of redelivering it.
+    // Suppose that `rewind` moved the position back to redeliver a message, and the application
+    // then commits that message. The message no longer needs redelivery, so skip ahead to `offset`.
     if (offset > this.takenOffset) this.#goTo(offset, leaderEpoch)
     this.position = offset
     this.positionEpoch = leaderEpoch
@@ -229,8 +230,8 @@ export class FetchPartition {
     this.fetchOffset = offset
     this.fetchEpoch = leaderEpoch
     if (leaderEpoch >= 0 || this.phase !== 'validating') return
-    // Without a leader epoch, skip validation: the leader would report the epoch as unknown, and
-    // the consumer would then reset the offset.
+    // Skip the check for log truncation, because it needs a leader epoch. Given none, the leader
+    // would report an unknown epoch, and the consumer would reset its offset.
     this.phase = 'fetching'
     this.isLookupInFlight = false
   }

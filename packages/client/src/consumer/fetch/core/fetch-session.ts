@@ -56,9 +56,10 @@ export class FetchSession {
   request(partitionRequests: readonly PartitionRequest[], usesTopicIds: boolean): SessionRequest {
     // A session cannot mix ids and names: the broker would return FETCH_SESSION_TOPIC_ID_ERROR.
     if (usesTopicIds !== this.#usesTopicIds) this.restart()
-    // If a partition is in the broker's session but has `needsResponse` set, it was revoked and
-    // then assigned to this consumer again. Restart the session, because the broker has already
-    // reported the partition in this session and would omit it from the response.
+    // Suppose that a partition was revoked and then assigned to this consumer again. The consumer
+    // needs a first response for the partition, even if there are no new records. But the broker's
+    // session still contains the partition, and an incremental response omits unchanged partitions.
+    // So restart the session to get a full response.
     if (partitionRequests.some(({ key, needsResponse }) => needsResponse && this.#cached.has(key)))
       this.restart()
     this.#usesTopicIds = usesTopicIds

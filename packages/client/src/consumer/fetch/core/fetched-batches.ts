@@ -80,15 +80,15 @@ export function fetchedRecords(
 }
 
 /**
- * The maximum ratio of a response buffer's size to the size of one partition's bytes in it. Above
- * this ratio the bytes are copied, because a batch may stay buffered for a long time and must not
- * keep a much larger response in memory.
+ * A partition's records are copied out of the response buffer if the buffer is more than this many
+ * times their size. Records can stay buffered for a long time. Without the copy, they would keep
+ * the whole response in memory.
  */
 const maxRetainedRatio = 4
 
 /**
- * Returns the bytes in one contiguous array, whose underlying buffer is at most `maxRetainedRatio`
- * times as large as the bytes.
+ * Joins the chunks into one array. A single chunk is returned without copying, unless it is only a
+ * small part of its underlying buffer.
  */
 function contiguousBytes(chunks: readonly Uint8Array[]): Uint8Array {
   const only = chunks[0]

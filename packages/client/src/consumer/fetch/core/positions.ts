@@ -14,9 +14,10 @@ import { fetchActionFor } from './error-actions.ts'
 import { earliestTimestamp, type FetchPartition, latestTimestamp } from './fetch-partition.ts'
 
 /**
- * The maximum number of metadata refreshes while the leader epoch in the metadata is lower than the
- * leader epoch of the consumer's position. After that many refreshes, the committed offset is
- * assumed to come from a deleted topic of the same name, whose leader epochs were higher.
+ * How many times to refresh metadata that seems stale. Metadata seems stale if its leader epoch is
+ * lower than the leader epoch of the consumer's position. But the position may instead come from a
+ * deleted topic of the same name, whose epochs were higher. Refreshing would never help then, so
+ * the consumer eventually accepts the metadata.
  */
 const maxStaleLeaderRetries = 10
 
@@ -58,7 +59,7 @@ export class Positions {
       return
     }
     partition.seek(offset, leaderEpoch)
-    // The log may have been truncated since the commit.
+    // The log may have been truncated since this offset was committed.
     this.#validate(partition)
   }
 
@@ -197,8 +198,9 @@ export class Positions {
   }
 
   /**
-   * Handles log truncation. Truncation is detected when, in the leader's log, the leader epoch of
-   * the last fetched record ends before the consumer's fetch offset.
+   * Handles a partition whose log was truncated. `end` is the leader's end offset for the leader
+   * epoch of the last fetched record. An end offset below the fetch offset means that the consumer
+   * has fetched records that the leader does not have.
    */
   #truncated(
     partition: FetchPartition,
@@ -206,9 +208,9 @@ export class Positions {
   ): void {
     const { key, fetchOffset, position } = partition
     if (end !== undefined && end.endOffset >= position && partition.positionEpoch >= 0) {
-      // The truncation may have removed or replaced buffered records, so drop them. It may also
-      // affect records that were already processed, if those belong to an earlier leader epoch, so
-      // validate the epoch of the last processed record next.
+      // Drop the buffered records, because the truncation may have removed or replaced them. So
+      // far, only the leader epoch of the last fetched record was checked. The last processed
+      // record may have an earlier epoch that was truncated too, so check that epoch next.
       partition.rewind()
       this.#validate(partition)
       return

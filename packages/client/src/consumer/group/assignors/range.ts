@@ -13,9 +13,9 @@ import { partitionsOf, type TopicPartition } from './partitions.ts'
 import { type IsSameRack, rackMatcher } from './rack-locality.ts'
 
 /**
- * Equivalent to Java's RangeAssignor. With several racks, a member's partitions may not be
- * contiguous, because as many partitions as possible are assigned to a member in the same rack as
- * one of their replicas (KIP-881).
+ * Equivalent to Java's RangeAssignor. If there are several racks, the assignor prefers to give a
+ * partition to a member in the same rack as one of the partition's replicas (KIP-881). A member's
+ * partitions may then not form a contiguous range.
  */
 export const range: Assignor = { name: 'range', isCooperative: false, assign }
 

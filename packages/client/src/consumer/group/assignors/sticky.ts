@@ -22,8 +22,8 @@ export const cooperativeSticky: Assignor = {
   name: 'cooperative-sticky',
   isCooperative: true,
   assign: assignCooperatively,
-  // Subscriptions have a generation field only since version 2, so a group leader that reads an
-  // older version needs the generation in the user data.
+  // Repeat the generation in the user data for older group leaders. The subscription's own
+  // generation field exists only since version 2.
   userData: (_owned, generationId) => encodeGeneration(generationId),
 }
 
@@ -57,8 +57,9 @@ function assignCooperatively(input: AssignorInput): GroupAssignment {
   return new Map(
     members.map(({ memberId, owned }) => {
       const all = wanted.get(memberId) ?? new Map()
-      // If the member already owns the partition, assign it now, even if another member also claims
-      // it. Only partitions that change owner wait for the second rebalance.
+      // A partition that changes owner is withheld until the next rebalance, so that the old owner
+      // can revoke it first. A partition that this member already owns does not change owner, so
+      // assign it now, even if another member also claims to own it.
       const kept = listOf(all).filter(({ topic, partition }) => {
         const isMine = owned.get(topic)?.includes(partition) === true
         return isMine || withheld.get(topic)?.includes(partition) !== true

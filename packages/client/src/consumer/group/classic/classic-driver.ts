@@ -75,8 +75,8 @@ export class ClassicDriver extends GroupDriver<ClassicEffect> {
 
   onMetadataChange(topics: ReadonlySet<string>, isRecreated: boolean): void {
     if (this.membership.state !== 'idle') this.subscribe(topics)
-    // The re-created topic may have a different partition count. A leader that does not consume the
-    // topic would not notice, so this member triggers the rebalance.
+    // A re-created topic may have a different number of partitions. The group leader would not
+    // notice if it does not consume that topic, so this member triggers the rebalance.
     if (!isRecreated || this.membership.isLeader) return
     this.input(nowMs => this.membership.requestRejoin('a topic was re-created', nowMs))
   }

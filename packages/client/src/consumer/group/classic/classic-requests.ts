@@ -52,7 +52,10 @@ export class ClassicRequests {
     this.#coordinator = new CoordinatorClient(core, groupId)
   }
 
-  /** The last client-side error that has no matching `GroupError`, kept to report as the cause. */
+  /**
+   * The last client-side error that had to be reported as a generic `GroupError` code. If the
+   * membership fails with such a code, this error shows the real cause.
+   */
   get cause(): unknown {
     return this.#coordinator.cause
   }

@@ -28,8 +28,9 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
   /** The consumer's topics; undefined before `start`. */
   #topics: ReadonlySet<string> | undefined
   /**
-   * The topics that have been checked for partitions added since the group last committed offsets.
-   * The member subscribes to a topic only after this check; `#compareWithOffsets` explains why.
+   * The topics that `#compareWithOffsets` has checked for newly added partitions. The member
+   * subscribes only to these topics, because the check is unreliable once the partitions are
+   * assigned.
    */
   #compared: ReadonlySet<string> = new Set()
   #isComparing = false
@@ -79,9 +80,9 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
   }
 
   /**
-   * Uses ConsumerGroupDescribe to find out whether this member will get more partitions. A
-   * heartbeat response does not show that: the coordinator may not have computed the assignment
-   * yet, or other members may still be revoking.
+   * Asks the coordinator, with ConsumerGroupDescribe, whether this member already has all the
+   * partitions that it will get. A heartbeat response cannot show this. The coordinator may not
+   * have computed the assignment yet, or other members may still have to give up partitions.
    */
   override async hasTargetAssignment(attempt: number, signal: AbortSignal): Promise<boolean> {
     const { brokers, env, options } = this.core
@@ -172,11 +173,12 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
   }
 
   /**
-   * Checks for partitions that were added since the group last committed offsets, as the leader of
-   * a classic group does. Partitions without a committed offset are treated as newly added, so the
-   * check must run before this member subscribes. After that, the topic's partitions are assigned,
-   * and each member commits offsets for its own. A check at that point could mistake the partitions
-   * of a member that has not committed yet for new ones.
+   * Detects newly added partitions by looking for partitions that have no committed offset. In a
+   * classic group, the group leader makes this check.
+   *
+   * The check must run before this member subscribes. Suppose that it ran after the partitions were
+   * assigned, and only some members had committed offsets so far. The partitions of the other
+   * members would then be mistaken for new ones.
    */
   #compareWithOffsets(topics: ReadonlySet<string>): void {
     const { scope, metadata } = this.core

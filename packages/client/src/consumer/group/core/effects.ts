@@ -1,5 +1,5 @@
-// The effects (actions) that the membership state machines of both group protocols ask their driver
-// to perform.
+// The effects that both group protocols share. An effect is an action that a membership state
+// machine returns for its driver to perform.
 
 import type { Partitions } from '../assignors/partitions.ts'
 import type { GroupError } from './error-actions.ts'

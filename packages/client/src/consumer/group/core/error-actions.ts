@@ -81,7 +81,8 @@ const consumerJoin: Table = new Map([
 
 const consumerHeartbeat: Table = new Map([
   ...consumerJoin,
-  // After this member was removed, the group was deleted or became a classic group again.
+  // This error means that the member was removed from the group, and the group was then deleted or
+  // converted back to a classic group.
   ['GROUP_ID_NOT_FOUND', 'resetGeneration'],
 ])
 

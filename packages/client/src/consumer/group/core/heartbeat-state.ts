@@ -67,8 +67,8 @@ export class HeartbeatState {
   }
 
   /**
-   * Returns true if the session may have expired, and records that message delivery is now
-   * suspended. After that, returns false until `clearSuspension` is called.
+   * Returns true if the session may have expired, and marks message delivery as suspended. Later
+   * calls return false until `clearSuspension` is called.
    */
   takeExpiry(nowMs: number): boolean {
     if (this.#isSuspended || nowMs < this.#expiresAtMs) return false
@@ -76,7 +76,7 @@ export class HeartbeatState {
     return true
   }
 
-  /** Records that message delivery is no longer suspended, and returns whether it was suspended. */
+  /** Marks message delivery as resumed. Returns true if delivery was suspended before. */
   clearSuspension(): boolean {
     const wasSuspended = this.#isSuspended
     this.#isSuspended = false

@@ -21,7 +21,10 @@ import { type ClassicState, isFinal, isInGroup, isSettled } from './state.ts'
  */
 const maxUnansweredLeaveRequests = 2
 
-/** The member fails if it gets this many UNKNOWN_SERVER_ERRORs before it becomes stable. */
+/**
+ * The member gives up after this many UNKNOWN_SERVER_ERROR responses. The count restarts whenever
+ * the member reaches the `stable` state.
+ */
 const maxUnknownErrors = 5
 
 /** Invariant: at most one request whose response can change the member's state is in flight. */
@@ -72,9 +75,9 @@ export class ClassicMembership {
   }
 
   /**
-   * The member id and generation to commit with. Undefined if the member has no generation, and
-   * while the generation is about to change (the caller must wait). The member always owns its
-   * partitions in the generation that is returned.
+   * The member id and generation to send with an offset commit. Undefined if the member has no
+   * generation or the generation is about to change. The caller must then wait. This guarantees
+   * that a commit carries a generation in which the member owns its partitions.
    */
   get commitIdentity(): MemberIdentity | undefined {
     if (!isSettled(this.#state) || this.#generationId === noGeneration) return undefined
@@ -170,9 +173,9 @@ export class ClassicMembership {
     this.#resumeIfSuspended()
     const { protocolName, members } = result
     if (this.isLeader && !result.skipAssignment) {
-      // This member has already sent an assignment for this generation, and that earlier SyncGroup
-      // request may still arrive. The coordinator keeps the first assignment that it receives for a
-      // generation, which may be based on older metadata, so rebalance again afterwards.
+      // Suppose that this member has already sent an assignment for this generation. That earlier
+      // SyncGroup request may still reach the coordinator, which keeps only the first assignment.
+      // The first assignment may be based on outdated metadata, so rebalance again afterwards.
       if (result.generationId === this.#assignedGenerationId) {
         this.#rejoinReason ??= 'an outdated assignment may have been stored'
       }
@@ -241,8 +244,8 @@ export class ClassicMembership {
     if (this.#state !== 'joining') {
       this.#onSessionError(action, error, 'heartbeat', nowMs)
     } else if (action !== 'rejoin') {
-      // Ignore this heartbeat error: the JoinGroup response, which may be on its way with the next
-      // generation, determines what the member does.
+      // Ignore a heartbeat error while joining. A JoinGroup response with the next generation may
+      // already be on its way, and that response decides what the member does next.
       this.#heartbeats.scheduleHeartbeat(nowMs + this.#options.heartbeatIntervalMs)
     }
   }
@@ -268,8 +271,8 @@ export class ClassicMembership {
    */
   leave(): void {
     if (this.#state === 'left' || this.#state === 'leaving') return
-    // A dynamic member sends LeaveGroup even after a failure, because the group would otherwise
-    // have to wait for the member's session to time out.
+    // After a failure, only a static member returns here. A dynamic member still sends LeaveGroup,
+    // so that the group need not wait for the member's session to time out.
     if (this.#state === 'failed' && this.#options.groupInstanceId !== undefined) return
     this.#joinAtMs = undefined
     this.#token += 1
@@ -313,8 +316,9 @@ export class ClassicMembership {
   }
 
   /**
-   * The coordinator needs no heartbeats during a JoinGroup, but a member that keeps consuming its
-   * partitions still sends heartbeats, to confirm that its session is alive.
+   * Whether the member should send heartbeats now. The coordinator does not require them during a
+   * JoinGroup. But a member that is still consuming partitions sends them anyway, because the
+   * responses show the member that it is still in the group.
    */
   get #sendsHeartbeats(): boolean {
     if (this.#generationId === noGeneration || !isInGroup(this.#state)) return false

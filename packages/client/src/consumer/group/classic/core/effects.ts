@@ -52,12 +52,15 @@ export type ClassicEffect =
       readonly kind: 'join'
       readonly token: number
       readonly memberId: string
-      /** The owned partitions and the generation that assigned them; sent in the subscription. */
+      /**
+       * The partitions that this member owns. They are sent in the subscription, along with the
+       * generation in which they were assigned.
+       */
       readonly owned: Partitions
       readonly generationId: number
       readonly reason: string
     }
-  /** This member is the leader: run the assignor, and pass the result to `assigned`. */
+  /** Run the assignor and pass the result to `assigned`. Only the group leader gets this effect. */
   | {
       readonly kind: 'assign'
       readonly token: number

@@ -66,10 +66,10 @@ export class MemberPartitions {
   }
 
   /**
-   * Records the leader's assignment. Assigned topics that this member does not subscribe to are
-   * ignored. They do not trigger a rejoin, because the leader might assign them again in every
-   * rebalance, causing an endless loop. If the subscription has changed since the member joined,
-   * that change triggers a rejoin anyway.
+   * Stores the assignment from the group leader, ignoring topics that this member does not
+   * subscribe to. The member does not rejoin to get such an assignment corrected. The leader might
+   * repeat the mistake in every rebalance, so rejoining could loop forever. If the cause is a
+   * recent subscription change, that change already triggers a rejoin.
    */
   assign(partitions: Partitions): void {
     this.#unsubscribed = [...partitions.keys()].filter(topic => !this.#topics.has(topic))
@@ -83,8 +83,8 @@ export class MemberPartitions {
   }
 
   /**
-   * Makes the assigned partitions the owned ones, once any revocation has finished. Returns the
-   * partitions that the member did not own before.
+   * Takes ownership of the assigned partitions, and returns those that the member did not own
+   * before. Call this method after any revocation has finished.
    */
   acceptAssignment(generationId: number): Partitions {
     const added = difference(this.#assigned, this.#owned)

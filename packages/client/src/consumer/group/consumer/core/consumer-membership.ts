@@ -70,8 +70,8 @@ export class ConsumerMembership {
    */
   #due = { full: true, topics: false, owned: false }
   /**
-   * True while the in-flight heartbeat carries a subscription that the assignment may not reflect
-   * yet.
+   * True while a heartbeat with a new subscription is in flight. Until the response arrives, the
+   * assignment may still be based on the old subscription.
    */
   #isSubscribing = false
   /** True until the consumer has been notified that the join or revocation has finished. */
@@ -162,8 +162,9 @@ export class ConsumerMembership {
       return
     }
     const intervalMs = Math.max(minHeartbeatIntervalMs, result.heartbeatIntervalMs)
-    // Estimate the session timeout from the longest heartbeat interval seen, because the
-    // coordinator may send a shorter interval while the member is waiting for partitions.
+    // Use the longest heartbeat interval seen so far to estimate the session timeout. The latest
+    // interval could mislead, because the coordinator may shorten it while the member waits for
+    // partitions.
     this.#setTimings(Math.max(intervalMs, this.#isMember ? this.#timings.heartbeatIntervalMs : 0))
     this.#backoff.succeeded()
     this.#hasJoined = true
@@ -300,8 +301,9 @@ export class ConsumerMembership {
       this.#effects.push({ kind: 'revoke', token: this.#revokeToken, partitions: toRevoke })
     }
     if (this.#revoking === undefined) {
-      // The coordinator may reassign any partition that a heartbeat does not list, so no partition
-      // is added while the outcome of a heartbeat is unknown.
+      // Take on new partitions only if the last heartbeat succeeded and no other is in flight. An
+      // unanswered heartbeat does not list the new partitions as owned, so the coordinator may be
+      // giving them to another member.
       const mayAdd = this.#isInSync && toAdd.size > 0
       if (mayAdd || (this.#isRebalancing && toAdd.size === 0)) this.#acquire(toAdd)
       const isSubscribed = !this.#due.topics && !this.#isSubscribing
@@ -354,8 +356,9 @@ export class ConsumerMembership {
   }
 
   /**
-   * Whether another member has held this member's instance id for `instanceIdWaitMs`. A crashed
-   * consumer's session would have expired by then, so the other member must be running.
+   * Whether to stop waiting for another member to release this member's `group.instance.id`. If the
+   * other member had crashed, its session would expire within `instanceIdWaitMs`. If the id is
+   * still in use after that time, the other member must be running.
    */
   #hasInstanceIdWaitExpired(error: GroupError, nowMs: number): boolean {
     if (error !== 'UNRELEASED_INSTANCE_ID') return false

@@ -42,8 +42,8 @@ export type HeartbeatResult =
   | {
       readonly error: 'NONE'
       /**
-       * When the request was sent. The coordinator cannot have restarted its session timer before
-       * this time.
+       * When the request was sent. The member counts its session timeout from this time. That is
+       * safe, because the coordinator restarts its own timer only when the request arrives.
        */
       readonly sentAtMs: number
       readonly memberEpoch: number

@@ -54,10 +54,12 @@ export class Reconciliation {
   }
 
   /**
-   * Sets the subscribed topics. If a topic was re-created, drops and returns its owned partitions,
-   * because the new topic's partitions may be assigned to other members. A topic that is missing
-   * from the metadata keeps its id, because a broker with stale metadata may report an existing
-   * topic as unknown.
+   * Sets the subscribed topics. If a topic has a new id, the topic was re-created. This member then
+   * gives up its partitions of that topic, because they may be assigned to other members. Returns
+   * the partitions that were given up.
+   *
+   * If a topic is missing from the metadata, its last known id stays in use. A broker with stale
+   * metadata may report an existing topic as unknown.
    */
   subscribe(topics: SubscribedTopics): Partitions {
     this.#topics = topics
@@ -102,7 +104,10 @@ export class Reconciliation {
     return lost
   }
 
-  /** The assigned partitions of subscribed topics whose ids are known, by topic name. */
+  /**
+   * The assignment, with topic ids translated to topic names. A topic is left out if its id is
+   * unknown or the member does not subscribe to it.
+   */
   get #resolved(): Partitions {
     return new Map(
       [...this.#topicIds].flatMap(([topic, topicId]) => {
