@@ -53,7 +53,7 @@ export class Cluster implements AsyncDisposable {
   readonly #failures: Error[] = []
   /** The cleanup of each failed node, by broker id. These promises never reject. */
   readonly #cleanups = new Map<number, Promise<void>>()
-  /** The broker starts that are in progress. `close` waits for them. */
+  /** One promise for each broker that is currently starting. `close` waits for these promises. */
   readonly #starting = new Set<Promise<void>>()
   readonly #paused = new WeakSet<NodeHandle>()
   /**

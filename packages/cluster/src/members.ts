@@ -65,7 +65,8 @@ export class Members {
     if (spec.mode === 'inline') return new Members(spec, { path: undefined, save }, record, random)
     // A killed thread or process loses its memory, so store the data in temporary files.
     const directory = stack.use(await TemporaryDirectory.create())
-    // In process mode the brokers outlive this process briefly and remove the directory themselves.
+    // Worker threads end with this process, so remove the directory on exit. Child processes live a
+    // little longer than this process, and remove the directory themselves.
     if (spec.mode === 'worker') directory.removeAtExit()
     const { path } = directory
     for (const { brokerId } of record.brokers) await markFirstStart(directoryOf(path, brokerId))
@@ -110,7 +111,10 @@ export class Members {
     }))
   }
 
-  /** Replaces the spec that `options` uses. Broker ids and placement stay unchanged. */
+  /**
+   * Replaces the cluster's settings. Later calls of `options()` return start options that are based
+   * on the new settings. Broker ids, zones and hosts do not change.
+   */
   reconfigure(spec: CheckedSpec): void {
     this.#spec = spec
   }
@@ -133,7 +137,7 @@ export class Members {
     if (path !== undefined) await markFirstStart(directoryOf(path, brokerId))
     await this.#change({ brokers: [...brokers, member], nextBrokerId: brokerId + 1 })
     const added = this.options().at(-1)
-    if (added === undefined) throw new ConfigError('the added broker was not recorded')
+    if (added === undefined) throw new ConfigError('the new broker is not in the broker list')
     return added
   }
 

@@ -158,7 +158,7 @@ function listenersOf(
   const listeners = checkedListeners(own, allowUnauthenticated)
   if (listeners.every(plan => plan.host === host && plan.advertised === undefined)) return listeners
   throw new ConfigError(
-    'listeners must have the form NAME://:port, because subnets give each broker its own address',
+    'listeners must omit the host (NAME://:port), because each broker gets its host from subnets',
   )
 }
 

@@ -28,9 +28,11 @@ export async function startCluster(spec: ClusterSpec = {}): Promise<Cluster> {
 }
 
 /**
- * Like `startCluster`, but uses the caller's launcher, which is closed with the cluster. This
- * function does not warn about ignored configs; the caller must, because only the caller knows
- * which configs the user set. Logs go to stdout.
+ * Like `startCluster`, but starts the brokers with the `Launcher` that `openLauncher` returns. The
+ * cluster closes the launcher when the cluster is closed. Logs go to stdout.
+ *
+ * The caller is responsible for warning about ignored configs, because only the caller knows which
+ * configs came from the user.
  */
 export async function startWith(
   openLauncher: (mode: ClusterMode) => Promise<Launcher>,

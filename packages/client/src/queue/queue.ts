@@ -284,8 +284,9 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
   }
 
   /**
-   * Closes the workers of this object as `Worker.close` does, waits until added jobs are stored,
-   * and closes the connections. Pending calls of `waitUntilFinished` then reject with ERR_CLOSED.
+   * Closes the workers that this `Queue` object created; see `Worker.close`. Then waits until all
+   * added jobs are stored, and closes the connections. Pending `waitUntilFinished` calls reject
+   * with ERR_CLOSED.
    */
   async close(options: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
     checkNames('close', options, ['timeoutMs'])

@@ -11,16 +11,17 @@ import { maxPayloadBytes } from './limits.ts'
 import type { JobPriority, StoredJob } from './types.ts'
 
 /**
- * The header that records when a job was added; set on redriven jobs and jobs with a `jobId`. It
- * distinguishes successive jobs with the same id, so that the cancellation or result of one job
- * does not apply to the next.
+ * The record header that holds the time when a job was added. It is set on redriven jobs and on
+ * jobs with a `jobId`, because such jobs can reuse the id of an earlier job. The time keeps the
+ * earlier job's cancellation or result from applying to the new job.
  */
 export const addedHeader = 'klamm.added'
 
 /**
- * Generates job ids of the form `time.instance_counter`, with each field in base 36. The separators
- * are deliberately unusual, so that a user's `jobId` such as `transfer-1234567890-1` is not
- * mistaken for a generated id that contains a time.
+ * Generates job ids of the form `time.instance_counter`, with each field in base 36.
+ *
+ * `timeOfId` reads the time back from any id of this form. The separators are unusual so that it
+ * does not read a false time from an id that a user chose, such as `transfer-1234567890-1`.
  */
 export class JobIds {
   readonly #instance: string
@@ -44,9 +45,11 @@ export function timeOfId(id: string): number | undefined {
 const identityPrefix = 'klamm.job:'
 
 /**
- * Builds the record key of a job on an Apache Kafka cluster. The key holds the job's id and name,
- * because Apache Kafka copies a record's key to the dead letter but not its headers. A colon is a
- * safe separator: on Apache Kafka all ids are generated, and generated ids contain no colon.
+ * Builds a record key that holds a job's id and name, for queues that run on Apache Kafka. When
+ * Apache Kafka copies a record to the dead letter topic, it keeps the key but drops the headers.
+ *
+ * The id cannot contain the colon that separates it from the name. On Apache Kafka, the client
+ * generates all job ids, and never puts a colon in them.
  */
 export function identityKey(id: string, name: string): string {
   return `${identityPrefix}${id}:${name}`
@@ -87,7 +90,10 @@ export function numberHeader(headers: readonly RecordHeader[], key: string): num
   return Number.isNaN(value) ? undefined : value
 }
 
-/** The headers that tell the schedule topic's leader where to move a job. */
+/**
+ * Builds the record headers that hold a job's priority and ordering key. When the job is due, the
+ * broker reads these headers to choose the job's topic and partition.
+ */
 export function routeHeaders<Key>(
   priority: JobPriority | undefined,
   key: Key | null | undefined,
@@ -100,7 +106,10 @@ export function routeHeaders<Key>(
 
 const noBytes = new Uint8Array(0)
 
-/** Encodes job data, results or progress. With JSON, an empty value stands for undefined. */
+/**
+ * Serializes and deserializes job data, results or progress. With the default JSON format,
+ * `undefined` is stored as zero bytes.
+ */
 export class Payloads<T> {
   readonly #what: string
   readonly #serde: Serde<T>

@@ -1,5 +1,6 @@
-// Queries the delayed jobs and cron schedulers in a queue's schedule topic, using the index that
-// the topic's leader maintains. Also builds the records that define cron schedulers.
+// Looks up a queue's delayed jobs and cron schedulers. Both are stored in the queue's schedule
+// topic, and the leader of that topic answers the queries from an index. This file also builds the
+// records that define cron schedulers.
 
 import { Buffer } from 'node:buffer'
 import {

@@ -1,6 +1,7 @@
-// Translates between the settings of a queue and the configs of its share group and topics. The
-// client never writes the default value of a setting; the broker applies the default. Otherwise a
-// process that omits an option could overwrite the value that another process sets concurrently.
+// Translates between the settings of a queue and the configs of its share group and topics.
+//
+// If the user omits a setting, the client writes nothing and the broker applies the default.
+// Writing the default could overwrite a value that another process is setting at the same time.
 
 import { queueGroupConfigs as klamm, queueTopicConfigs } from '@klamm/protocol'
 import type { ConfigValue } from '../admin/config-value.ts'

@@ -1,9 +1,10 @@
 // Creates, updates, lists and deletes the topics and configs of queues. Every step is idempotent,
-// so any number of processes may open a new queue at once, or complete what another one began.
+// so several processes can open a new queue at once, or finish an interrupted setup.
 //
-// The order matters. The dead letter topic is created first, and marks the name as belonging to a
-// queue. The group configs are written before the job topics are created, so that a broker that
-// has a job topic in its metadata also has the config that starts the group at the earliest offset.
+// The order of the steps matters:
+// - The dead letter topic is created first. It shows other processes that the name is a queue's.
+// - The group configs are written before the job topics are created. Otherwise a broker could see a
+//   job topic before it sees that the share group must start at the earliest offset.
 
 import { queueTopicConfigs } from '@klamm/protocol'
 import { alterConfigs, type ConfigEntry, type ConfigsToAlter } from '../admin/configs.ts'
@@ -49,8 +50,9 @@ interface Stored {
 
 export interface OpenedQueue {
   /**
-   * Whether jobs may have a key (`ordered`) and a priority (`priorities`). Each flag is also true
-   * if the user lacks the permission to check the setting.
+   * `ordered` is true if jobs may have an ordering key. `priorities` is true if jobs may have a
+   * priority. If the user is not authorized to look up whether the queue has one of these features,
+   * the client assumes that it does.
    */
   readonly ordered: boolean
   readonly priorities: boolean
@@ -136,8 +138,9 @@ async function readStored(
 }
 
 /**
- * Throws if a topic with one of the queue's names exists but is an ordinary topic. Otherwise
- * workers would consume its records as jobs, and brokers would then delete them.
+ * Throws if an ordinary topic already has a name that the queue needs for one of its own topics. If
+ * the queue used that topic, workers would consume the records as jobs, and the brokers would
+ * delete the records as finished jobs.
  */
 function checkOwnership({ name, topics, isKlamm }: QueueContext, stored: Stored): void {
   const { queueGroup, scheduleTarget } = queueTopicConfigs
@@ -152,8 +155,9 @@ function checkOwnership({ name, topics, isKlamm }: QueueContext, stored: Stored)
     low: isKlamm && lacks('low', queueGroup, name),
     later: isKlamm && lacks('later', scheduleTarget, name),
   }
-  // On Klamm, the job topic's own config proves that it belongs to the queue, even if the dead
-  // letter topic is missing. A deleted dead letter topic is then created again.
+  // Above, a job topic without a dead letter topic counts as an ordinary topic. But on Klamm, a job
+  // topic has a config that names its queue. If that config matches, the dead letter topic was
+  // merely deleted, and will be created again.
   if (isKlamm && stored.configs.normal?.get(queueGroup)?.value === name) isForeign.normal = false
   const role = (Object.keys(isForeign) as TopicRole[]).find(each => isForeign[each])
   if (role === undefined) return
@@ -166,12 +170,13 @@ async function checkGroupIsFree({ core, name }: QueueContext, signal?: AbortSign
   const { value, error } = result ?? {}
   if (error !== undefined && !hasCode(error, 'GROUP_ID_NOT_FOUND') && !isDenied(error)) throw error
   const [share] = await describeShareGroups(core, [name], { signal, failures: 'return' })
-  // Share group members that subscribe to the queue's topic are not a conflict: they are the
-  // workers of another process that has just created the queue.
+  // The group id is taken if a share group with this id consumes other topics. Members that
+  // subscribe to the queue's own topic are allowed. They are workers of this queue, which another
+  // process may have created a moment ago.
   const isShared = share?.value?.members.some(({ topics }) => !topics.includes(name)) === true
   if (!isShared && (value === undefined || value.state === 'Dead')) return
   const kind = isShared ? 'share group that consumes other topics' : 'consumer group'
-  const problem = `its workers need the group id ${name}, which a ${kind} has already taken`
+  const problem = `the queue needs the group id ${name}, but that id belongs to a ${kind}`
   throw invalid(`cannot create queue ${name}: ${problem}; choose another name, or delete the group`)
 }
 
@@ -188,8 +193,8 @@ async function createMissing(
 ): Promise<void> {
   const { core, name, topics, isKlamm } = context
   const isNew = states.normal === 'missing'
-  // For a new queue, also try to create the topics that the user is not authorized to describe, so
-  // that the resulting authorization error names the topic.
+  // If the user is not authorized to describe a topic, the topic may or may not exist. For a new
+  // queue, try to create the topic anyway. If that is denied too, the error names the topic.
   const missing = roles.filter(role => (isNew ? !exists(states[role]) : states[role] === 'missing'))
   if (missing.length === 0) return
   const configs = topicConfigs(topics, isKlamm)
@@ -221,7 +226,7 @@ async function growPartitions(
   if (small.length === 0) return
   const offsets = ordered ? await fetchTopicOffsets(core, name, { signal }) : []
   if (offsets.some(({ low, high }) => low < high)) {
-    const problem = 'it is ordered and not empty, so job keys would move to other partitions'
+    const problem = 'it is ordered and not empty, so jobs with the same key could run out of order'
     throw invalid(`queue ${name} cannot grow to ${count} partitions now: ${problem}`)
   }
   const topicPartitions = small.map(role => ({ topic: topics[role], count }))
@@ -305,9 +310,10 @@ export async function listQueues(core: ClientCore, options?: AdminCallOptions): 
 }
 
 /**
- * Deletes a queue. While workers are connected, rejects with NON_EMPTY_GROUP and deletes nothing.
- * The settings are deleted before the topics, because once the topics are deleted, the settings may
- * belong to a new queue with the same name.
+ * Deletes a queue. If workers are connected, rejects with NON_EMPTY_GROUP and deletes nothing.
+ *
+ * The group configs are deleted before the topics. Once the topics are gone, another process could
+ * create a new queue with the same name, and that queue's configs must not be deleted.
  */
 export async function deleteQueue(context: QueueContext): Promise<void> {
   const { core, name, isKlamm } = context
@@ -328,8 +334,8 @@ export async function deleteQueue(context: QueueContext): Promise<void> {
   const topics = [...(isKlamm ? [later, high, low] : []), ...Object.values(common)]
   const deleted = await deleteTopics(core, { topics }, { failures: 'return' })
   const { error } = deleted[topics.indexOf(name)] ?? {}
-  // If the topic could not be deleted, restore the queue's settings. Without them, the share group
-  // would start at the latest offset, so the next worker would skip the existing jobs.
+  // If the job topic could not be deleted, restore the share group configs that were removed above.
+  // Otherwise the group would start at the latest offset and skip the existing jobs.
   if (isDenied(error) || hasCode(error, 'TOPIC_DELETION_DISABLED')) {
     await setEach(({ value }) => value ?? null)
   }

@@ -53,7 +53,7 @@ export async function isKlammCluster(queue: QueueAddress, signal?: AbortSignal):
     const advice = isKlamm
       ? 'update all brokers, then run klamm cluster upgrade'
       : 'use Apache Kafka 4.4 or newer, and raise the level with kafka-features.sh'
-    const problem = `queues require the feature ${feature} at level ${level}, got level ${actual}`
+    const problem = `queues require ${feature} level ${level}, but the cluster has level ${actual}`
     throw new KafkaError('ERR_UNSUPPORTED_VERSION', `${problem}; ${advice}`)
   }
   return isKlamm

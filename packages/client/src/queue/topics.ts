@@ -6,14 +6,17 @@ import { formatValue } from './errors.ts'
 import type { JobPriority } from './types.ts'
 
 export interface QueueTopics {
-  /** The topics with the due jobs of each priority. `normal` has the same name as the queue. */
+  /**
+   * The topics that hold the jobs that are ready to run, one topic per priority. The `normal` topic
+   * has the same name as the queue.
+   */
   readonly high: string
   readonly normal: string
   readonly low: string
   /**
-   * The schedule topic, from which the broker moves due jobs into the queue. It holds delayed jobs
-   * and cron schedules. Jobs with an id or a key also pass through it, so that the broker can
-   * deduplicate or order them.
+   * The schedule topic, which holds delayed jobs and cron schedules. When a job is due, the broker
+   * moves it to a topic that workers read. Jobs with a `jobId` or an ordering key are also written
+   * here first, so that the broker can deduplicate or order them.
    */
   readonly later: string
   readonly dead: string

@@ -8,9 +8,9 @@ import type { Serde } from './serde.ts'
 /** JSON without validation: `T` is not checked at run time. */
 export function json<T>(): Serde<T>
 /**
- * JSON validated in both directions. Producers send the schema's input unchanged; consumers receive
- * the schema's output, with defaults and transforms applied. The schema must validate
- * synchronously.
+ * A JSON serde that validates values against `schema` when producing and when consuming. Producers
+ * send the value unchanged. Consumers receive the value with the schema's defaults and transforms
+ * applied. Asynchronous schemas are not supported.
  */
 export function json<S extends StandardSchemaV1>(
   schema: S,

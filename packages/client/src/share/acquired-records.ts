@@ -28,8 +28,9 @@ export interface AcquiredSink {
   onGap(firstOffset: number, lastOffset: number): void
   onUnreadable(firstOffset: number, lastOffset: number, error: RecordsError): void
   /**
-   * Called for acquired offsets whose record batches are missing from the response. They must not
-   * be treated as gaps, because their records would then be lost.
+   * Called for offsets that the broker acquired for this member, but whose records are missing from
+   * the response. Unlike the offsets in `onGap`, these offsets may hold records. If they were
+   * acknowledged as gaps, the broker would never deliver those records again.
    */
   onMissing(firstOffset: number, lastOffset: number): void
 }

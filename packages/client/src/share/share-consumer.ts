@@ -136,7 +136,7 @@ export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   setConcurrency(concurrency: number): void {
     this.#checkOpen()
     if (!this.#isConsuming || this.#isIterated) {
-      throw invalid('setConcurrency() requires run(); messages() yields one message at a time')
+      throw invalid('setConcurrency() must be called after run(); it does not apply to messages()')
     }
     this.#engine.slots.setConcurrency(positiveInteger('concurrency', concurrency))
     this.#engine.wake()
@@ -159,10 +159,14 @@ export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Closes gracefully: stops fetching, waits for running handlers, sends the last acknowledgements
-   * and leaves the group. After `timeoutMs` (default: 10 s) it aborts the signals of the remaining
-   * messages, which are delivered again, and waits at most another second for the brokers. Safe to
-   * call more than once. A handler that awaits `close` waits for the whole timeout.
+   * Stops fetching, waits for running handlers, sends the last acknowledgements and leaves the
+   * group. It is safe to call `close` more than once.
+   *
+   * If messages are still being processed after `timeoutMs`, their signals are aborted and the
+   * messages will be redelivered. `close` then waits at most one more second for the brokers. The
+   * default timeout is 10 s.
+   *
+   * If a handler awaits `close`, the two wait for each other until the timeout expires.
    */
   async close({ timeoutMs = closeTimeoutMs }: { readonly timeoutMs?: number } = {}): Promise<void> {
     checkCloseTimeout(timeoutMs)

@@ -42,8 +42,8 @@ export class ShareEngine<K, V> {
   #timer: Timer | undefined
   #timerAtMs = Number.POSITIVE_INFINITY
   /**
-   * The time at which fetched messages that still wait for their handler to start are released back
-   * to the broker for redelivery.
+   * The deadline for fetched messages that are waiting for a free handler. Messages that are still
+   * waiting at this time are released to the broker for redelivery.
    */
   #surplusAtMs = Number.POSITIVE_INFINITY
   /** When to refresh metadata again for assigned partitions whose topic or leader is unknown. */
@@ -110,8 +110,8 @@ export class ShareEngine<K, V> {
   }
 
   /**
-   * Waits for running handlers, sends the last acknowledgements, and leaves the group. Call
-   * `limitStop` first.
+   * Waits for running handlers, sends the last acknowledgements, and leaves the group. The caller
+   * must first set a timeout with `limitStop`.
    */
   async stop(): Promise<void> {
     const { env, scope } = this.#core
@@ -138,8 +138,7 @@ export class ShareEngine<K, V> {
   }
 
   /**
-   * Waits until `isDone` returns true, but at most until `minAtMs` or the deadline of `stop`,
-   * whichever is later.
+   * Waits until `isDone` returns true. Gives up once both `minAtMs` and `#stopAtMs` have passed.
    */
   async #waitUntil(isDone: () => boolean, minAtMs: number): Promise<void> {
     const { env, scope } = this.#core
@@ -249,10 +248,10 @@ export class ShareEngine<K, V> {
   }
 
   /**
-   * Releases fetched messages that have waited too long because the maximum number of handlers is
-   * already running. Only Klamm brokers can release a record without counting a delivery attempt.
-   * With Apache Kafka brokers, the waiting messages are therefore released only when the consumer
-   * stops.
+   * Releases fetched messages that have waited too long for a free handler.
+   *
+   * Apache Kafka counts every release as a delivery attempt, even if the message was never
+   * processed. So with Kafka brokers, waiting messages are released only when the consumer stops.
    */
   #releaseSurplus({ isKlamm }: Member, nowMs: number): void {
     if (this.#stopAtMs !== undefined || nowMs >= this.#surplusAtMs) this.slots.releaseWaiting()

@@ -16,13 +16,13 @@ export interface RejectOptions {
 
 export interface ReleaseOptions extends RejectOptions {
   /**
-   * If `false`, Klamm does not count this delivery as an attempt, and does not apply a backoff.
-   * Default: `true`.
+   * Set this to `false` if processing never started. A Klamm broker then redelivers the message
+   * without a backoff, and does not count this delivery as an attempt. Default: `true`.
    */
   readonly attempted?: boolean | undefined
 }
 
-/** The symbols that name the `ShareMessage` members that are internal to this package. */
+/** These `ShareMessage` methods are keyed by symbols to keep them out of the public API. */
 export const acquisitionOf = Symbol('acquisitionOf')
 export const settle = Symbol('settle')
 
@@ -35,9 +35,10 @@ export const notAttempted: Acknowledgement = { type: 'release', notAttempted: tr
  * A record that is locked for this consumer until it is acknowledged or the lock is lost. Without
  * deserializers, key and value are Buffers that share memory with the fetched data.
  *
- * `accept`, `release` and `reject` resolve when the broker has stored the acknowledgement; awaiting
- * them is optional. They reject if the lock was lost, and the message is then delivered again,
- * unless the error's `mayBeStored` is true and the acknowledgement did take effect.
+ * The methods `accept`, `release` and `reject` return a promise that resolves when the broker has
+ * stored the acknowledgement. Awaiting the promise is optional. If the lock was lost, the promise
+ * fails and the message is redelivered. If the error has `mayBeStored` set, however, the broker may
+ * have stored the acknowledgement after all.
  */
 export class ShareMessage<K = Buffer, V = Buffer> {
   readonly topic: string
@@ -109,8 +110,9 @@ export class ShareMessage<K = Buffer, V = Buffer> {
   }
 
   /**
-   * Called when the lock has ended. Resolves the acknowledgement's promise if the broker confirmed
-   * the acknowledgement. If the lock was lost, rejects that promise and returns the error.
+   * Settles the promise that `accept`, `release` or `reject` returned. Called when the broker has
+   * confirmed the acknowledgement, or when the lock on this message was lost. In the second case,
+   * also returns the error.
    */
   [settle](): KafkaError | undefined {
     if (this.#lock.loss === undefined) {
@@ -194,7 +196,7 @@ function explain(loss: LossReason): [KafkaErrorCode, string] {
     case 'INVALID_RECORD_STATE':
       return [
         loss,
-        'the broker no longer holds the lock for this consumer, or does not renew locks',
+        'the broker no longer holds the lock for this consumer, or does not support renewal',
       ]
     case 'DISCONNECTED':
       return ['ERR_CONNECTION', 'the connection to the partition leader was lost']

@@ -70,7 +70,7 @@ const groupConfigs = {
   heartbeatIntervalMs: 'share.heartbeat.interval.ms',
 }
 
-/** Throws ERR_INVALID_ARGUMENT. */
+/** Validates the options and applies the defaults. Throws ERR_INVALID_ARGUMENT for a bad option. */
 export function resolveShareOptions<K, V>(
   options: ShareConsumerOptions<K, V>,
 ): ResolvedShareOptions<K, V> {

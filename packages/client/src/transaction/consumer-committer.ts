@@ -22,9 +22,9 @@ export function consumerCommitter<K, V>(
   }
   const owners = partitions.map(({ topic, partition }) => {
     const owned = assignment.get(topic, partition)
-    // If a partition was revoked and then assigned again, the consumer delivers no messages from it
-    // until the handler from the earlier assignment has finished. So if that old handler is still
-    // running, this call must come from it, and the offsets that it wants to commit are outdated.
+    // Suppose that the partition was revoked and assigned again while a handler was running. No new
+    // handler starts until that old handler has finished. So as long as it runs, only the old
+    // handler can be the caller. Its offsets are outdated and must not be committed.
     if (owned !== undefined && !assignment.hasUnfinishedHandler(owned)) return owned
     throw notAssignedError({ topic, partition })
   })
@@ -33,8 +33,8 @@ export function consumerCommitter<K, V>(
     isLive: true,
     async member(wasRejected, signal) {
       const member = await consumer.groupMetadata({ signal })
-      // Do not retry a rejected commit while the partition is being revoked: the revocation waits
-      // for the running handler, so retrying would delay the group's rebalance.
+      // If the coordinator rejected the offset commit and the partition is being revoked, give up.
+      // The rebalance is waiting for the running handler, so a retry would delay the whole group.
       const lost = owners.find(({ state, fetch }) => {
         return state === 'removed' || (wasRejected && state === 'revoking') || fetch.isRecreated
       })

@@ -128,8 +128,9 @@ export async function sendToCoordinator(
 }
 
 /**
- * Returns the error of the partition that could not be added, if any. The other partitions then
- * report OPERATION_NOT_ATTEMPTED, which is skipped.
+ * Extracts the error, if any, from an AddPartitionsToTxn response. If one partition fails, the
+ * coordinator returns OPERATION_NOT_ATTEMPTED for all the others. This function ignores that code
+ * in order to report the real cause.
  */
 function partitionsReply(
   response: ResponseOf<typeof AddPartitionsToTxn>,

@@ -58,7 +58,10 @@ export type PipelineInput<K, V> = Pick<
   'assignment' | 'caughtUp' | 'health' | 'joined' | 'lag' | 'pause' | 'paused' | 'resume'
 > & { readonly [M in 'on' | 'off']: (...args: Parameters<Consumer<K, V>[M]>) => void }
 
-/** No more messages are added to a transaction after this many ms, as in Kafka Streams. */
+/**
+ * How long the pipeline keeps adding messages to one transaction before it commits, in ms. Kafka
+ * Streams uses the same interval.
+ */
 const commitIntervalMs = 100
 
 /**
@@ -90,9 +93,10 @@ export function pipelineOptionsOf<K, V, OutK, OutV>(
 }
 
 /**
- * Reads topics as a member of a group and writes to topics. `read_committed` consumers see the
- * output of each input message once, despite crashes, rebalances and handler errors. A handler may
- * run several times for one message, so its other side effects are not covered.
+ * Consumes topics as a member of a group and produces to other topics, with exactly-once semantics.
+ * `read_committed` consumers see the output of each input message once, despite crashes, rebalances
+ * and handler errors. A handler may run several times for one message, so side effects outside
+ * Kafka, such as a database write, can be repeated.
  */
 export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
   implements AsyncDisposable
@@ -162,9 +166,11 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
   }
 
   /**
-   * Connects the producer. This aborts any open transaction of an earlier pipeline with the same
-   * transactional id, whose pending offsets would otherwise block the consumer. Resolves with false
-   * if this pipeline was closed meanwhile.
+   * Connects the producer. Resolves with false if the pipeline was closed in the meantime.
+   *
+   * An earlier pipeline with the same transactional id may have left a transaction open. The
+   * consumer cannot fetch the group's offsets while that transaction has an offset commit pending.
+   * Connecting aborts the transaction.
    */
   async #connect(): Promise<boolean> {
     const { env, options, scope } = this.#core

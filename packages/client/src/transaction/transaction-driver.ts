@@ -137,7 +137,10 @@ export class TransactionDriver {
    */
   readonly admits = (partition: Partition): boolean => this.#machine.admitPartition(partition)
 
-  /** Resolves when the group's offsets may be committed. `signal` is the transaction's signal. */
+  /**
+   * Adds the group to the transaction. Once the promise resolves, the group's offsets can be
+   * committed. `signal` must be the transaction's abort signal.
+   */
   async addGroup(groupId: string, signal: AbortSignal): Promise<void> {
     for (;;) {
       if (signal.aborted) throw abortedError(signal)
@@ -206,8 +209,9 @@ export class TransactionDriver {
    */
   async #sendOnce(signal: AbortSignal): Promise<KafkaError | undefined> {
     const machine = this.#machine
-    // `takeRequest` marks the request as in flight, so call it only after the coordinator lookup. A
-    // commit that is still waiting for the lookup is then known not to have been sent.
+    // Find the coordinator before calling `takeRequest`, which marks the request as in flight.
+    // Suppose that the caller abandons a commit during the lookup. The state machine then knows
+    // that EndTxn was never sent, and can safely abort the transaction.
     const found = await this.#findCoordinator(signal).catch(kafkaErrorOf)
     const request = machine.takeRequest()
     if (request === undefined) return undefined

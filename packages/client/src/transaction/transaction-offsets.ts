@@ -13,18 +13,26 @@ import { retrying } from '../network/retry.ts'
 import { coordinatorMayHaveMoved, rejection, requestVersions } from './coordinator-requests.ts'
 import type { TransactionDriver } from './transaction-driver.ts'
 
-/** The symbol that names the consumer's package-internal method that returns a `Committer`. */
+/**
+ * `consumer[committerFor]()` returns a `Committer`. The symbol keeps that method out of the public
+ * API.
+ */
 export const committerFor = Symbol('committerFor')
 
 /** The group member on whose behalf a transaction commits offsets. */
 export interface Committer {
   readonly groupId: string
-  /** Whether calling `member()` again after a rejection may return a newer generation. */
+  /**
+   * True if `member()` asks a running consumer for its current generation. An offset commit that
+   * failed with an outdated generation can then be retried.
+   */
   readonly isLive: boolean
   /**
-   * Returns the member id and generation to commit with, waiting if a rebalance is in progress.
-   * Rejects with KafkaError if a partition is no longer assigned, or if a partition is being
-   * revoked and an earlier attempt was rejected.
+   * Returns the member id and generation for an offset commit. Waits if a rebalance is in progress.
+   * `wasRejected` means that the coordinator refused the previous attempt to commit these offsets.
+   *
+   * Throws KafkaError if a partition is no longer assigned. If `wasRejected` is true, also throws
+   * if a partition is being revoked.
    */
   member(wasRejected: boolean, signal: AbortSignal): Promise<ConsumerGroupMetadata>
 }

@@ -5,8 +5,8 @@ import { invalid } from '../errors.ts'
 import type { TransactionVersion } from './core/transaction-machine.ts'
 
 /**
- * The symbol that names a producer option that is meant for tests. If the option is 1, the producer
- * uses transaction version 1 even if the cluster supports version 2, as KafkaJS and librdkafka do.
+ * A hidden producer option for tests. Set it to 1 to force transaction version 1 on a cluster that
+ * supports version 2. KafkaJS and librdkafka use version 1.
  */
 export const maxTransactionVersion = Symbol.for('klamm.client.maxTransactionVersion')
 

@@ -18,15 +18,16 @@ import { commitOffsets, committerOf, type OffsetsOwner } from './transaction-off
 
 export interface TransactionOptions {
   /**
-   * Aborts the transaction with ERR_ABORTED. A commit that was already requested gets two more
-   * seconds to complete, and then fails with ERR_COMMIT_UNKNOWN.
+   * When this signal aborts, the transaction is aborted with ERR_ABORTED. If a commit is already
+   * under way, it gets two more seconds. If it has not completed by then, it fails with
+   * ERR_COMMIT_UNKNOWN.
    */
   readonly signal?: AbortSignal | undefined
 }
 
 /**
- * The methods that write to a transaction. Their promises need not be awaited, because the commit
- * waits for all writes.
+ * The methods for writing within a transaction. You do not have to await them, because committing
+ * the transaction waits for all of its writes.
  */
 export interface TransactionScope<K = RawData, V = RawData> {
   /** Aborts when the transaction can no longer commit; its reason is the error. */
@@ -56,8 +57,8 @@ export interface Transaction<K = RawData, V = RawData>
    */
   commit(): Promise<void>
   /**
-   * Aborts, and waits for the coordinator. If this rejects, the transaction still never commits.
-   * Does nothing after a commit has failed.
+   * Aborts the transaction and waits for the coordinator to confirm. Even if the returned promise
+   * rejects, the transaction will never commit. Does nothing if `commit` has already failed.
    */
   abort(): Promise<void>
 }
@@ -179,9 +180,9 @@ export class OpenTransaction<K, V> implements Transaction<K, V> {
   }
 
   /**
-   * Aborts the transaction because of the error `thrown`, and resolves with the error to report.
-   * That is normally `thrown` itself. But if `thrown` is a KafkaError and the producer has failed
-   * permanently, it is the producer's fatal error.
+   * Aborts the transaction because of the error `thrown`. Resolves with the error that the caller
+   * should report, which is normally `thrown`. If the producer has failed permanently and `thrown`
+   * is a KafkaError, resolves with the producer's fatal error instead.
    */
   async abortFor(thrown: unknown): Promise<unknown> {
     this.#fail(thrown)
@@ -216,7 +217,8 @@ export class OpenTransaction<K, V> implements Transaction<K, V> {
   #write<T>(start: () => Promise<T>): Promise<T> {
     if (this.signal.aborted) {
       const refused = Promise.reject(this.signal.reason)
-      // The commit reports the failure, so the caller need not await this promise.
+      // Prevent an unhandled rejection. The caller does not have to await this promise, because
+      // `commit` reports the same failure.
       refused.catch(() => {})
       return refused
     }

@@ -1,5 +1,5 @@
-// In-process clients reach the brokers without sockets. Each broker also listens on an in-process
-// network, and a client's connections to the broker's advertised address are redirected there.
+// Lets a client in the cluster's own process reach the brokers without sockets. When the client
+// connects to a broker's advertised address, it gets an in-memory connection to that broker.
 
 import {
   type Address,

@@ -1,6 +1,8 @@
-// Describes a cluster's access restrictions, and provides client options with which a program in
-// the same process can authenticate as one of the cluster's users. Those options connect over TCP,
-// because the usual in-process connections always act as the cluster's owner.
+// Describes how a cluster restricts access. Also provides client options for logging in as one of
+// the cluster's users from the same process.
+//
+// These options connect over TCP. An in-process connection could not act as a particular user,
+// because it always has full access.
 
 import { addressText, type Network, NetworkError } from '@klamm/base/env'
 import { SocketNetwork } from '@klamm/base/node'

@@ -13,7 +13,10 @@ export class OpenClients implements ClientOwner {
     this.#clock = clock
   }
 
-  /** Stays false while consumers are closing, because their handlers may still create clients. */
+  /**
+   * True once no new clients may be created. This is still false while `close` waits for the
+   * consumers, because a running message handler may need to create a client.
+   */
   get isClosed(): boolean {
     return this.#isClosed
   }
@@ -25,9 +28,11 @@ export class OpenClients implements ClientOwner {
   }
 
   /**
-   * Closes the consumers, then all other clients, and allows `timeoutMs` for each of the two steps.
-   * Each consumer's `close` is called synchronously, so that the consumer can detect whether the
-   * call came from one of its own handlers. Never rejects.
+   * Closes the consumers first, then all other clients. Each of the two steps may take `timeoutMs`.
+   * Never rejects.
+   *
+   * The consumers' `close` methods are called before the first `await`. This lets a consumer detect
+   * that one of its own handlers is closing it.
    */
   async close(timeoutMs: number): Promise<void> {
     const consumers = [...this.#clients].filter(({ isConsumer }) => isConsumer)

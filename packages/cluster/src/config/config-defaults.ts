@@ -1,9 +1,9 @@
 // The broker configs whose defaults differ from Kafka's.
 
 /**
- * With these defaults, a failed broker is detected in 3 s instead of Kafka's 9 s. The short timeout
- * is safe because the brokers share one host. It is needed because KafkaJS clients exhaust their
- * default retries after about 9 s.
+ * With these defaults, the controller detects a failed broker in 3 s, while Kafka takes 9 s.
+ * KafkaJS clients run out of retries after about 9 s by default, so failover has to be faster than
+ * that. The short timeout is safe because all brokers run on one host.
  */
 export function defaultConfig(brokers: number): readonly (readonly [string, string])[] {
   return [
@@ -14,15 +14,15 @@ export function defaultConfig(brokers: number): readonly (readonly [string, stri
 }
 
 /**
- * The session timeout of consumers in an application that embeds a broker with `startBroker`, in
- * ms. Kafka's default minimum is 6 s.
+ * The consumer session timeout for applications that embed a broker with `startBroker`, in ms. This
+ * is shorter than the 6 s minimum that Kafka enforces by default.
  */
 export const serviceSessionMs = 4_000
 
 /**
- * The heartbeat interval of consumers in an application that embeds a broker with `startBroker`, in
- * ms. Group members learn of a rebalance from a heartbeat response, so this interval limits how
- * long each rebalance round pauses them.
+ * The consumer heartbeat interval for applications that embed a broker with `startBroker`, in ms. A
+ * consumer learns of a rebalance only at its next heartbeat, so a short interval makes rebalances
+ * faster.
  */
 export const serviceHeartbeatMs = 250
 
@@ -46,8 +46,9 @@ export function serviceDefaults(
 }
 
 /**
- * Defaults to a replication factor of up to 3 instead of Kafka's 1, as managed services do. With
- * three brokers or more, an acknowledged record is on two disks and one broker may be down.
+ * Returns the default replication configs. The replication factor is 3, or the number of brokers if
+ * there are fewer. Kafka defaults to 1, but managed Kafka services also use 3. With at least three
+ * brokers, every acknowledged record is on two disks, and writes continue if one broker is down.
  */
 export function replicationDefaults(brokers: number): readonly (readonly [string, string])[] {
   return [

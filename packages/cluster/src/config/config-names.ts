@@ -76,8 +76,9 @@ function unknownTopicConfig(name: string): string {
 const maxListedNames = 20
 
 /**
- * Builds a message such as `unknown name 'zoen'; did you mean 'zone'?` A name is suggested only if
- * it is similar, not counting the `prefix` that all names share.
+ * Builds a message such as `unknown name 'zoen'; did you mean 'zone'?` Only a name that is similar
+ * to `given` is suggested. If all valid names start with the same `prefix`, the prefix does not
+ * count toward the similarity.
  */
 export function unknownName(given: string, names: readonly string[], prefix = ''): string {
   // If the user mistyped the separator between key and value, `given` also contains the value,

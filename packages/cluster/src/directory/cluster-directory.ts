@@ -134,7 +134,7 @@ async function refuseOrphans(path: string): Promise<void> {
     const directory = join(path, name)
     if (isFirstStart(directory) || isUnused(directory)) continue
     throw new ConfigError(
-      `data directory ${path} has the data of ${name} but no cluster.json to identify its cluster: ` +
+      `data directory ${path} contains data in ${name}, but its cluster.json is missing: ` +
         'restore that file, or use another directory',
     )
   }

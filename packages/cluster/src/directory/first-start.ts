@@ -1,6 +1,6 @@
-// Distinguishes the directory of a broker that has never started from one that was wiped. A marker
-// file is written when the cluster is created, and removed once the broker has stored its identity.
-// A wiped directory must not count as new, because its broker has lost its Raft state.
+// Detects whether an empty data directory is new or was wiped. The difference matters because a
+// broker with a wiped directory has lost its Raft state. A marker file is written to each directory
+// when the cluster is created. The marker is removed once the broker has stored its identity.
 
 import { existsSync, readdirSync } from 'node:fs'
 import { mkdir, rm, writeFile } from 'node:fs/promises'

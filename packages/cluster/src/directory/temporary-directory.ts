@@ -1,10 +1,9 @@
-// Creates temporary directories, which hold the data of clusters that have no configured data
-// directory, or the sockets of broker processes. Also removes the directories that a killed
-// process left behind.
+// Creates temporary directories for cluster data and broker sockets, and removes the directories
+// that killed processes left behind.
 //
-// The owner locks its directory and only then writes a marker file that flags it as temporary. A
-// flagged directory whose lock is free is therefore abandoned, even if its owner was in another
-// container. The marker file is deleted last, so the next cleanup repeats an interrupted removal.
+// A process first locks its new directory, and then writes a marker file into it. So a directory
+// that has the marker but is not locked must be abandoned. This works across containers too. The
+// marker is deleted last, so that the next cleanup can finish a removal that was interrupted.
 
 import { readdirSync, rmSync } from 'node:fs'
 import { lstat, mkdtemp, opendir, readdir, rm, writeFile } from 'node:fs/promises'
@@ -13,7 +12,10 @@ import { basename, join } from 'node:path'
 import { StorageError } from '@klamm/base/env'
 import { tryLockExclusive } from '@klamm/base/node'
 
-/** The name is short, because a socket path is limited to about 100 bytes. */
+/**
+ * The start of each directory name. It is short because the directory may hold Unix sockets, whose
+ * paths are limited to about 100 bytes.
+ */
 const prefix = 'klamm.'
 const namePattern = /^klamm\.[A-Za-z0-9]{6}$/
 const markerFileName = '.klamm-temporary'
@@ -43,8 +45,8 @@ export class TemporaryDirectory implements AsyncDisposable {
 
   /** Takes ownership of a directory that is new, or that its owner has released with `disown`. */
   static async adopt(path: string): Promise<TemporaryDirectory> {
-    // If locking fails, use the directory anyway, but omit the marker file that flags it as
-    // temporary. The cleanup of abandoned directories then never removes it.
+    // If locking fails, use the directory anyway, but do not write the marker file. With a marker
+    // and no lock, the directory would look abandoned, and another process would delete it.
     const lock = await ignoringFileErrors(async () => tryLockExclusive(path))
     if (lock !== undefined)
       await ignoringFileErrors(() => writeFile(join(path, markerFileName), ''))
@@ -61,10 +63,11 @@ export class TemporaryDirectory implements AsyncDisposable {
   }
 
   /**
-   * Releases the directory's lock so that another process can take over the directory. First
-   * deletes the marker file that flags the directory as temporary, because the cleanup of abandoned
-   * directories removes any flagged directory that is not locked. The new owner may run a Klamm
-   * version that never takes the lock.
+   * Releases the lock on the directory, so that another process can take the directory over.
+   *
+   * The marker file is deleted first, because the cleanup deletes any directory that has a marker
+   * but no lock. The other process cannot be relied on to lock the directory again, because it may
+   * run a Klamm version that does not use the lock.
    */
   async disown(): Promise<void> {
     await rm(join(this.path, markerFileName), recursiveRemoval)
@@ -105,8 +108,8 @@ export async function removeIfAbandoned(path: string): Promise<'removed' | 'inUs
     if (!(await isMarkedAndOwn(path))) return 'ignored'
     using lock = tryLockExclusive(path)
     if (lock === undefined) return 'inUse'
-    // Check again, because the directory's owner may have handed it to another process between the
-    // first check and taking the lock.
+    // Check the marker file again. Just before we took the lock, the previous holder may have
+    // called `disown` to hand the directory to another process.
     if (!(await isMarkedAndOwn(path))) return 'ignored'
     if (await hasRunningBroker(path)) return 'inUse'
     await remove(path, lock)

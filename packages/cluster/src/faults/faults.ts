@@ -100,9 +100,8 @@ export class Faults {
   }
 
   /**
-   * Moves the leadership of a partition to a broker. If that broker is not a replica of the
-   * partition, it first replaces the last broker in the replica list. Resolves when the broker is
-   * the leader.
+   * Makes the broker `to` the leader of a partition, and resolves when that is done. If `to` is not
+   * a replica yet, the partition is first reassigned so that `to` replaces the last replica.
    */
   async moveLeader({ topic, partition = 0, to }: LeaderMove): Promise<void> {
     checkText('topic', topic)

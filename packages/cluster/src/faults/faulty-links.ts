@@ -37,8 +37,9 @@ export class FaultyLinks implements Network {
     const isIll = fault.isCut || fault.delayMs > 0 || fault.lostShare > 0
     if (!this.#wrapsStreams && isIll) {
       this.#wrapsStreams = true
-      // Close the streams that were opened before the first fault, because they cannot be delayed.
-      // The brokers reconnect, and each new stream is wrapped in a `DelayedStream`.
+      // Until the first fault is injected, streams have no `DelayedStream` wrapper, so faults
+      // cannot affect them. Close those streams. The brokers then reconnect and get wrapped
+      // streams.
       for (const stream of this.#unwrappedStreams) stream.deref()?.destroy()
       this.#unwrappedStreams = []
     }

@@ -1,6 +1,7 @@
-// A real-time clock that an application can advance. To brokers in inline mode, a jump looks as if
-// their machine had been suspended. Clients keep using real time, so a jump can make a group
-// member's heartbeat look late even though it was sent on schedule.
+// A clock that runs at normal speed, but that the application can also move forward. It is used by
+// brokers that run on the application's thread. Moving the clock looks to them as if their machine
+// had been suspended. Clients do not use this clock, so afterwards a consumer's heartbeat can seem
+// late to the broker even though it was sent on time.
 
 import { assert, durationMs } from '@klamm/base'
 import { type Clock, ConfigError, sleepOn, type Timer } from '@klamm/base/env'

@@ -1,11 +1,10 @@
 // Decides whether an empty data directory means a new cluster or a lost disk. A voter that lost its
-// Raft state must not vote under its old identity (RAFT-16), so a voter starts a new cluster only
-// after passing through two bootstrap states:
-//    empty    until it has seen every other voter in the state `empty` or `waiting`
-//    waiting  (persisted) until it has seen every other voter in the state `waiting` or `started`
-// No voter starts before all voters have persisted `waiting`. So if a voter is `empty` while
-// another is `started`, the empty voter has lost its data. It then joins as a new replica, and
-// becomes a voter again once it has caught up.
+// Raft state must not vote under its old identity (RAFT-16). Each voter goes through three states:
+// - `empty`, until it has seen all other voters as `empty` or `waiting`.
+// - `waiting`, until it has seen all others as `waiting` or `started`. This state is on disk.
+// - `started`, in which it runs Raft.
+// No voter starts until all voters have stored `waiting`. So an `empty` voter that sees a `started`
+// voter must have lost its disk. It joins as a new replica, and votes again once it has caught up.
 
 import { type Clock, type Logger, NetworkError, Notifier } from '@klamm/base/env'
 import type { BootstrapState } from './handshake.ts'
@@ -16,23 +15,26 @@ import type { PeerHosts } from './peer-hosts.ts'
  * maximum.
  */
 const pauseMs = { first: 50, more: 5, most: 300 }
-/** Voters that have not responded are logged once per this many polling rounds. */
+/** The number of polling rounds between log lines that list the voters that have not responded. */
 const logEveryRounds = 30
 
 /**
- * The next bootstrap step. `ask`: poll the other voters again. `note`: persist the bootstrap state
- * `waiting`. `start`: start as an initial voter. `join`: join an existing cluster as a new replica.
+ * What a bootstrapping voter does next:
+ * - `ask`: poll the other voters again.
+ * - `note`: write to disk that this voter is in the state `waiting`.
+ * - `start`: start as one of the initial voters of a new cluster.
+ * - `join`: join an existing cluster as a new replica.
  */
 export type Step = 'ask' | 'note' | 'start' | 'join'
 
 /**
- * Decides the next bootstrap step. `others` holds the last known bootstrap state of each other
- * voter, or undefined for a voter that has not responded.
+ * Decides the next bootstrap step. `others` holds the last state that each other voter reported, or
+ * undefined if that voter has not responded.
  *
- * The states in `others` may be outdated. That is safe even if the local voter has lost its disk,
- * because they were all observed after the loss. A peer seen as `empty` or `waiting` had not yet
- * started Raft at the time of the loss. That peer therefore cannot be relying on a vote or
- * acknowledgement that the local voter has forgotten.
+ * Outdated reports do no harm. Suppose that this voter lost its disk and restarted. Reports are
+ * kept only in memory, so all of them were made after the loss. A peer that reported `empty` or
+ * `waiting` had not started Raft by then. So that peer cannot be relying on a vote or an
+ * acknowledgement that this voter has forgotten.
  */
 export function nextStep(
   own: Exclude<BootstrapState, 'started'>,
@@ -53,9 +55,12 @@ export interface BootstrapOptions {
    * existing one. Default: true.
    */
   readonly mayBootstrap?: boolean
-  /** The network must already be listening. Its handshakes carry this voter's bootstrap state. */
+  /**
+   * The connections to the other voters. The network must already be listening, because the other
+   * voters connect to this voter to ask for its `BootstrapState`.
+   */
   readonly network: Pick<PeerHosts, 'standing' | 'onIncomingPeer' | 'fetchBootstrapState'>
-  /** Persists this voter's bootstrap state as `waiting`. */
+  /** Writes to disk that this voter has reached the `BootstrapState` 'waiting'. */
   readonly persistWaiting: () => Promise<void>
   readonly clock: Pick<Clock, 'setTimer'>
   readonly log: Logger
@@ -63,10 +68,11 @@ export interface BootstrapOptions {
 }
 
 /**
- * Polls the other voters for their bootstrap states (`empty`, `waiting` or `started`), and resolves
- * with 'start' (as an initial voter) or 'join' (as a new replica). Each request also carries this
- * voter's own state, so the polled voter learns that state without having to poll for it. Rejects
- * with `signal.reason`.
+ * Polls the other voters until this voter knows whether the cluster is new. Resolves with 'start'
+ * if this voter is to be an initial voter of a new cluster, and with 'join' if it must join as a
+ * new replica. Rejects with `signal.reason` if the signal aborts.
+ *
+ * Each poll also reports this voter's own state, so both sides learn from one request.
  */
 export async function bootstrapWithVoters(
   first: Exclude<BootstrapState, 'started'>,
@@ -119,8 +125,8 @@ async function pollAll(
       const before = seen.get(id)
       try {
         const standing = await network.fetchBootstrapState(id, signal)
-        // While this request was in flight, voter `id` may have polled this broker and reported a
-        // newer bootstrap state. Do not overwrite that state with the initial state, `empty`.
+        // The response may be outdated. Voter `id` may have polled this broker in the meantime and
+        // reported a later state. In that case, do not let an `empty` response overwrite it.
         if (seen.get(id) === before || standing !== 'empty') seen.set(id, standing)
         return []
       } catch (error) {

@@ -101,8 +101,8 @@ function configOf(name: string): string {
 }
 
 function throwUnknownVariable(name: string, settings: ReadonlyMap<string, Setting>): never {
-  // For a variable that names a config, `checkedConfig` throws an error that suggests the most
-  // similar config name.
+  // If the variable was meant to set a broker config, let `checkedConfig` throw. Its error suggests
+  // the most similar config name.
   if (name.startsWith(configPrefix)) checkedConfig({ [configOf(name)]: '' })
   const problem = unknownName(name, [...settings.keys()], prefix)
   throw new ConfigError(`${problem} (see docs/reference/broker-file.md)`)

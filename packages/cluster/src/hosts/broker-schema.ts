@@ -74,8 +74,8 @@ const peerListener = z.strictObject({
   advertise: address
     .optional()
     .describe(
-      'The address that other brokers connect to. Default: `listen`; if that is missing or a ' +
-        "wildcard, this broker's entry in `voters`.",
+      'The address that other brokers connect to. Default: `listen`. If `listen` is missing or a ' +
+        "wildcard, the default is this broker's entry in `voters`.",
     ),
   secret: secret
     .optional()
@@ -168,8 +168,8 @@ export const brokerSchema = z.strictObject({
     .union([z.boolean(), z.literal('metrics')])
     .default(false)
     .describe(
-      'Allows non-loopback listeners without authentication, so that any host that reaches them ' +
-        'can read and write all data. `metrics` allows this for the metrics endpoint only.',
+      'Allows listeners without authentication on non-loopback addresses. Anyone who connects ' +
+        'can then read and write all data. The value `metrics` opens only the metrics endpoint.',
     ),
   config: configs.describe('Broker configs, by their Kafka names.'),
 })

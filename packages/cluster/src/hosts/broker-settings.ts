@@ -81,8 +81,8 @@ export function brokerSettings(sources: BrokerSources): BrokerSettings {
         'Listen on 127.0.0.1, set metricsToken, or set allowUnauthenticated: metrics',
     )
   }
-  // A broker without a client listener can only be used through `startBroker`, so it also gets the
-  // defaults for brokers embedded in a service.
+  // Choose the defaults for an embedded broker if the broker was started with `startBroker`. Do the
+  // same if it has no client listener, because then only clients from `startBroker` can use it.
   const isOfService = sources.options !== undefined || listeners.length === 0
   const defaults = isOfService
     ? serviceDefaults(voters.size, config)

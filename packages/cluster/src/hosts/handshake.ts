@@ -10,10 +10,11 @@ import { z } from 'zod'
 const formatVersion = 1
 
 /**
- * The version field of a client's first handshake message; brokers send `formatVersion` instead.
- * This lets the receiving broker recognize a client. The version field is used so that an older
- * broker, which predates clients on the inter-broker port, rejects the handshake instead of
- * mistaking the client for a broker.
+ * A client that connects to the inter-broker port sends this value as its handshake version. A
+ * broker sends `formatVersion`, so the receiver can tell the two apart.
+ *
+ * A separate flag would not be safe. Older brokers do not expect clients on this port, so they
+ * would ignore the flag and mistake the client for a broker. They do reject an unknown version.
  */
 const clientFormat = 'client-1'
 
@@ -21,8 +22,10 @@ const clientFormat = 'client-1'
 export const maxGreetingBytes = 4 * 1024
 
 /**
- * A broker's bootstrap state. `empty`: its data directory is empty. `waiting`: it has seen that all
- * other voters are new too. `started`: it has started at least once.
+ * How far a broker has come in forming a new cluster:
+ * - `empty`: the broker's data directory is empty.
+ * - `waiting`: the broker has seen that all other voters are new too, and is waiting to start.
+ * - `started`: the broker has started at least once.
  */
 export type BootstrapState = 'empty' | 'waiting' | 'started'
 
@@ -42,8 +45,8 @@ export interface Greeting {
   readonly address: Address & { readonly kind: 'tcp' }
   readonly standing: BootstrapState
   /**
-   * Set if the sender is not a broker but a client that runs in the same process as the broker
-   * `brokerId`. After this handshake message, the connection then uses Kafka's client protocol.
+   * True if the sender is a client, not a broker. `brokerId` then names the broker that runs in the
+   * client's process. After the handshake, the connection switches to the Kafka client protocol.
    */
   readonly isClient?: boolean
 }

@@ -288,8 +288,9 @@ function nodeOptions(settings: BrokerSettings): NodeOptions {
 }
 
 /**
- * Voters are identified by broker id and directory id (KIP-853). Directory ids cannot be exchanged
- * before a quorum exists, so the initial one is derived from the cluster id and broker id.
+ * Returns the directory id of an initial voter. Raft identifies a voter by broker id and directory
+ * id (KIP-853), so the initial voters must know each other's directory ids before they can form a
+ * quorum. Deriving the id from the cluster id and broker id lets every voter compute it.
  */
 function firstDirectoryId(clusterId: string, brokerId: number): Uuid {
   const hash = createHash('sha256').update(`${clusterId}/${brokerId}`).digest()

@@ -1,7 +1,9 @@
-// The inter-broker network of a multi-host cluster: maps broker ids (`peer` addresses) to TCP
-// connections. Every connection starts with a handshake, from which brokers learn addresses that
-// are not configured and detect brokers of another cluster. Clients created through `startBroker`
-// also connect to this port.
+// Connects brokers that run on different hosts. Given a broker id, it opens a TCP connection to
+// that broker's inter-broker port.
+//
+// Every connection starts with a handshake. The handshake gives each broker the other's address,
+// which may be missing from the configuration. It also exposes a broker of another cluster. An
+// application that embeds a broker with `startBroker` connects its clients to the same port.
 
 import {
   type Address,
@@ -50,12 +52,15 @@ const greetingTimeoutMs = 5_000
 /** Minimum interval between log lines about rejected connections, in ms. */
 const rejectionLogIntervalMs = 10_000
 
-/** Limits how many addresses are learned from handshakes; no cluster has this many brokers. */
+/**
+ * The maximum number of broker addresses to remember from handshakes. The limit only bounds memory
+ * use, and is far above the size of any real cluster.
+ */
 const maxLearned = 10_000
 
 /**
- * How long to retry connections to the other voters right after a new cluster was bootstrapped, and
- * the pause between attempts, in ms.
+ * When a new cluster starts, the other voters may not be ready for connections yet. A broker
+ * retries for `forMs`, and pauses for `pauseMs` between attempts.
  */
 const starting = { forMs: 200, pauseMs: 5 }
 
@@ -73,8 +78,9 @@ export class PeerHosts implements Network {
   readonly #problems = new Map<number, string>()
   #onClient: ((stream: ByteStream) => void) | undefined
   /**
-   * The deadline for retrying connections to voters that are still starting. If undefined, the
-   * retry period starts with the next connection attempt.
+   * Until this time, `connect` retries if the other broker is still starting. The initial value
+   * means no retries. `expectOthers` sets the field to undefined, and the next `connect` then
+   * computes a new deadline.
    */
   #expectedUntilMs: number | undefined = Number.NEGATIVE_INFINITY
   standing: BootstrapState = 'started'
@@ -96,9 +102,9 @@ export class PeerHosts implements Network {
   }
 
   /**
-   * The network for clients that authenticate with a broker's credentials, and therefore have all
-   * permissions. These clients connect to the inter-broker port, which accepts them only while
-   * this object is listening.
+   * The network for the clients of an application that embeds a broker with `startBroker`. These
+   * clients connect to the inter-broker port with the broker's own credentials, so they have all
+   * permissions. A broker turns them away until it has called `clients.listen`.
    */
   readonly clients: Network = {
     listen: async (address, onStream) => {
@@ -151,8 +157,9 @@ export class PeerHosts implements Network {
   }
 
   /**
-   * Call when the other voters are starting at the same time as this one. Connection attempts then
-   * retry briefly, so that the vote requests of the broker that starts first do not fail.
+   * Call this when all voters are starting at the same time. For a short while, `connect` then
+   * retries if a voter is not ready yet. Otherwise the first voter to start would fail to deliver
+   * its vote requests.
    */
   expectOthers(): void {
     this.#expectedUntilMs = undefined
@@ -166,7 +173,7 @@ export class PeerHosts implements Network {
       try {
         const { stream, greeting } = await this.#connectToBroker(address, signal)
         if (greeting.standing === 'started' || clock.monotonicMs() >= untilMs) return stream
-        // The peer is still bootstrapping and closes the connection after the handshake.
+        // The peer is still bootstrapping, so it is about to close this connection. Try again.
         stream.destroy()
       } catch (error) {
         const isAbsent = error instanceof NetworkError && error.code === 'refused'
@@ -253,7 +260,9 @@ export class PeerHosts implements Network {
     const expected = pattern?.replaceAll('{id}', `${brokerId}`)
     if (expected === undefined || [certificateName, certificateAlias].includes(expected))
       return undefined
-    const message = `${from} claims to be broker ${brokerId}, but its certificate is ${certificateName ?? 'missing'}`
+    const message =
+      `${from} claims to be broker ${brokerId}, ` +
+      `but the name in its certificate is ${certificateName ?? 'missing'}`
     return new NetworkError('unreachable', message)
   }
 

@@ -1,6 +1,8 @@
-// Mutual TLS between brokers on several hosts. Both sides of a connection trust only the CAs in
-// `peers.tls.truststore`, so a certificate issued to a Kafka client is not accepted here (SEC-3). A
-// broker states its id in the handshake, and `peers.tls.name` ties that id to its certificate.
+// Mutual TLS between brokers on different hosts. Both sides of a connection trust only the CAs in
+// `peers.tls.truststore`. The CAs that are trusted for Kafka clients do not count here (SEC-3).
+//
+// A broker states its id in the handshake. If `peers.tls.name` is set, the broker's certificate
+// must have that name, with `{id}` replaced by the stated id.
 
 import type { Logger } from '@klamm/base/env'
 import {

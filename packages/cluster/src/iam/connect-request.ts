@@ -26,8 +26,8 @@ export const connectAction = 'kafka-cluster:Connect'
 const messageVersion = '2020_10_22'
 
 /**
- * The names of the request's query parameters, spelled as they are signed. The JSON message has the
- * same names in lower case.
+ * The query parameters of the signed request, in the letter case that the signature uses. The
+ * client's SASL message is a JSON object that has the same names in lower case.
  */
 const parameters = [
   'Action',

@@ -85,7 +85,10 @@ function versionOf(path: string): string {
   }
 }
 
-/** The keys by access key id. `text` has LF line ends. Throws ConfigError. */
+/**
+ * Parses a file of AWS access keys, and returns the keys by access key id. The lines of `text` must
+ * end in LF. Throws ConfigError if the file is invalid.
+ */
 export function parseKeysFile(text: string, path: string): ReadonlyMap<string, AccessKey> {
   const keys = new Map<string, AccessKey>()
   for (const section of sectionsOf(text, path)) {
@@ -124,7 +127,7 @@ function sectionsOf(text: string, path: string): readonly Section[] {
     if (!settingNames.includes(name)) continue
     const value = unquoted(line.slice(separator + 1).trim())
     if ((settings.get(name)?.value ?? value) !== value) {
-      throw new ConfigError(`${at}: ${name} is set twice; give each key a section of its own`)
+      throw new ConfigError(`${at}: ${name} is set twice; put each access key in its own section`)
     }
     settings.set(name, { value, at })
   }

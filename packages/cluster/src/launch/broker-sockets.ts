@@ -1,5 +1,6 @@
-// In process mode, the brokers and the parent's in-process clients connect over Unix sockets. All
-// sockets are in one directory. Each broker has two: one for other brokers and one for clients.
+// The Unix sockets that are used when each broker runs in a child process. Each broker listens on
+// two sockets: one for other brokers, and one for clients in the parent process. All sockets are in
+// one directory.
 
 import { join } from 'node:path'
 import {

@@ -46,7 +46,10 @@ export type FromNode =
   | { readonly kind: 'started'; readonly ports: readonly number[] }
   | { readonly kind: 'notStarted'; readonly message: string; readonly operator: boolean }
   | { readonly kind: 'ready' }
-  /** The `unread` counter is in shared memory, so only a thread sends it, never a process. */
+  /**
+   * One line of log output. `unread` counts the characters that the parent has not read yet. The
+   * counter is in shared memory, so it is present only if the broker runs in a thread.
+   */
   | { readonly kind: 'log'; readonly line: string; readonly unread?: UnreadChars }
   | { readonly kind: 'report'; readonly report: NodeReport }
   /** Acknowledges a `faults` message. */

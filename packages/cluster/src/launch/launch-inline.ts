@@ -29,8 +29,8 @@ export class InlineLauncher implements Launcher {
   readonly #memories = new Map<number, MemoryEngine>()
 
   /**
-   * `endLimitMs` overrides two timeouts: how long a broker may take to close after it is killed,
-   * and how long it may take to flush during a graceful shutdown.
+   * If `endLimitMs` is set, it replaces the default time limits for ending a broker: the limit for
+   * closing after a kill, and the limit for flushing during a graceful shutdown.
    */
   constructor(options: { readonly endLimitMs?: number } = {}) {
     this.#endLimitMs = options.endLimitMs
@@ -46,8 +46,8 @@ export class InlineLauncher implements Launcher {
     // A failed broker releases its port and directory before the failure is reported.
     const failed = async (error: unknown): Promise<void> => {
       failure.reject(error)
-      // Any error that occurs while closing is caused by the original failure, so only that failure
-      // is reported.
+      // Ignore errors from closing the broker. They only follow from `error`, which is reported
+      // below.
       if (broker !== undefined) await Promise.allSettled([end(broker)])
       events.onFailure(brokerId, asError(error))
     }

@@ -14,8 +14,9 @@ import { ProcessHost } from './process-host.ts'
 import { RemoteNode } from './remote-node.ts'
 
 /**
- * The size of libuv's thread pool, which is shared by LMDB flushes, file deletion and compression.
- * The pool is smaller on macOS, which allows only ten concurrent LMDB commits.
+ * The size of libuv's thread pool in a broker process. The pool runs LMDB flushes, file deletions
+ * and compression. It is smaller on macOS, because only ten LMDB transactions can commit at the
+ * same time there.
  */
 const threadPoolSize = process.platform === 'darwin' ? '8' : '16'
 
@@ -48,7 +49,9 @@ export class ProcessLauncher implements Launcher {
     return new ProcessLauncher(await TemporaryDirectory.adopt(socketDirectory))
   }
 
-  /** Releases the socket directory without deleting it, for another process's launcher to adopt. */
+  /**
+   * Gives up the socket directory without deleting it, so that another process can take it over.
+   */
   disown(): Promise<void> {
     return this.#directory.disown()
   }

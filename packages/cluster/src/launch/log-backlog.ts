@@ -13,8 +13,9 @@ export const maxUnreadLogChars = 4 * 1024 * 1024
 export type UnreadChars = Int32Array
 
 /**
- * Returns a writer that drops lines while too many are unread, and then logs how many it dropped.
- * `markRead` must be called for every line that is sent.
+ * Returns a function that passes log lines to `send`. If the reader falls too far behind, the
+ * function drops lines, and later logs how many were dropped. The reader must call `markRead` for
+ * each line that it receives.
  */
 export function boundedLog(
   brokerId: number,

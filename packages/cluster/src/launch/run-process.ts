@@ -51,9 +51,9 @@ export async function runProcess(): Promise<void> {
     leave: () => void lastMessageSent.then(() => exit(data)),
   }
 
-  // If the parent has already exited, the other brokers may have cleaned up its temporary data and
-  // socket directories as they stopped. Exit now, so that this broker does not create those
-  // directories again.
+  // Suppose that the parent process exited while this broker was launching. The other brokers may
+  // then have deleted the cluster's temporary directories already. Exit now, because starting would
+  // create those directories again.
   await nodeClock.sleep(0)
   if (!process.connected) await exit(data)
 

@@ -58,8 +58,9 @@ export class ThreadHost implements NodeHost {
   }
 
   /**
-   * Pauses the thread before terminating it. Terminating the thread during an LMDB call would abort
-   * the whole process, because that call would throw into a V8 isolate that no longer runs code.
+   * Pauses the thread and then terminates it. The pause ensures that the thread is not inside an
+   * LMDB call. Such a call would throw an exception in the terminated thread, and that would abort
+   * the whole process.
    */
   async kill(): Promise<void> {
     this.pause()

@@ -64,7 +64,10 @@ function clusterGauge(
 interface Committed {
   readonly labels: { consumergroup: string; topic: string; partition: number }
   readonly offset: number
-  /** Undefined if no reporting broker has a replica of the partition. */
+  /**
+   * Undefined if the partition's end offset is unknown, because none of the brokers that responded
+   * has a replica of the partition.
+   */
   readonly lag: number | undefined
 }
 

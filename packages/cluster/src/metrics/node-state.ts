@@ -1,4 +1,4 @@
-// Requests one broker's report, with a timeout in case the broker hangs.
+// Asks one broker for the data behind its metrics and health. Times out if the broker hangs.
 
 import type { Clock } from '@klamm/base/env'
 import type { NodeHandle } from '../launch/launcher.ts'

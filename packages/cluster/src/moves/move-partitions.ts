@@ -80,10 +80,11 @@ async function placement(admin: Admin, leaving?: number) {
 }
 
 /**
- * Reassigns partitions, and resolves when the reassignments are complete and a preferred leader
- * election has run. Throws ConfigError if a reassignment is cancelled. A partition without a leader
- * cannot be copied to new replicas, so it also causes a ConfigError, but only after all other
- * partitions have moved.
+ * Reassigns partitions, waits for the reassignments to complete, and then elects the preferred
+ * leaders. Throws ConfigError if a reassignment is cancelled.
+ *
+ * A partition without a leader cannot be copied to new replicas. If there are such partitions, this
+ * function moves all the others first and then throws ConfigError.
  */
 export async function movePartitions(
   admin: Admin,
@@ -149,7 +150,7 @@ async function throwIfCancelled(admin: Admin, moves: readonly PlacedPartition[])
     if (found === undefined || `${found.replicas}` === `${replicas}`) continue
     const name = `${topic}-${partition}`
     throw new ConfigError(
-      `the reassignment of ${name} was cancelled: its replicas are ${found.replicas}`,
+      `the reassignment of ${name} was cancelled: its replicas are on brokers ${found.replicas}`,
     )
   }
 }

@@ -17,8 +17,8 @@ export interface MoveRequest {
   /** The brokers that may hold replicas afterwards. Replicas on other brokers move to these. */
   readonly brokers: readonly { readonly id: number; readonly zone: string | undefined }[]
   /**
-   * Brokers that are offline but may return soon. Their partitions stay unchanged, unless another
-   * replica of the partition has to move. Empty by default.
+   * The ids of brokers that are offline but may return soon. A partition with a replica on such a
+   * broker is left alone, unless one of its other replicas has to move. Empty by default.
    */
   readonly away?: ReadonlySet<number>
   /** Whether to also balance replica counts across the brokers. */
@@ -158,7 +158,7 @@ class Plan {
     const [first, next] = [replicas[0], replicas[best.place]]
     assert(
       first !== undefined && next !== undefined,
-      'cannot swap the preferred leader: a position is outside the replica list',
+      'cannot swap the preferred leader: the chosen index is not in the replica list',
     )
     this.#countLeader(first, -1)
     this.#countLeader(next, 1)

@@ -170,9 +170,9 @@ class Backoff {
 }
 
 /**
- * Whether the error suggests that the token was signed with a key that has not been loaded yet. A
- * failed signature check also counts: if the issuer omits or reuses key ids, such a token is
- * checked against an old key.
+ * Whether the error suggests that the issuer signed the token with a new key, which has not been
+ * loaded yet. This includes an invalid signature. If the issuer omits or reuses key ids, the token
+ * is checked against an old key, and the signature check fails.
  */
 function needsOtherKey(error: unknown): boolean {
   return (

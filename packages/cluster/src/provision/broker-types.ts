@@ -6,7 +6,7 @@ const mebibyte = 1024 * 1024
 interface BrokerType {
   /** Maximum bytes of requests that one broker holds in memory. */
   readonly memoryBytes: number
-  /** Heap limit of the broker's process, which excludes code and buffers. */
+  /** The V8 heap limit of the broker's process. Code and buffers do not count toward this limit. */
   readonly heapMiB: number
   /** Maximum partition replicas per broker. */
   readonly partitions: number
@@ -21,10 +21,12 @@ interface BrokerType {
 }
 
 /**
- * The partition limits follow those of managed Kafka services for machines of the same size. Under
- * load, at its partition and connection limits, a small broker uses 40 MiB of heap and an xlarge
- * one 110 MiB. The rest of the heap is for state that grows with the cluster: metadata, groups and
- * producers.
+ * The resource limits for each broker size. The partition limits match those of managed Kafka
+ * services on machines of the same size.
+ *
+ * The heap limits leave room for metadata, groups and producers, which grow with the cluster. With
+ * the maximum number of partitions and connections, a busy `small` broker needs only 40 MiB of
+ * heap, and an `xlarge` broker 110 MiB.
  */
 export const brokerTypes = {
   small: {
@@ -72,7 +74,10 @@ export function memoryOf(type: BrokerTypeName): Readonly<Record<string, string>>
   return { 'queued.max.request.bytes': `${brokerTypes[type].memoryBytes}` }
 }
 
-/** The limits of a broker type other than memory, as dynamic broker configs. */
+/**
+ * Returns the dynamic broker configs that enforce the limits of a broker size. The memory limit is
+ * not included; see `memoryOf`.
+ */
 export function limitsOf(type: BrokerTypeName): Readonly<Record<string, string>> {
   const { partitions, connections, ingressBytes, egressBytes, storageBytes } = brokerTypes[type]
   return {

@@ -187,8 +187,8 @@ export class ProvisionedCluster {
     const spawn = () => spawnSupervisor(ownProgram(), this.#directory, this.#lifetime)
     let child = spawn()
     while ((await this.#request('/status')) === undefined) {
-      // A supervisor exits with code 0 if another process holds the cluster's lock. Spawn a new one
-      // in that case, because the lock's holder may have been shutting down.
+      // The spawned supervisor exits with code 0 if another process holds the cluster's lock. That
+      // process may have been shutting down, so try again with a new supervisor.
       if (child.exitCode === 0) child = spawn()
       else if (child.signalCode !== null) {
         const killed = `the supervisor was killed by ${child.signalCode} during startup`

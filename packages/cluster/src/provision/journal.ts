@@ -19,7 +19,10 @@ const maxOperations = 100
 const times = { startedMs: z.number().optional(), endedMs: z.number().optional() }
 
 const stepSchema = z.object({
-  /** Describes the step. Programs have no other way to identify a step, so never reword a text. */
+  /**
+   * The description of the step. Steps have no ids, so users' programs recognize a step by this
+   * text. Do not change the wording of existing descriptions.
+   */
   what: z.string(),
   state: z.enum(['waiting', 'running', 'done', 'failed', 'interrupted']),
   ...times,
@@ -145,7 +148,10 @@ export class Journal {
     await this.#save()
   }
 
-  /** Runs `work` as the first pending step. Rejects if `work` rejects. */
+  /**
+   * Runs `work` to carry out the operation's next waiting step, and records the step's state and
+   * times. Rejects if `work` rejects.
+   */
   async step(operation: Operation, work: () => Promise<void>): Promise<void> {
     const step = operation.steps.find(({ state }) => state === 'waiting')
     assert(step !== undefined, 'cannot run a step: the operation has no pending step left')
@@ -209,8 +215,8 @@ export async function readJournal(directory: string): Promise<Content> {
   const parsed = contentSchema.safeParse(JSON.parse(text))
   if (parsed.success) {
     const { operations } = parsed.data
-    // If the last operation was a deletion, even an unfinished one, treat the cluster as deleted
-    // and return only its operation history.
+    // Once a delete operation has begun, the cluster counts as deleted, even if the operation never
+    // finished. Keep only the history of operations in that case.
     return operations.at(-1)?.kind === 'delete' ? { ...emptyJournal, operations } : parsed.data
   }
   throw new ConfigError(

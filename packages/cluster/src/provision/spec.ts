@@ -155,8 +155,8 @@ const schema = z.strictObject({
       /** The port on 127.0.0.1 for the metrics and health endpoints. */
       port,
       /**
-       * `false` closes the metrics port. If `monitoring` is removed instead, the port stays open
-       * until the cluster's next start.
+       * Set this to `false` to close the metrics port right away. Merely removing `monitoring` from
+       * the spec leaves the port open until the cluster is restarted.
        */
       enabled: z.boolean().optional(),
     })

@@ -15,8 +15,9 @@ import { listenerName } from './plan/settings.ts'
 import type { ProvisionSpec } from './spec.ts'
 
 /**
- * The placeholder that is stored instead of the value of a config that is both unsupported and
- * secret, so that the next `apply` can still see that the cluster has this config.
+ * Secret configs are normally left out of the stored spec. A secret config that this Klamm release
+ * no longer supports is stored with this placeholder as its value. The entry is needed because
+ * `apply` tolerates an unsupported config only if the cluster already has it.
  */
 export const hiddenValue = '[hidden]'
 
@@ -25,8 +26,9 @@ export function isRejected(name: string, value: ConfigValues[string]): boolean {
 }
 
 /**
- * Returns `config` without the entries that this release rejects but that the cluster already has,
- * with the same value, in `stored`. An earlier release accepted those entries.
+ * Removes the entries from `config` that an earlier Klamm release accepted but this release does
+ * not support. An entry counts as accepted if `stored`, the cluster's current config, has the same
+ * value for it. Secret configs are compared by name only.
  */
 export function withoutStoredUnsupportedConfigs(
   config: ConfigValues,
@@ -52,8 +54,8 @@ export function unsupportedConfigWarnings({
     const rejection = staticConfigRejection(name, `${value}`)
     if (rejection === undefined) return []
     return [
-      `${rejection}. An earlier Klamm release accepted this config for the cluster, so it is ` +
-        'ignored instead of rejected; remove it',
+      `${rejection}. This config is ignored. It is tolerated only because an earlier Klamm ` +
+        'release accepted it for this cluster; remove it',
     ]
   })
 }

@@ -105,7 +105,8 @@ async function inline(settings: BrokerSettings, events: HostEvents): Promise<Hos
   const broker = await HostBroker.start(settings, { log })
   const stop = (ms: number): Promise<void> => waitForEnd(broker.stop(ms), ms + flushLimitMs, log)
   void broker.failure.then(async error => {
-    // Errors while closing result from the original failure, so only that failure is reported.
+    // Ignore errors from stopping the broker. They only follow from `error`, which is reported
+    // next.
     await stop(0).catch(() => undefined)
     events.onFailure(error)
   })

@@ -45,9 +45,9 @@ export interface ReadyOptions {
 const clientsTimeoutMs = 5_000
 
 /**
- * During shutdown, how long to wait after a consumer has left its group before transferring
- * leaderships, in ms. If the group coordinator moved during the resulting rebalance, the group
- * would have to rebalance again, which would pause its partitions twice.
+ * The pause during shutdown between closing the consumers and transferring partition leadership, in
+ * ms. Closing a consumer starts a rebalance. Transferring leadership can move the group
+ * coordinator, and doing so in the middle of that rebalance would force a second one.
  */
 const rebalanceGraceMs = 1_000
 
@@ -137,10 +137,12 @@ export class ServiceBroker implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the broker has joined the cluster and serves clients. Rejects on timeout (with a
-   * TimeoutError that names the missing brokers), on abort (with `signal.reason`), or with the
-   * broker's error if it crashes before it has ever been ready. In all three cases the broker keeps
-   * trying until it is closed.
+   * Resolves when the broker has joined the cluster and serves clients. Rejects in these cases:
+   * - The timeout expires. The TimeoutError says what the broker is waiting for.
+   * - The signal aborts. The error is `signal.reason`.
+   * - The broker crashes before it has been ready once. The error is the cause of the crash.
+   *
+   * A rejection does not stop the broker. It keeps trying to start until it is closed.
    */
   async ready({ timeoutMs, signal }: ReadyOptions = {}): Promise<void> {
     if (timeoutMs !== undefined) checkPositive('timeoutMs', timeoutMs)

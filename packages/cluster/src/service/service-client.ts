@@ -53,8 +53,8 @@ export function withConsumerCloseHook(
  */
 function withShortSession<K, V>(given: ConsumerOptions<K, V>): ConsumerOptions<K, V> {
   const { sessionTimeoutMs, heartbeatIntervalMs: interval, groupProtocol } = given ?? {}
-  // Keep the options unchanged if the caller set either value, or with the KIP-848 group protocol,
-  // where the brokers set both the session timeout and the heartbeat interval.
+  // Change nothing if the caller set the session timeout or the heartbeat interval. Also change
+  // nothing under the KIP-848 group protocol, where these two are broker settings.
   if ((sessionTimeoutMs ?? interval) !== undefined || groupProtocol === 'consumer') return given
   return { ...given, sessionTimeoutMs: serviceSessionMs, heartbeatIntervalMs: serviceHeartbeatMs }
 }
@@ -73,8 +73,8 @@ export function clientNetwork(settings: BrokerSettings, log: Logger): Network {
       return peers
     const before = peers
     loadedMs = nowMs
-    // If the key stores cannot be reloaded, keep using the previous ones. The error is not logged
-    // here, because the broker logs it when its own reload fails.
+    // If the TLS key stores cannot be reloaded, keep using the previous ones. There is no need to
+    // log the error. The embedded broker reloads the same files and logs the same error.
     peers = peerNetwork(settings, { log }).catch(error => before ?? Promise.reject(error))
     return peers
   }

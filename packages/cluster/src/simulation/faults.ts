@@ -56,23 +56,23 @@ export interface PowerCut {
   readonly count: number
   readonly delayMs: number
   /**
-   * The id of the broker that loses power; undefined means all brokers. If the power cut is
-   * triggered by a leader election or by a proposal to add a broker to the ISR, the elected or
-   * joining broker loses power instead of the broker with this id.
+   * The id of the broker that loses power, or undefined for all brokers. If `after` is 'election'
+   * or 'join', the id is only a placeholder. The broker that was just elected, or that is joining
+   * the ISR, then loses power.
    */
   readonly victim: number | undefined
   readonly absenceMs: number
   /**
-   * Only for a `join` event (a leader proposes adding a broker to the ISR): how long the leader is
-   * isolated, which delays its proposal. By the time the proposal reaches the controller, the
-   * joining broker may have restarted and have a different broker epoch than the one that the
-   * leader saw (KAFKA-14617).
+   * How long the partition leader's traffic is held up, in ms. Used only if `after` is 'join',
+   * which means that the leader has just asked the controller to add a broker to the ISR. The delay
+   * lets that broker restart before the request arrives, so the request has a stale broker epoch.
+   * This reproduces KAFKA-14617.
    */
   readonly leaderAwayMs?: number
   /**
-   * Only for a `join` event (a leader proposes adding a broker to the ISR). Normally the joining
-   * broker then loses power; if this is true, it does not. The only fault is then that the leader's
-   * proposal is delayed, and may be outdated when it reaches the controller.
+   * If true, no broker loses power, and only the delay in `leaderAwayMs` is applied. This tests an
+   * ISR change that reaches the controller late and may be outdated. Used only if `after` is
+   * 'join'.
    */
   readonly isSpared?: boolean
 }
@@ -137,8 +137,8 @@ export interface Conditions {
 }
 
 /**
- * Power cuts are triggered by randomly chosen occurrences of an event, such as the 17th leader
- * election. For each kind of event, this is roughly the highest occurrence number that is chosen.
+ * A power cut is scheduled for the nth event of some kind, such as the 17th leader election. The
+ * number n is random. These are its approximate upper limits.
  */
 const maxCounts: Record<PowerCutTrigger, number> = {
   ack: 100_000,
@@ -170,8 +170,8 @@ const moments: readonly PowerCutTrigger[] = ['ack', 'deletion', 'election', 'joi
 export function randomFaultSchedule(random: Random, options: FaultScheduleOptions): FaultSchedule {
   return {
     faults: faultsOf(random.fork('faults'), options),
-    // The name passed to `fork` seeds a separate random stream for the power cuts that each kind of
-    // event triggers.
+    // Each kind of trigger gets its own random number generator, derived from the name that is
+    // passed to `fork`.
     cuts: moments.flatMap(after => cutsOf(after, random.fork(`cuts after ${after}`), options)),
     clientFaults: clientFaultsOf(random.fork('client faults'), options),
   }

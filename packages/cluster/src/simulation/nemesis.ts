@@ -62,8 +62,8 @@ export class Nemesis {
   }
 
   /**
-   * Notifies the fault injector of an event that may trigger a power cut. For an `election` or a
-   * `join` event, `broker` is the broker that was elected or is joining the ISR.
+   * Counts an event, and injects any power cut that is scheduled to follow it. For an `election`,
+   * `broker` is the new leader. For a `join`, `broker` is the broker that is joining the ISR.
    */
   onTriggerEvent(moment: PowerCutTrigger, broker?: number, leader?: number): void {
     if (this.#isStopped) return
@@ -120,8 +120,9 @@ export class Nemesis {
         this.#partition([[a], this.#others(victim)], durationMs)
         break
       case 'lagBehind':
-        // Isolate the broker until its partitions have new leaders. Then stall its disk, so that
-        // the broker reconnects before it has persisted the leader changes.
+        // Isolate the broker until its partitions have new leaders. Then stall its disk just as it
+        // reconnects. The broker is then back on the network, but cannot yet persist the leader
+        // changes.
         this.#partition([[a], this.#others(victim)], leaderFailoverMs)
         this.#later(leaderFailoverMs, () => node.disk.stall(durationMs / 4))
         break
@@ -200,7 +201,8 @@ export class Nemesis {
     void this.#cluster.stop(brokerId, waitMs).then(hasStopped => {
       if (!hasStopped) return
       whenStopped?.()
-      // A graceful shutdown may finish after `heal`; the broker must still be started.
+      // Fault injection may have ended while the broker was shutting down. `#later` does nothing
+      // after that point, so start the broker right away.
       if (this.#isStopped) this.#startIfDown(brokerId)
       else this.#later(absenceMs, () => this.#startIfDown(brokerId))
     })

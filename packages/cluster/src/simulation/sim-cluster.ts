@@ -44,8 +44,8 @@ export class SimCluster {
   /** Brokers whose last process shut down cleanly and recorded that it lost no data. */
   readonly #stoppedCleanly = new Set<number>()
   /**
-   * For each broker, the most recent start that followed a clean shutdown. A start is identified by
-   * its incarnation number, which counts the broker's starts.
+   * Maps a broker id to the broker's latest incarnation that started after a clean shutdown. The
+   * incarnation is a number that goes up by one each time the broker starts.
    */
   readonly #lastCleanStart = new Map<number, number>()
   readonly #stopping = new WeakSet<Broker>()
@@ -137,9 +137,9 @@ export class SimCluster {
     const node = this.node(brokerId)
     const broker = this.#brokers.get(brokerId)
     this.#setRunning(brokerId, undefined)
-    // A crashed broker may still leave a clean shutdown marker on disk. If it dies while opening
-    // its stores, the previous marker may not have been removed yet. If it dies while closing them,
-    // it may already have written the new marker.
+    // A broker writes a clean shutdown marker when it stops, and removes the marker when it starts.
+    // So the marker can be on disk even after a crash. The broker may have crashed early in
+    // startup, before removing the marker, or late in shutdown, after writing it.
     const mayHaveProof =
       broker === undefined
         ? this.#lastCleanStart.get(brokerId) === node.incarnation
@@ -183,8 +183,9 @@ export class SimCluster {
   }
 
   /**
-   * Whether the broker's current or previous process was started after a clean shutdown. The
-   * previous process counts because its registration may still be in flight.
+   * Whether the controller may see this broker register as having shut down cleanly. That is
+   * possible if the broker's current process started after a clean shutdown. It is also possible if
+   * the previous process did, because that process's registration request may still be in flight.
    */
   mayHaveComeBackCleanly(brokerId: number): boolean {
     const lastCleanStart = this.#lastCleanStart.get(brokerId) ?? 0

@@ -16,8 +16,9 @@ export interface SimulationOptions {
   /** Broker configs by Kafka's names. */
   readonly config?: Readonly<Record<string, string | number | boolean>>
   /**
-   * The fault kinds to inject into brokers and programs. Default: all, in a different mix for each
-   * seed. An empty list disables faults.
+   * The kinds of faults to inject into the brokers, and into the programs that are started with
+   * `simulation.program()`. By default, each seed uses its own random mix of all kinds. An empty
+   * list disables faults.
    */
   readonly faults?: readonly FaultKind[]
   /** The maximum simulated time of one run, in ms or as a duration. Default: `10m`. */

@@ -37,7 +37,7 @@ const meanLifeMs = 10_000
 /** The polling interval of `until`, in ms. */
 const pollMs = 10
 
-/** For each kind of broker fault, the kind of client fault that is enabled together with it. */
+/** Maps a kind of broker fault to the equivalent client fault. Enabling the first enables both. */
 const clientFaultOf: Partial<Record<FaultKind, ClientFaultKind>> = {
   cutConnection: 'cut',
   blockOneWay: 'block',
@@ -47,8 +47,9 @@ const clientFaultOf: Partial<Record<FaultKind, ClientFaultKind>> = {
 }
 
 /**
- * Picks random fault settings that inject a fault every few seconds. Unless the caller chose the
- * fault kinds, most seeds disable some kinds, so that the remaining kinds overlap more often.
+ * Picks random fault settings that inject a fault every few seconds. Unless the caller listed the
+ * fault kinds, some kinds are switched off at random. Each remaining kind then occurs more often,
+ * which makes particular combinations of faults more likely.
  */
 function settingsOf(random: Random, asked: readonly FaultKind[] | undefined): FaultSettings {
   const faults = asked ?? faultKinds
@@ -110,7 +111,7 @@ export class Simulation {
     this.#nemesis = new Nemesis(this.#cluster, conditions, schedule)
   }
 
-  /** The virtual clock of a machine into which no faults are injected. */
+  /** A clock that shows simulated time. Injected faults do not affect it. */
   get clock(): Clock {
     return this.#env.clock
   }

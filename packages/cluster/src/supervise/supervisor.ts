@@ -82,8 +82,8 @@ export class Supervisor {
   }
 
   /**
-   * Stops supervising a broker. Waits for a restart in progress, then resolves with whether the
-   * broker was down after a crash.
+   * Stops supervising a broker. If a restart is in progress, waits for it to finish. Resolves with
+   * true if the broker had crashed and was still down when this method was called.
    */
   async release(brokerId: number): Promise<boolean> {
     const entry = this.#brokers.get(brokerId)

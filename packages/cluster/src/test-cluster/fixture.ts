@@ -34,8 +34,8 @@ export function useTestCluster(hooks: TestHooks, spec: TestClusterSpec = {}): Te
   return new Proxy({} as TestCluster, {
     get(_, name) {
       if (cluster === undefined) {
-        // Test runners and `await` probe objects for symbols and `then`, so reading those
-        // properties must not throw.
+        // `await` reads the `then` property of any object, and test runners read symbol properties.
+        // These reads must not throw, even when the cluster is not running.
         if (typeof name === 'symbol' || name === 'then') return undefined
         throw new ConfigError(
           `cannot use cluster.${name}: the test cluster runs only during tests; use it inside a test or hook`,

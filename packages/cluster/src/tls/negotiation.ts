@@ -68,7 +68,10 @@ function hasSuiteFor(
   return suites.some(isJavaName) || !names.some(isJavaName)
 }
 
-/** OpenSSL also uses Java-style names for the TLS 1.3 suites. */
+/**
+ * Whether a cipher suite name has the form that Java uses, such as `TLS_AES_128_GCM_SHA256`.
+ * OpenSSL uses this form only for TLS 1.3 suites, and has its own names for older suites.
+ */
 function isJavaName(name: string): boolean {
   return /^(?:TLS|SSL)_/i.test(name)
 }

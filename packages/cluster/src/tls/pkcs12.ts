@@ -65,8 +65,8 @@ const pbes2Algorithms: ReadonlyMap<string, string> = new Map([
 ])
 
 /**
- * The maximum number of key derivation iterations. node-forge has the same limit for the old
- * ciphers. keytool uses 10,000 to 100,000 iterations.
+ * The maximum number of key derivation iterations that a store may ask for. Java's keytool uses
+ * 10,000 to 100,000. node-forge, which decrypts stores with legacy ciphers, has the same maximum.
  */
 const maxIterations = 1_000_000
 
@@ -87,8 +87,9 @@ export function readPkcs12(bytes: Buffer, password: string | undefined): StoreCo
         oidOf(descendantAt(attribute, 0)),
       )
       const isEntry = [oids.trustedKeyUsage, oids.localKeyId].some(oid => attributes.includes(oid))
-      // In a store without private keys, OpenSSL sets neither `trustedKeyUsage` nor `localKeyId`,
-      // so trust every certificate in such a store.
+      // Normally a certificate is trusted only if it has one of the two attributes above. But
+      // OpenSSL sets neither attribute when it writes a store without a private key. So trust every
+      // certificate in such a store.
       return stored(certificate, isEntry || key === undefined)
     })
   return { certificates, privateKey: key && (keyPassword => keyOf(key, keyPassword)) }
@@ -96,15 +97,16 @@ export function readPkcs12(bytes: Buffer, password: string | undefined): StoreCo
 
 function verifyMac(macData: Asn1, content: string, password: string): void {
   const digest = macDigests.get(oidOf(descendantAt(macData, 0, 0, 0)))
-  // Skip an unsupported MAC such as PBMAC1; a wrong password is then detected only by decryption.
+  // Skip the check if the MAC algorithm is unsupported, as PBMAC1 is. A wrong password then shows
+  // up later, when decryption fails.
   if (digest === undefined) return
   const [, salt, count] = childrenOf(macData)
   const iterations = count === undefined ? 1 : iterationsOf(count)
   const md = forge.md[digest].create()
   const saltBytes = forge.util.createBuffer(octetsOf(salt))
-  // The MAC key is only as long as one digest, so each further iteration of the key derivation just
-  // hashes the previous result. Use Node's hash for those iterations: it is several times faster
-  // than node-forge, which matters because reloading a store blocks the event loop.
+  // Let node-forge run only the first iteration of the key derivation. Each later iteration just
+  // hashes the previous result, because the MAC key is only one digest long. Node's `hash` does
+  // that several times faster. Speed matters because reloading a store blocks the event loop.
   let key = bufferOf(
     forge.pkcs12.generateKey(password, saltBytes, 3, 1, md.digestLength, md).getBytes(),
   )

@@ -13,11 +13,14 @@ import { type StoreContents, StorePasswordError, stored } from './store-contents
 /** The value of a config; undefined when it is unset or empty. */
 export interface SslConfig {
   (name: `ssl.${string}`): string | undefined
-  /** For error messages: the name under which the user set a config, if it differs from Kafka's. */
+  /**
+   * Translates a Kafka config name to the name that the user wrote, such as `peers.tls.keystore`.
+   * Used in error messages.
+   */
   readonly nameOf?: (name: `ssl.${string}`) => string
   /**
-   * If true, PEM text that is given directly in a config takes precedence when a store file is
-   * configured too. Kafka rejects that combination.
+   * Decides what happens if the user configures both inline PEM text and a store file, which Kafka
+   * would reject. If true, the text is used. Otherwise the file is used.
    */
   readonly prefersText?: boolean
 }
@@ -59,9 +62,9 @@ export function identityOptions(config: SslConfig): { key: string; cert: string 
 }
 
 /**
- * The certificates to trust; undefined when no trust store is configured. Throws ConfigError. As in
- * Java, each one is a trust anchor, even if it is an intermediate CA or a single peer's
- * certificate.
+ * Returns the certificates to trust, or undefined if no trust store is configured. As in Java,
+ * every certificate in the store is a trust anchor, including intermediate CAs and the certificates
+ * of individual peers. Throws ConfigError if the store is unusable.
  */
 export function trustOptions(
   config: SslConfig,
@@ -88,7 +91,7 @@ export function storeTypeWarnings(config: SslConfig): string[] {
     const format = formatOfFile(path) ?? type
     // Java reads both JKS and PKCS12 files, whichever of the two types is configured.
     if (format === type || [format, type].every(each => ['JKS', 'PKCS12'].includes(each))) return []
-    return [`${key} is ${type}, but ${path} is read as ${format}; correct the type or remove it`]
+    return [`${key} is ${type}, but ${path} is a ${format} file; correct or remove that config`]
   })
 }
 

@@ -25,8 +25,8 @@ export interface Finding {
   /** `unknown` means that no problem was found, but an essential check could not be run. */
   readonly severity: 'ok' | 'unknown' | 'warning' | 'problem'
   /**
-   * A one-sentence summary of the finding. Like every text in an explanation, it may contain
-   * arbitrary names, record keys or error messages.
+   * A one-sentence summary of the finding. This and all other texts in an explanation can quote
+   * arbitrary data from the cluster, such as names, record keys and error messages.
    */
   readonly summary: string
   /** The observed facts, one sentence each. */
@@ -57,7 +57,7 @@ export type FindingCode =
   | 'healthy'
   | 'unknown'
 
-/** A check that was not possible. It is displayed as "could not check WHAT: REASON". */
+/** A diagnostic check that could not be run. The user sees "could not check `what`: `reason`". */
 export interface Unchecked {
   readonly what: string
   readonly reason: string

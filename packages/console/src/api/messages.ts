@@ -45,11 +45,11 @@ export interface Filter {
    */
   readonly path?: string
   /**
-   * `contains` ignores case. `lt` and `gt` compare numbers. `exists` is false for the value of a
-   * tombstone.
+   * How to test the field. `contains` ignores case. `lt` and `gt` compare numbers. A tombstone has
+   * no value, so its value fails the `exists` test.
    */
   readonly op: 'contains' | 'equals' | 'startsWith' | 'lt' | 'gt' | 'exists'
-  /** Required, except for `exists`. At most 256 characters. */
+  /** The text to compare with, at most 256 characters long. Required unless `op` is 'exists'. */
   readonly value?: string
   readonly not?: boolean
 }

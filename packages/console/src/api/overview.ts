@@ -82,8 +82,8 @@ export interface Chart {
   readonly description: string
   readonly unit: 'records/s' | 'bytes/s' | 'ms' | 'bytes'
   /**
-   * The lines of the chart. Each line has one value per entry of `times`, which is null if nothing
-   * was measured at that time.
+   * The lines of the chart. `values[i]` is the measurement at `times[i]`, or null if nothing was
+   * measured at that time.
    */
   readonly lines: readonly { readonly label: string; readonly values: readonly (number | null)[] }[]
 }

@@ -46,8 +46,9 @@ export interface QueueSettings {
 }
 
 /**
- * The `waiting` list also includes active jobs and jobs that wait up to a minute for a retry,
- * because brokers report only how many such jobs there are, not which ones.
+ * The state by which jobs are listed. `waiting` also covers jobs that are running, and jobs that
+ * are in a retry backoff of up to a minute. Brokers report only the number of such jobs, so the
+ * console cannot tell them apart from waiting jobs.
  */
 export type JobState = 'waiting' | 'delayed' | 'dead'
 
@@ -64,7 +65,12 @@ export interface Job {
   readonly key: string | null
   readonly priority: 'high' | 'normal' | 'low'
   readonly attemptsMade: number
-  /** When a waiting job became due, a delayed job will be due, or a dead letter failed. */
+  /**
+   * The meaning of this time depends on the job's state:
+   * - `waiting`: when the job became due.
+   * - `delayed`: when the job will be due.
+   * - `dead`: when the job failed.
+   */
   readonly time: number
   /** Null if a dead letter's payload was not kept; `dataError` then has the reason. */
   readonly data: JobData | null
@@ -111,8 +117,9 @@ export interface CancelRequest {
 
 export interface CancelResponse {
   /**
-   * `removed`: the job was delayed and will not run. `requested`: a worker will drop or abort the
-   * job, which is listed as waiting until then.
+   * The result for each job:
+   * - `removed`: the job was a delayed job, and will never run.
+   * - `requested`: a worker will skip or abort the job. Until then, the job is listed as waiting.
    */
   readonly results: readonly { readonly id: string; readonly result: 'removed' | 'requested' }[]
 }

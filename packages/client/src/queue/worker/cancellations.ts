@@ -1,5 +1,7 @@
-// Tracks which jobs are cancelled, for one worker. A job can only be cancelled after it was added,
-// so the worker does not read cancellations that are older than the oldest job it receives.
+// Tracks which jobs are cancelled, for one worker.
+//
+// The worker does not read the whole history of cancellations. When it receives a job, it reads
+// back only to the time when that job was added, because no earlier cancellation can apply to it.
 
 import type { Timer } from '@klamm/base/env'
 import { KafkaError } from '../../errors.ts'
@@ -20,8 +22,8 @@ export class Cancellations {
   readonly #reader: EventReader
   readonly #listener: CancellationListener
   /**
-   * In the states 'late' (reading has timed out) and 'stopped', the cancellations cannot be read,
-   * so jobs start without waiting for them.
+   * 'late' means that reading the cancellations has timed out. 'stopped' means that reading has
+   * ended for good. In both states, jobs start without waiting for the cancellations to be read.
    */
   #state: 'available' | 'late' | 'stopped' = 'available'
 
@@ -37,10 +39,11 @@ export class Cancellations {
   }
 
   /**
-   * Reads the job cancellations written since `sinceMs`. Returns undefined if they have already
-   * been read, and otherwise a promise that never rejects. Each cancellation is passed to the
-   * listener's `onCancel` as it is read. Calling `has()` afterwards is no substitute, because
-   * `has()` checks a bounded cache that may already have evicted the cancellation.
+   * Reads the job cancellations that were written since `sinceMs`. Returns a promise that never
+   * rejects, or undefined if there is nothing to wait for.
+   *
+   * The caller must handle these cancellations in `onCancel`. Checking `has()` afterwards could
+   * miss a cancellation, because `has()` uses a cache that evicts entries.
    */
   catchUp(sinceMs: number): Promise<void> | undefined {
     if (this.#state !== 'available' || this.#reader.covers(sinceMs)) return undefined

@@ -89,15 +89,15 @@ export class JobProcessor<Data, Result> {
       resolve()
     })
     this.#runs.set(message, run)
-    // The `JobRun` is now in `#runs`, so `#cancel` aborts it if a cancellation arrives later,
-    // whether or not the handler has started. This check finds cancellations that arrived earlier.
+    // Check whether the job has already been cancelled. If a cancellation arrives from now on,
+    // `#cancel` finds the job in `#runs` and aborts it, even if the handler has not started yet.
     if (this.#cancellations.has(job.id, addedAt)) {
       run.abort('cancelled', cancelled(job))
       return promise
     }
-    // A job that is retried after a long backoff arrives as a copy of its record, with a later
-    // timestamp. It may have been cancelled before the copy was written, so read the cancellations
-    // since the job was first added.
+    // To retry a job after a long backoff, the broker writes a copy of the job's record with a new
+    // timestamp. The job may have been cancelled before that timestamp. So for a retried job, read
+    // the cancellations back to the time when the job was first added.
     const sinceMs = earlierAttempts === undefined ? timestamp : (addedAt ?? timeOfId(job.id) ?? 0)
     const catchingUp = this.#cancellations.catchUp(sinceMs)
     if (catchingUp === undefined) run.start(this.#options.runner)

@@ -1,6 +1,6 @@
-// Uses a Piscina thread pool to run a handler that is given as a module. Each running job has its
-// own thread, so that terminating a thread fails no other job. Piscina is loaded only when the
-// first worker with such a handler needs it.
+// Runs a job handler in a Piscina thread pool, if the user passed the handler as a module path or
+// URL. Each running job has its own thread, so terminating a thread affects only one job. The
+// Piscina package is not imported until it is needed.
 
 import { isAbsolute } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -112,8 +112,8 @@ export class ThreadPool implements AsyncDisposable {
       // Threads start on demand; the worker's concurrency limits their number.
       maxThreads,
       idleTimeout: idleThreadMs,
-      // With atomics enabled, an idle thread would block its event loop, which would stall any
-      // connection pool that the handler has opened in that thread.
+      // If atomics are enabled, Piscina blocks the event loop of an idle thread. That would stall
+      // any connections that the job handler keeps open between jobs.
       atomics: 'disabled',
       recordTiming: false,
     })

@@ -1,5 +1,5 @@
-// An acquisition lock that this member holds: on one record, or on a range of offsets that has no
-// record to deliver.
+// Represents an acquisition lock that the broker has granted to this share group member. A lock
+// covers either one record, or a range of offsets with no record to deliver.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 
@@ -54,9 +54,10 @@ export class Acquisition<M> {
   renewAtMs = Number.POSITIVE_INFINITY
   expiresAtMs = Number.POSITIVE_INFINITY
   /**
-   * The maximum number of locks that may be acknowledged in the same request as this lock. It is
-   * lowered after the broker rejects a request, so that retrying with smaller requests reveals
-   * which lock was lost.
+   * Limits how many acknowledgements may be sent in the request that acknowledges this record. If a
+   * single lock has expired, the broker rejects all of the request's acknowledgements for the
+   * partition. The client then halves this limit and retries, until it has isolated the expired
+   * lock.
    */
   maxPerRequest = Number.POSITIVE_INFINITY
 
@@ -69,6 +70,9 @@ export class Acquisition<M> {
 
 export interface AcquisitionOwner<M> {
   readonly id: SharePartitionId
-  /** Queues the acknowledgement. Does nothing if the lock was already acknowledged or was lost. */
+  /**
+   * Queues an acknowledgement to be sent to the broker. Does nothing if the record was already
+   * acknowledged, or if this member has lost the lock on the record.
+   */
   acknowledge(acquisition: Acquisition<M>, acknowledgement: Acknowledgement): void
 }

@@ -161,7 +161,8 @@ export class PartitionLocks<M> implements AcquisitionOwner<M> {
     for (const acquisition of this.#inFlight) {
       acquisition.sent = undefined
       if (acquisition.isFinished || acquisition.isQueued) continue
-      // If the offset was acquired again, resending would wrongly acknowledge the newer delivery.
+      // This member may have fetched the same offset again, under a new lock. Do not resend in that
+      // case, because the broker would apply the old acknowledgement to the new delivery.
       if (this.#held.get(acquisition.offset) !== acquisition) this.#finish(acquisition, 'EXPIRED')
       else {
         acquisition.maxPerRequest = Math.min(acquisition.maxPerRequest, maxPerRequest)
@@ -208,8 +209,9 @@ export class PartitionLocks<M> implements AcquisitionOwner<M> {
   #confirm(acquisition: Acquisition<M>): void {
     const current = this.#held.get(acquisition.offset)
     this.#finish(acquisition, undefined)
-    // If the offset was acquired again meanwhile, the broker applied this acknowledgement to the
-    // newer lock, which has therefore ended.
+    // Suppose that the lock expired, and this member fetched the same offset again before the
+    // acknowledgement reached the broker. The broker then applied the acknowledgement to the second
+    // delivery. So the member no longer holds the second lock, `current`, either.
     if (current !== undefined && current !== acquisition) this.#finish(current, 'EXPIRED')
   }
 

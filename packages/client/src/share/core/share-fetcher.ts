@@ -14,8 +14,8 @@ export type LeaderOf = (id: SharePartitionId) => number
 export class ShareFetcher<M> {
   readonly #options: ShareFetcherOptions<M>
   /**
-   * One share session per leader. Among the leaders that have a backlog, the one that was least
-   * recently fetched from comes first.
+   * One share session for each broker that leads an assigned partition. A session moves to the end
+   * after a fetch from its backlog, so that the brokers with a backlog take turns.
    */
   #sessions: ShareSession<M>[] = []
   #leaderCount = 0
@@ -30,7 +30,7 @@ export class ShareFetcher<M> {
     return this.#sessions.length === 0
   }
 
-  /** Whether the application has yet to acknowledge a record. */
+  /** Whether any fetched record is still waiting for the application to acknowledge it. */
   get hasUndecided(): boolean {
     return this.#sessions.some(session => session.allLocks().some(locks => locks.hasUndecided))
   }
@@ -64,9 +64,11 @@ export class ShareFetcher<M> {
    * Returns the requests to send now, in order. `freeSlots` is the number of additional records
    * that the consumer can process now.
    *
-   * A fetch from a leader with a backlog reserves one slot per requested record, and such fetches
-   * divide up all slots that are not yet reserved. Every other leader gets a long-polling fetch for
-   * an equal share of `freeSlots`. That fetch reserves no slots, as it usually returns nothing.
+   * The size of a fetch depends on whether the broker has a backlog of records:
+   * - Brokers with a backlog split the unreserved slots among themselves. Each fetch reserves one
+   *   slot per record that it requests.
+   * - A broker without a backlog gets a long poll for `freeSlots` divided by the number of leaders.
+   *   A long poll reserves no slots, because it usually returns nothing.
    */
   takeRequests(freeSlots: number, nowMs: number): SharePlan<M>[] {
     let unreserved = freeSlots
@@ -100,7 +102,10 @@ export class ShareFetcher<M> {
     return plans
   }
 
-  /** Returns the locks that were lost or successfully acknowledged since the last call. */
+  /**
+   * Returns the acquisitions that have ended since the last call. An acquisition ends when the
+   * broker confirms its acknowledgement, or when its lock is lost.
+   */
   takeFinished(): readonly Acquisition<M>[] {
     const finished = this.#finished
     if (finished.length > 0) this.#finished = []
@@ -108,8 +113,8 @@ export class ShareFetcher<M> {
   }
 
   /**
-   * Abandons the locks of records that are still being processed. The broker releases those records
-   * when the session closes.
+   * Marks a record's lock as lost if the application has not acknowledged the record yet. No
+   * request is needed, because the broker releases these records when the share session closes.
    */
   loseUndecided(loss: LossReason): void {
     for (const session of this.#sessions) {

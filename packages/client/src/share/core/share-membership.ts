@@ -73,16 +73,17 @@ export class ShareMembership {
       result.assignment?.filter(each => each.partitions.length > 0) ?? this.#assignment
     if (this.#assignment.length >= Math.max(1, topicCount))
       return { kind: 'wait', waitMs: this.#intervalMs }
-    // A subscribed topic has no assigned partitions yet, so send the next heartbeat early. The
-    // coordinator assigns a partition only after its share state has been initialized.
+    // A subscribed topic has no assigned partitions yet. The coordinator may still be initializing
+    // their share state. Send the next heartbeat early, to get the assignment as soon as it is
+    // ready.
     const waitMs = Math.min(this.#pollMs, this.#intervalMs)
     this.#pollMs = waitMs * 1.5
     return { kind: 'wait', waitMs }
   }
 
   onFailure(error: GroupFailure): NextHeartbeat {
-    // Send a full heartbeat next, so that the coordinator resends the assignment. It may have
-    // applied the failed heartbeat and sent an assignment that never arrived.
+    // The coordinator may have processed the failed heartbeat, and the lost response may have held
+    // a new assignment. Send a full heartbeat next, so that the coordinator resends the assignment.
     this.#isFull = true
     const action = actionFor(this.#memberEpoch === 0 ? 'consumerJoin' : 'consumerHeartbeat', error)
     if (action === 'fail') return { kind: 'fail' }

@@ -37,7 +37,7 @@ export type SharePlan<M> = FetchPlan<M> | AcknowledgePlan<M>
 export interface SessionOptions<M> {
   readonly retry: BackoffOptions
   readonly random: Random
-  /** Whether the broker responds to a waiting fetch as soon as another request follows it. */
+  /** True if the broker cuts a long poll short when the client sends another request. */
   readonly endsWaitOnRequest: boolean
   readonly onFinished: (acquisition: Acquisition<M>) => void
 }

@@ -82,14 +82,16 @@ export class TransactionMachine<P extends Problem> {
    */
   #hasStarted = false
   /**
-   * Whether an unanswered request may still reach a broker. Under transaction version 1, such a
-   * request would become part of the next transaction.
+   * True if a request got no response and might still reach a broker later. Under transaction
+   * version 1, the broker would treat that late request as part of the next transaction.
    */
   #hasLostRequest = false
   /** Whether an earlier attempt to commit may have succeeded. */
   #isInDoubt = false
   /**
-   * The error with which a retried commit was rejected, if an earlier attempt may have succeeded.
+   * The error from a retried transaction commit, saved while it is unknown whether the first
+   * attempt committed. If the transaction turns out to be aborted, this error is reported as the
+   * cause.
    */
   #rejection: P | undefined
 
@@ -99,7 +101,8 @@ export class TransactionMachine<P extends Problem> {
 
   /**
    * The producer id and epoch. A new object is created for each epoch. In the phase
-   * `uninitialized`, this is the identity whose epoch InitProducerId will bump, if there is one.
+   * `uninitialized`, this still holds the previous id and epoch, if any. The producer sends them in
+   * InitProducerId to get the next epoch.
    */
   get identity(): ProducerIdentity | undefined {
     return this.#identity
@@ -162,7 +165,10 @@ export class TransactionMachine<P extends Problem> {
     return false
   }
 
-  /** Like `admitPartition`, for the offsets of a group. */
+  /**
+   * Returns whether the group's offsets may be committed in this transaction now. If the group must
+   * first be added to the transaction, queues an AddOffsetsToTxn request.
+   */
   admitGroup(groupId: string): boolean {
     if (!this.#admit()) return false
     if (this.#version === 2 || this.#groups.has(groupId)) return true
@@ -184,8 +190,8 @@ export class TransactionMachine<P extends Problem> {
   }
 
   /**
-   * Stops waiting for a commit. If the commit cannot have succeeded, aborts the transaction;
-   * otherwise the producer fails.
+   * Stops waiting for the transaction to commit. If the coordinator may already have committed, the
+   * result is unknown, and the producer fails permanently. Otherwise the transaction is aborted.
    */
   abandonCommit(cause: P): void {
     if (this.#mayBeCommitted) this.fail(cause)

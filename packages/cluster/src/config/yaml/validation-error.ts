@@ -35,8 +35,8 @@ const secretKeys = new Set<PropertyKey>([
 ])
 
 /**
- * Matches a secret that has ended up inside a key, or inside another setting's value, because the
- * user mistyped the separator between a key and its value.
+ * Matches text such as `password=hunter2`. If the user mistypes the `: ` after a YAML key, the
+ * secret can become part of a key or of another value. An error message must not print it.
  */
 const secretAssignment = /((?:password|secret|token|jaas\.config|\.key) ?[:=]).+/is
 

@@ -162,8 +162,9 @@ class ValueReader {
   #keyOf(key: ParsedNode, value: ParsedNode | null): string {
     const target = isAlias(key) ? this.#targets.get(key) : key
     if (!isScalar(target)) throw this.#errorAt(key.range[0], 'a key must be a plain name')
-    // In `{ password:a,b }` both halves of the password parse as keys without values. Fail here,
-    // because the error for an unknown key would print them.
+    // Suppose that the user writes `{ password:a,b }` to set the password `a,b`. YAML parses this
+    // as two keys without values, `password:a` and `b`. Fail here, because the later "unknown key"
+    // error would reveal the password.
     if (value === null) {
       const problem = "expected 'key: value'; put a value that contains a comma in quotes"
       throw this.#errorAt(key.range[0], problem)
@@ -217,8 +218,8 @@ function configValue(value: unknown, source: string, key: string): unknown {
 }
 
 /**
- * The entry of `names` that matches `written` apart from letter case, hyphens and underscores;
- * otherwise `written`.
+ * Looks up `written` in `names`, ignoring letter case, hyphens and underscores. Returns the
+ * matching name, or `written` itself if no name matches.
  */
 function spelledAsIn(names: readonly string[], written: string): string {
   if (names.length === 0 || names.includes(written)) return written

@@ -14,8 +14,8 @@ export interface StepContext {
   readonly clock: Clock
   readonly passwordOf: (user: string) => string
   /**
-   * Called when a broker has started with the desired static settings. `zone` is set if the broker
-   * is new.
+   * Called after a broker has been added or restarted, and therefore runs with the desired static
+   * configs. `zone` is set only for an added broker.
    */
   readonly onStarted: (brokerId: number, zone?: string) => void
   readonly onRemoved: (brokerId: number) => void
@@ -49,7 +49,8 @@ export async function executeStep(
       site.onRemoved(step.brokerId)
       return
     case 'restartBroker':
-      // First start brokers that an earlier attempt left down, or the wait below would time out.
+      // An earlier, failed attempt may have left brokers stopped. Start them first, because
+      // otherwise the replicas would never get in sync.
       for (const id of brokersDown(cluster)) await restart(id, site)
       // Rolling restart: one broker at a time, with all replicas in sync, so there is no downtime.
       await waitUntilAllInSync(site)

@@ -215,8 +215,8 @@ function topicSteps(topic: DesiredTopic, topics: ObservedCluster['topics']): rea
 }
 
 /**
- * Plans the ACL and user changes. New ACLs are created first and old ACLs are deleted last, so that
- * a user never exists, even briefly, without the deny ACLs that restrict it.
+ * Plans the ACL and user changes. The order is: add ACLs, add or update users, remove users, remove
+ * ACLs. This way, a user never exists without the deny ACLs that restrict that user.
  */
 function accessSteps(wanted: DesiredCluster, found: ObservedCluster): readonly Step[] {
   const isIn = (acls: readonly FullAcl[]) => {

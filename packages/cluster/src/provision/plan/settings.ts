@@ -8,8 +8,9 @@ import type { DesiredCluster } from './plan-steps.ts'
 
 const authorization = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-  // `super.users` must be set before users can be created. It names the cluster's owner, which has
-  // full access anyway, so that no user has to be made a super user.
+  // The controller refuses to create the first user unless `super.users` is set. The principal
+  // `Owner:CLUSTER` stands for the process that runs the cluster, which already has full access.
+  // Naming it satisfies the controller without making any real user a super user.
   'super.users': 'Owner:CLUSTER',
 }
 

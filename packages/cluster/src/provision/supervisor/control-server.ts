@@ -19,7 +19,7 @@ export interface ZoneCut {
 
 export interface PlanRequest {
   readonly spec: ProvisionSpec
-  /** The Klamm version that would apply the spec. */
+  /** The Klamm version of the caller. The plan shows what `apply` would do with this version. */
   readonly version: string
 }
 
@@ -32,8 +32,9 @@ type RouteHandler = (body: unknown) => unknown
 export class ControlServer implements AsyncDisposable {
   readonly #server: Server
   /**
-   * Resolves when this supervisor is finished: with undefined after a stop or destroy, or with the
-   * running brokers after a supervisor of another version has taken over.
+   * Resolves when this supervisor's work is over. If a supervisor of another Klamm version has
+   * taken over, the value holds the broker processes, which are still running. If the cluster was
+   * stopped or destroyed, the value is undefined.
    */
   readonly ended: Promise<BrokerProcesses | undefined>
 

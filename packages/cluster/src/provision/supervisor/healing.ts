@@ -1,5 +1,6 @@
-// The cluster restarts crashed brokers automatically. This module records each recovery in the
-// journal as a `heal` operation, which completes when no partition is under-replicated.
+// Records in the journal when the cluster recovers from a broker crash. The restart itself happens
+// elsewhere. Each recovery is one `heal` operation, which ends when all brokers are running and no
+// partition is under-replicated.
 
 import type { Admin } from '@klamm/client'
 import type { Cluster } from '../../cluster.ts'

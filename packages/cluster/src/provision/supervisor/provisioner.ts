@@ -114,7 +114,9 @@ export class Provisioner implements AsyncDisposable {
     this.#tasks = new TaskScope((task, error) => log.error(task, { error }))
   }
 
-  /** `handover` is passed when this supervisor takes over from one of another version. */
+  /**
+   * Pass `handover` to take over the running brokers from a supervisor of another Klamm version.
+   */
   static async open(context: ProvisionerContext, handover?: Handover): Promise<Provisioner> {
     const { directory, clock, version } = context
     await mkdir(directory, { recursive: true, mode: 0o700 })
@@ -201,7 +203,7 @@ export class Provisioner implements AsyncDisposable {
         await inSync()
       }
       return this.#journal.runOperation('update', [
-        // The operation's only step: its text in the journal, and the function that runs it.
+        // A step is a pair: a description for the journal, and the function to run.
         [`broker ${brokerId} restarts on request`, restart],
       ])
     })
@@ -216,9 +218,12 @@ export class Provisioner implements AsyncDisposable {
   }
 
   /**
-   * Hands the running brokers over to a supervisor of another version. Resolves with the
-   * `BrokerProcesses`, which must keep serving the new supervisor's requests. If the new supervisor
-   * cannot start, this method throws ConfigError and this supervisor stays in charge.
+   * Hands the running brokers over to a supervisor of another Klamm version. If the new supervisor
+   * cannot start, throws ConfigError, and this supervisor stays in charge.
+   *
+   * The brokers remain children of this process, so the new supervisor controls them through this
+   * process. The caller must call `serve` on the returned `BrokerProcesses` to handle those
+   * requests.
    */
   handOver(program: SupervisorProgram): Promise<BrokerProcesses | undefined> {
     return this.#enqueue(async () => {
@@ -406,8 +411,8 @@ export class Provisioner implements AsyncDisposable {
     const launcher = await ProcessLauncher.open(socketDirectory)
     this.#upgradeLauncher = new UpgradeLauncher(launcher, old, brokers, this.#clock)
     const revisions = new Map(brokers.map(({ brokerId, revision }) => [brokerId, revision]))
-    // The stored spec omits secrets. That is safe here, because no broker is started until `apply`
-    // has supplied the secrets again.
+    // The stored spec has no secrets, so it cannot be used to launch a broker. It is enough here,
+    // because the brokers are already running. Restarts wait until `apply` supplies the secrets.
     const initialSpec = this.#startSpec(checkStored(spec))
     await this.#run(
       new BrokerProcesses(this.#upgradeLauncher),

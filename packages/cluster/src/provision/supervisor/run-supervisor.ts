@@ -37,8 +37,9 @@ export async function runSupervisor(directory: string): Promise<void> {
 }
 
 /**
- * Resolves when this process stops supervising the cluster. If a supervisor of another version has
- * taken over, the result is the broker processes that are still running.
+ * Supervises the cluster until it is stopped or handed over to a supervisor of another Klamm
+ * version. After a handover, resolves with the broker processes that still run as children of this
+ * process. Otherwise resolves with undefined.
  */
 async function supervise(
   directory: string,

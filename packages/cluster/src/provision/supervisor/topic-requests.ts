@@ -1,6 +1,6 @@
-// Admin requests for topics (list, create, delete and so on). The supervisor runs them as the
-// cluster's owner, for callers that have no credentials for the cluster's listeners. Requests and
-// results are plain JSON.
+// Lets a caller manage topics through the supervisor, without credentials for the cluster's
+// listeners. The supervisor runs each admin request with full permissions. Requests and results are
+// plain JSON.
 
 import { type Admin, KafkaError } from '@klamm/client'
 

@@ -1,6 +1,7 @@
-// Owns the broker processes of a provisioned cluster. When a supervisor of another version takes
-// over, the Cluster object here is closed but its brokers keep running. From then on only the new
-// supervisor controls them, and it restarts them one at a time with its own version.
+// Owns the broker processes of a provisioned cluster, and keeps them running through an upgrade.
+// When a supervisor of another Klamm version takes over, the old supervisor closes its `Cluster`
+// object without stopping the brokers. The new supervisor then restarts the brokers one at a time
+// with the new version.
 
 import type { Launcher, NodeEvents, NodeHandle } from '../../launch/launcher.ts'
 import type { NodeOptions } from '../../node/node-options.ts'
@@ -120,8 +121,8 @@ export class BrokerProcesses implements ProcessStarter {
   }
 
   async #launchAgain({ options }: BrokerProcess): Promise<readonly number[]> {
-    // `onFailure` can be empty, because failures of this broker are reported to the new supervisor
-    // instead.
+    // This method runs only after another supervisor has taken over. `launch` then reports failures
+    // to that supervisor and never calls `onFailure`.
     const { ports } = await this.launch(options, { onFailure: () => undefined })
     return ports
   }

@@ -1,7 +1,8 @@
-// The protocol between the old and the new supervisor during a rolling upgrade. The old supervisor
-// keeps the brokers that it started, and executes the new supervisor's requests until all of those
-// brokers have restarted. The two supervisors run different releases, so this protocol may only be
-// extended, never changed.
+// The protocol between the old and the new supervisor during a rolling upgrade. The running brokers
+// are child processes of the old supervisor. So the new supervisor controls them by sending
+// requests to the old supervisor, until it has replaced every broker process.
+//
+// The two supervisors run different releases. You may add to this protocol, but never change it.
 
 import type { NodeHandle } from '../../launch/launcher.ts'
 
@@ -31,7 +32,7 @@ export interface HandoverState {
 
 export type FromOld =
   | { readonly kind: 'heritage'; readonly heritage: HandoverState }
-  /** The response to an `ask` message (a request for one broker): either `value` or `error`. */
+  /** The result of the command that the new supervisor sent in the `ask` message with this `id`. */
   | {
       readonly kind: 'answer'
       readonly id: number
@@ -43,8 +44,8 @@ export type FromOld =
 
 export type FromNew =
   /**
-   * Reports that the new supervisor can take over. If `error` is set, the new supervisor cannot
-   * take over and will exit.
+   * The new supervisor sends this when it has finished starting up. Without `error`, it is ready to
+   * take over. With `error`, it has failed and will exit.
    */
   | { readonly kind: 'ready'; readonly error?: string }
   | {

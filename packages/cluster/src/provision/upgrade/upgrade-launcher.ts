@@ -1,7 +1,9 @@
-// The new supervisor's launcher during a rolling upgrade. It adopts the running brokers and
-// controls them through the old supervisor. Once a broker is stopped, the launcher starts it with
-// the new version. If that start fails, the old supervisor restarts the broker with the old
-// version.
+// Starts and stops brokers during a rolling upgrade, when two supervisor processes are running.
+// This code runs in the new supervisor.
+// - A broker that still runs the old version is controlled by sending requests to the old
+//   supervisor.
+// - Once that broker has stopped, its next start uses the new version.
+// - If that start fails, the old supervisor is asked to start the broker with the old version.
 
 import { type Clock, TimeoutError } from '@klamm/base/env'
 import type { Launcher, NodeEvents, NodeHandle } from '../../launch/launcher.ts'
@@ -96,7 +98,7 @@ export class UpgradeLauncher implements ProcessStarter {
     }
   }
 
-  /** Lets the old supervisor exit if it has no brokers left. */
+  /** Once no broker runs under the old supervisor, disconnects from it so that it can exit. */
   release(): void {
     if (this.#running.size === 0) this.#old.end()
   }
@@ -112,8 +114,8 @@ export class UpgradeLauncher implements ProcessStarter {
 
   async #startedByOld(brokerId: number): Promise<readonly number[] | undefined> {
     if (this.#nextStarters.get(brokerId) !== 'theirs') return undefined
-    // If the old supervisor also fails to start the broker, the new supervisor makes the next
-    // attempt.
+    // The broker failed to start with the new version, so ask the old supervisor to start it with
+    // the old version. If that fails too, the next attempt uses the new version again.
     this.#nextStarters.set(brokerId, 'ours')
     const ports = (await this.#requestFromOld(brokerId, 'launch')) as readonly number[]
     this.#running.set(brokerId, ports)

@@ -1,5 +1,5 @@
-// Identifies the Klamm version that runs a cluster. A version covers the code, its install path and
-// the Node version: a change to any of them requires restarting the brokers.
+// Computes a version string for this Klamm installation. The string changes if the code, the
+// install path or the Node version changes, because each of these requires restarting the brokers.
 
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs'
