@@ -102,7 +102,8 @@ function Screen({ path: [id = 'overview', name, ...rest] }: { path: readonly str
   if (section !== undefined && name === undefined) return <section.Screen />
   if (name !== undefined && rest.length === 0) {
     if (id === 'groups') return <GroupScreen groupId={name} />
-    // Topic and queue names become part of a request's path, where `..` would select another route.
+    // Validate the name, because it is inserted into API URLs. A name such as `..` would send the
+    // request to a different route.
     const isTopicName = /^(?!\.\.?$)[\w.-]+$/.test(name)
     if (id === 'topics' && isTopicName) return <TopicScreen topic={name} />
     if (id === 'queues' && isTopicName) return <QueueScreen name={name} />

@@ -43,8 +43,8 @@ export const maxPropertiesChars = 4 * 1024 * 1024
 export const maxTags = 50
 
 /**
- * The maximum number of SCRAM secrets per cluster. It is limited because the provisioner hashes
- * every password on each `apply`.
+ * The maximum number of SCRAM secrets per cluster. More secrets would slow down cluster updates,
+ * because every update hashes all of the passwords again.
  */
 export const maxSecrets = 100
 

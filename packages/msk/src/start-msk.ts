@@ -39,8 +39,8 @@ export interface MskOptions {
   /** Where clusters are stored. Default: a temporary directory, which `close` removes. */
   readonly home?: string | undefined
   /**
-   * The file with the access keys that the API and the brokers' IAM authentication accept. Default:
-   * any key is accepted without verification.
+   * A file of AWS access keys. Clients need one of these keys to call the API, and to use IAM
+   * authentication with the brokers. Without this file, any key is accepted unverified.
    */
   readonly keysFile?: string | undefined
   /** A YAML or JSON file with the SCRAM secrets that can be associated with clusters. */
@@ -88,8 +88,8 @@ const optionsSchema = z.strictObject({
 export function startMsk(options: MskOptions = {}): Promise<MskServer> {
   return startMskWith(options, nodeClock, (home, id) => {
     const cluster = new ProvisionedCluster(home, id)
-    // Stop the brokers when this process exits. The home directory is temporary, so a server that
-    // is started later could not find the brokers to stop them.
+    // Without `options.home`, the clusters live in a temporary directory. No later server could
+    // find their brokers there, so the brokers must stop when this process exits.
     if (options.home === undefined) cluster.stopWithThisProcess()
     return cluster
   })

@@ -1,4 +1,5 @@
-// The interface of a compiled codec, which reads and writes one value of a message.
+// A `Codec` encodes and decodes one type of the wire protocol, from a single integer to a whole
+// message.
 
 import type { Reader } from './reader.ts'
 import type { Writer } from './writer.ts'

@@ -1,6 +1,6 @@
-// Compiles a schema into a codec for one version: a tree with one small object per field, built
-// once per schema and version. Frequently used structs switch to generated code, if the JavaScript
-// runtime allows code generation.
+// Builds the encoder and decoder for one version of a message schema. The result is a tree of
+// `Codec` objects, one per field, and is cached. For speed, a struct that is used often switches to
+// generated JavaScript code, unless the runtime forbids code generation.
 
 import { assert } from '@klamm/base'
 import type { Codec } from './codec.ts'

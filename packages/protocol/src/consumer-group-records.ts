@@ -72,13 +72,20 @@ const heldPartitions = {
   assignmentEpochs: nullableArray(int32(), { tag: 0, default: null }),
 }
 
-/** Type 4, ConsumerGroupPartitionMetadata, is omitted: Kafka 4.1 replaced it with metadataHash. */
+/**
+ * The record types that store the state of a consumer group. Kafka's record type 4,
+ * ConsumerGroupPartitionMetadata, is not listed because Kafka 4.1 replaced it with the
+ * `metadataHash` field.
+ */
 export const consumerGroupRecordTypes = {
   metadata: new RecordType('ConsumerGroupMetadata', 3, groupKey, {
     epoch: int32(),
     /** A hash of the subscribed topics' metadata. Klamm and Kafka compute it differently. */
     metadataHash: int64Rounded({ tag: 0 }),
-    /** Klamm-specific: when the epoch started, in ms since the Unix epoch. */
+    /**
+     * The time at which the group entered its current `epoch`, as a Unix timestamp in ms. Only
+     * Klamm writes this field.
+     */
     epochTimestamp: int64({ tag: firstKlammTag }),
   }),
   memberMetadata: new RecordType('ConsumerGroupMemberMetadata', 5, memberKey, {
@@ -129,7 +136,10 @@ export const consumerGroupRecordTypes = {
     { groupId: string(), regularExpression: string() },
     {
       topics: array(string()),
-      /** The metadata offset at which Kafka resolved the regular expression. Klamm writes 0. */
+      /**
+       * Klamm always writes 0. Kafka writes the offset that its metadata log had reached when it
+       * matched the regular expression against the topic names.
+       */
       version: int64(),
       /** In milliseconds since the Unix epoch. */
       timestamp: int64(),

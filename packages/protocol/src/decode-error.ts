@@ -1,5 +1,5 @@
-// The error for a malformed message from a peer; the caller closes the connection. This package
-// throws no other error because of a peer's input.
+// Defines `DecodeError`, the only error that this package throws because of a peer's input. The
+// code that catches a `DecodeError` closes the connection to that peer.
 
 /**
  * Thrown for bytes that cannot be decoded. Reports the problem, the field, and the byte offset in

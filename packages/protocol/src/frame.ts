@@ -109,12 +109,15 @@ const coalescingBufferBytes = 16 * 1024
 const maxPreallocatedBytes = 32 * 1024 * 1024
 
 /**
- * Splits a stream of chunks into frames: `push` each chunk, then call `next` until it returns
- * undefined. A frame within one chunk is a view of that chunk. Unless `room()` is used, memory
- * grows only with the bytes received, never with the length that a peer declares.
+ * Splits a byte stream into length-prefixed frames. Call `push` with each received chunk, then call
+ * `next` until it returns undefined. A frame that lies within one chunk is returned without being
+ * copied.
  *
- * Invariant: `#coalescingBuffer` is a buffer owned by the reader, filled up to `#coalescedBytes`.
- * The filled part is never overwritten, because returned frames may be views of it.
+ * A peer cannot make the reader allocate memory just by declaring a large frame, unless the caller
+ * uses `room()`.
+ *
+ * Invariant: the first `#coalescedBytes` bytes of `#coalescingBuffer` are never overwritten,
+ * because returned frames may share that memory.
  */
 export class FrameReader {
   /** Maximum frame size, excluding the length prefix. */
@@ -126,14 +129,17 @@ export class FrameReader {
   /** The size of the next frame once its length prefix was read; -1 until then. */
   #frameBytes = -1
   /**
-   * The buffer into which small chunks are coalesced. While it is set, the last entry of `#chunks`,
-   * if any, is a view of it that ends at `#coalescedBytes`.
+   * Small chunks are copied into this buffer, one after another. `#coalescedBytes` is the position
+   * at which the next chunk goes.
+   *
+   * Invariant: if this buffer exists and `#chunks` is not empty, the last chunk is a slice of this
+   * buffer and ends at that position.
    */
   #coalescingBuffer: Buffer | undefined
   #coalescedBytes = 0
   /**
-   * Whether `room()` has been called. If so, `room()` offers the unused part of `#coalescingBuffer`
-   * to the transport, and `push` checks whether each chunk was read directly into it.
+   * True once `room()` has been called. From then on, the socket may write received bytes straight
+   * into `#coalescingBuffer`, and `push` must recognize those bytes instead of copying them again.
    */
   #usesDirectReads = false
 
@@ -152,17 +158,19 @@ export class FrameReader {
   }
 
   /**
-   * Returns a buffer that the transport can read into directly. When the filled part of that buffer
-   * is passed to `push`, it is not copied. Call this method only after `next` has returned
-   * undefined, so that a large frame gets a buffer of its own and arrives in few reads.
+   * Returns free space into which the socket can write received bytes directly. Pass the written
+   * part to `push`, which then does not need to copy it.
+   *
+   * Call `room()` only after `next` has returned undefined. By then the reader has parsed any
+   * available length prefix, so it can provide enough space to receive a large frame in few reads.
    */
   room(): Uint8Array {
     this.#usesDirectReads = true
     let block = this.#coalescingBuffer
     let neededBytes = this.#frameBytes < 0 ? smallChunkBytes : Math.max(1, this.#missingBytes)
-    // A buffer of `maxPreallocatedBytes` or more may still be smaller than the frame, because
-    // allocations are limited by the number of bytes received so far. Fill such a buffer completely
-    // before allocating a larger one.
+    // Normally the buffer is replaced if the rest of the frame does not fit. But a huge frame does
+    // not get its full size at once: its buffer grows in steps as data arrives. Fill each such
+    // buffer completely, or every read would allocate and copy a new one.
     if (block !== undefined && block.length >= maxPreallocatedBytes) neededBytes = 1
     if (block === undefined || block.length - this.#coalescedBytes < neededBytes) {
       block = this.#moveToNewBuffer()

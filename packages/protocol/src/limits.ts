@@ -23,7 +23,7 @@ export const minBytesByReference = 4096
 export const maxListedItems = 200_000
 
 /**
- * This many numeric array elements count as one item towards `maxListedItems`, because numbers use
- * little memory until the response is built.
+ * An array of numbers uses little memory while a request is being decoded. So the array's length is
+ * divided by this constant before it is counted towards `maxListedItems`.
  */
 export const numbersPerItem = 5

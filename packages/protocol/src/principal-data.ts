@@ -15,9 +15,12 @@ const DefaultPrincipalData = dataSchema({
     /** Whether the client authenticated with a delegation token. */
     tokenAuthenticated: bool(),
     /**
-     * Klamm-specific. Set only for a user that has two names, a primary name and an alias (see the
-     * broker's `UserNames`). `name` then holds the alias, because during a rolling upgrade an older
-     * controller skips this field and knows the user only by the alias.
+     * A Klamm extension for a user whose TLS certificate yields two names, one in Kafka's format
+     * and an alias in OpenSSL's format. Null for all other users.
+     *
+     * This field holds the name in Kafka's format, and `name` holds the alias. That order matters
+     * during a rolling upgrade, because an older controller reads only `name` and expects the
+     * alias.
      */
     primaryName: nullableString({ tag: 10_000, default: null }),
   },

@@ -84,8 +84,9 @@ export class Reader {
   }
 
   /**
-   * Reads an int64 and clamps it to the nearest safe integer. Use this for values that are only
-   * compared with smaller numbers.
+   * Reads an int64. A value outside JavaScript's safe integer range becomes the largest or smallest
+   * safe integer. Use this method only where the exact size of a huge value does not matter, such
+   * as in a comparison with an ordinary number.
    */
   int64Clamped(): number {
     const at = this.#take(8)
@@ -149,8 +150,9 @@ export class Reader {
   }
 
   /**
-   * Decodes a long string and checks its size again. An invalid byte is replaced with U+FFFD, which
-   * takes three bytes, so the result could be too long for a `Writer` to encode.
+   * Decodes a long string, and verifies that the string would still fit in `maxStringBytes` if it
+   * were encoded again. The string can grow, because decoding replaces an invalid byte with the
+   * three-byte character U+FFFD.
    */
   #longUtf8(start: number, end: number): string {
     const text = this.#bytes.toString('utf8', start, end)

@@ -92,9 +92,8 @@ export const int32 = (options: Options<number> = {}) => scalar<number>('int32', 
 export const int64 = (options: Options<number> = {}) => scalar<number>('int64', options, 0)
 
 /**
- * For a value that the peer chooses freely and that is only used in comparisons. Values beyond 2^53
- * are clamped to the nearest safe integer, which does not change the result of comparing them with
- * any value that occurs in practice.
+ * An int64 that may be huge, but whose exact value then does not matter because it is only compared
+ * with ordinary numbers. A value beyond 2^53 is decoded as the nearest safe integer.
  */
 export const int64Clamped = (options: Options<number> = {}) =>
   scalar<number>('int64Clamped', options, 0)
@@ -119,8 +118,8 @@ export const nullableString = (options: NullableOptions<string | null> = {}) =>
 export const uuid = (options: Options<string> = {}) => scalar<string>('uuid', options, zeroUuid)
 
 /**
- * A byte string. Decoding returns a view of the frame. A large value is written by reference, so
- * the caller must not modify it until it has been sent.
+ * A byte string. A decoded value shares memory with the received frame. The encoder does not copy a
+ * large value either, so do not modify such a value until it has been sent.
  */
 export const bytes = (options: Options<Uint8Array> = {}) =>
   scalar<Uint8Array>('bytes', options, noBytes)
@@ -132,7 +131,10 @@ export const nullableBytes = (options: NullableOptions<Uint8Array | null> = {}) 
 export const records = (options: NullableOptions<RecordsData> = {}) =>
   nullable(scalar<RecordsData>('records', options, null), options)
 
-/** An array's element type: either the fields of a struct, or a single field without options. */
+/**
+ * Describes the elements of an array. Use `Fields` for an array of structs, or a plain field such
+ * as `int32()`, without options, for an array of simple values.
+ */
 export type Element = Fields | Field<unknown>
 export type Item<E> = E extends Field<infer T> ? T : E extends Fields ? Message<E> : never
 
@@ -239,7 +241,10 @@ function arrayOf(element: Element): Wire {
   }
 }
 
-/** Distinguishes a field from a struct's field table. No schema may have a field named `wire`. */
+/**
+ * Whether `element` is a single `Field` rather than the `Fields` of a struct. The test looks for
+ * the property `wire`, so no schema may use `wire` as a field name.
+ */
 function isField(element: Element): element is Field<unknown> {
   return 'wire' in element && 'nullableSince' in element
 }

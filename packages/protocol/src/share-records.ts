@@ -1,6 +1,7 @@
-// Keys and values of the records that store share groups (KIP-932). Group membership is stored in
-// __consumer_offsets in Kafka's format. The state of share partitions is stored in
-// __share_group_state in Klamm's own format (decision 46).
+// Defines the records in which coordinators store share groups (KIP-932).
+// - Group membership goes to __consumer_offsets, in Kafka's format.
+// - The delivery state of each partition goes to __share_group_state, in Klamm's own format. See
+//   docs/decisions/0046-share-state-is-stored-whole.md.
 
 import { firstKlammTag, RecordType } from './consumer-group-records.ts'
 import { array, bool, bytes, int32, int64, nullableString, string, uuid } from './schema.ts'
@@ -45,7 +46,10 @@ export const sharePartitionFields = {
    * most recently may write it.
    */
   stateEpoch: int64(),
-  /** The leader epoch of the data partition when its leader loaded the state. */
+  /**
+   * The leader of the partition that the group consumes loads this state from the share
+   * coordinator. This field is that leader's epoch at the time of loading.
+   */
   leaderEpoch: int32(),
   /** Counts the writes within one state epoch. */
   sequence: int64(),
@@ -62,8 +66,9 @@ export const sharePartitionFields = {
    */
   ranges: bytes(),
   /**
-   * How long the partition leader may deliver records, measured from the start of its last
-   * successful write of this state.
+   * The length of the partition leader's lease. The leader may deliver records only while it holds
+   * the lease. Each successful write of this state renews the lease, counting from when the write
+   * began.
    */
   leaseMs: int32({ tag: 0 }),
 }

@@ -128,8 +128,9 @@ export class Writer {
   openPart(): number {
     this.#openParts += 1
     this.#reserve(1)
-    // The returned position is relative to #start, so it stays valid if the block is reallocated.
-    // #start itself does not advance, because no chunk is emitted before `closePart` is called.
+    // Return a position relative to `#start`, because `#block` may be replaced with a larger buffer
+    // before `closePart` is called. The bytes from `#start` on move together, and none of them are
+    // moved to `#chunks` while a part is open.
     return this.#offset - this.#start
   }
 

@@ -27,8 +27,8 @@ export { RaftDecodeError } from './codec-fields.ts'
 const packetVersion = 1
 
 /**
- * Maximum nesting depth of MessagePack arrays. The deepest nesting is a voter, within a
- * configuration, within an entry, within the list of entries of a packet.
+ * The maximum nesting depth of MessagePack arrays. A packet nests most deeply along this path:
+ * packet, list of entries, entry, configuration, list of voters, voter.
  */
 const depthMax = 6
 

@@ -1,6 +1,7 @@
-// Appends to the leader's log and advances the commit index. A commit may also start linearizable
-// reads that were waiting for the first commit of the term, or make a leader step down if it was
-// removed from the voter set.
+// Appends entries to the leader's log and advances the commit index. Advancing the commit index can
+// have two further effects:
+// - The first commit of a term starts the linearizable reads that were waiting for it.
+// - A leader that commits its own removal from the voters steps down.
 
 import { assert } from '@klamm/base'
 import type { RaftCore } from './core.ts'

@@ -33,7 +33,10 @@ export interface RaftConfig {
   readonly entryBytesMax: number
   /** Maximum size of the leader's uncommitted entries. Beyond it, `propose` rejects proposals. */
   readonly uncommittedBytesMax: number
-  /** Maximum size of the entries to apply in one `Ready`. The first entry may exceed it. */
+  /**
+   * The maximum total size of the entries in `Ready.apply`. An entry that is larger than this limit
+   * is still returned, on its own.
+   */
   readonly applyBytesMax: number
   /** Size of a snapshot chunk. One chunk is in flight per follower. */
   readonly snapshotChunkBytes: number

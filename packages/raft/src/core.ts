@@ -67,8 +67,8 @@ export class RaftCore {
    */
   nextContact = 0
   /**
-   * Whether this node may contact a leader that it knows of only from another node's response (see
-   * `followHint`). This is allowed at most once each time the election timer expires.
+   * Another node may tell this node who the leader is. This flag allows `followHint` to contact
+   * that leader. The flag is set when the election timer expires, and is cleared after one use.
    */
   mayFollowHint = false
 

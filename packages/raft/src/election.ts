@@ -39,8 +39,8 @@ export function startPreVote(core: RaftCore): void {
 export function forgetLeader(core: RaftCore): void {
   const isPassive = core.role === 'follower' || core.role === 'observer'
   if (!isPassive || core.leader === undefined) return
-  // An observer looks for the new leader immediately. A voter waits for a candidate, or for the
-  // caller to start an election.
+  // Expire an observer's timer now, so that the observer starts searching for the new leader. A
+  // voter does not need to search. It either hears from a candidate or starts an election itself.
   if (core.role === 'observer') core.electionDeadlineMs = core.nowMs
   core.leader = undefined
   core.leaderContactMs = undefined
@@ -126,11 +126,13 @@ export function onVoteResponse(core: RaftCore, from: VoterId, message: VoteRespo
 }
 
 /**
- * Follows a hint: another node's response named a leader that is not replicating to this node. This
- * node may have been removed from the voters while it was offline. It therefore asks that leader to
- * replicate to it as a non-voting observer, and learns of any removal from the log. At most one
- * hint is followed each time the election timer expires; otherwise two nodes with stale hints could
- * redirect this node forever.
+ * Contacts a leader that another node has named, and asks to be sent the log as an observer.
+ *
+ * Suppose that this node was removed from the voters while it was offline. No leader would contact
+ * it again, so it could not learn of its removal without asking for the log.
+ *
+ * Only one such hint is followed per election timeout. Otherwise two nodes with outdated
+ * information could send this node back and forth forever.
  */
 export function followHint(core: RaftCore, leader: VoterId | undefined): void {
   if (leader === undefined || sameVoter(leader, core.id) || !core.mayFollowHint) return

@@ -8,9 +8,9 @@ import { PartialSnapshot } from './snapshot-assembly.ts'
 import { type LogIndex, type Snapshot, sameVoter, type VoterId } from './types.ts'
 
 /**
- * Records that `leader` has sent a message as the leader of the current term. Returns false if the
- * message must be ignored: a term has only one leader, and this node is that leader itself or
- * already knows a different one.
+ * Accepts the sender of a message as the leader of the current term, and resets the election timer.
+ * Returns false if this node is the leader itself or already follows a different leader. The caller
+ * must then ignore the message, because a term has only one leader.
  */
 export function follow(core: RaftCore, leader: VoterId): boolean {
   if (core.role === 'leader') return false

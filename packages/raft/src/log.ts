@@ -1,6 +1,6 @@
-// The in-memory Raft log: the entries since the last compaction, the commit index, and the last
-// index passed to storage. The metadata log is small enough to stay in memory, so the disk is read
-// only at startup.
+// The in-memory copy of the Raft log. It holds all entries since the last compaction, and tracks
+// which entries are committed and which have been handed to storage. The cluster's metadata log is
+// small enough for memory, so the disk is read only at startup.
 
 import { assert, present } from '@klamm/base'
 import {
@@ -56,7 +56,10 @@ export class RaftLog {
     return this.#commitIndex
   }
 
-  /** Entries up to this index are stored, or are part of a write that `ready` already returned. */
+  /**
+   * The index of the last entry that has been handed to storage. The write may still be in
+   * progress.
+   */
   get issuedIndex(): LogIndex {
     return this.#issuedIndex
   }

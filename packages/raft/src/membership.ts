@@ -46,9 +46,9 @@ export class Membership {
   }
 
   /**
-   * Whether the node may campaign. It must be a voter in the active configuration, or in an earlier
-   * configuration that a truncation could restore. A voter whose removal is uncommitted may have
-   * the only complete log, so that voter keeps campaigning (Raft thesis §4.2.2).
+   * Whether the node may stand for election. A voter may do so, and so may a former voter whose
+   * removal is not committed yet. That former voter may hold the only complete log, so the cluster
+   * may need it as leader (Raft thesis §4.2.2).
    */
   isElectable(id: VoterId, commitIndex: LogIndex): boolean {
     if (this.isVoter(id)) return true

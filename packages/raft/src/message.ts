@@ -56,8 +56,8 @@ export interface Append {
   readonly prevIndex: LogIndex
   readonly prevTerm: Term
   /**
-   * The leader's commit index. The receiver caps it at the last index up to which this message
-   * proves that the two logs match.
+   * The leader's commit index. The follower commits no further than the last entry of this message,
+   * because any later entries in the follower's log might differ from the leader's.
    */
   readonly commit: LogIndex
   /** Contiguous from `prevIndex + 1`. Terms are non-decreasing and at most `term`. */

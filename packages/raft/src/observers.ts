@@ -13,8 +13,8 @@ import { anyDirectory, sameVoter, type VoterId } from './types.ts'
  * has no contact with a leader.
  */
 export function searchForLeader(core: RaftCore): void {
-  // The node that this call asks for the leader's identity may be down, so set a short timeout,
-  // after which the next node is asked.
+  // The node that is contacted below may be down. Use a short timeout, so that the observer soon
+  // tries the next node.
   const { heartbeatMs } = core.config
   core.electionDeadlineMs = core.nowMs + 2 * heartbeatMs + core.random.below(heartbeatMs)
   if (core.leader !== undefined) {

@@ -77,7 +77,10 @@ export class Progress {
     return this.#transfer
   }
 
-  /** The time of last contact or, if there was none, the time tracking started. */
+  /**
+   * When the leader last heard from this follower. If the follower has never responded, this is
+   * when the leader started tracking it.
+   */
   get aliveAtMs(): number {
     return this.lastContactMs ?? this.sinceMs
   }

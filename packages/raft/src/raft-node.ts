@@ -60,7 +60,8 @@ export interface RaftNodeOptions {
 export let coreOf: (node: RaftNode) => RaftCore
 
 /**
- * A Raft node. Its state machine starts from the stored snapshot. The caller runs this loop:
+ * A Raft node that performs no I/O itself. The caller first loads the stored snapshot into its
+ * state machine, and then drives the node with this loop:
  *
  * ```
  * after any input:
@@ -213,9 +214,10 @@ export class RaftNode {
   }
 
   /**
-   * Returns the index to pass to `compact` if at least `afterBytes` were appended since the last
-   * snapshot, otherwise undefined. The caller checks this after every input, so it is provided as a
-   * cheaper alternative to `status`.
+   * Checks whether a new snapshot is due, meaning that the log has grown by at least `afterBytes`
+   * since the last snapshot. If so, returns the index to pass to `compact`.
+   *
+   * Unlike `status`, this method is cheap enough to call after every input to the node.
    */
   compactableIndex(afterBytes: number): LogIndex | undefined {
     const { log, appliedIndex } = this.#core

@@ -44,15 +44,15 @@ export interface RoleChange {
 }
 
 /**
- * The work that the caller must do. The fields can be handled independently, except as follows:
- *
- * 1. `send` may be sent immediately, before or during `write`. The node holds back messages that
- *    depend on a write until `persisted`, and returns them in a later `Ready`.
- * 2. `write`, if present, is written after all earlier writes. Several may be in flight;
- *    `persisted(id)` is called in order, once per `Ready` that has a `write`.
- * 3. `restore`, then `apply`, then `reads` are processed in this order, one `Ready` after another.
- *    Their contents are already durable locally, so they need not wait for this `write`.
- * 4. `role` and `failedReads` may be processed at any time, but one `Ready` after another.
+ * A batch of work that the Raft node hands to its caller. The caller must follow these ordering
+ * rules, and may otherwise handle the fields independently:
+ * - The messages in `send` can be sent at once. If a message depends on a write, the node itself
+ *   withholds the message until that write is durable.
+ * - Perform each `write` after all earlier writes. Several writes may be in flight. Call
+ *   `persisted(id)` once for each completed write, in order.
+ * - Process `restore`, then `apply`, then `reads`, after finishing those of the previous `Ready`.
+ *   Their data is already durable on this node, so they need not wait for `write`.
+ * - Process `role` and `failedReads` at any time after those of the previous `Ready`.
  */
 export interface Ready {
   /** A sequence number that starts at 1 each time the node starts. */

@@ -12,12 +12,13 @@ import type { LogPosition, VoterId } from './types.ts'
 export type ProposeRefusal = 'notLeader' | 'unreadable' | 'tooLarge' | 'busy' | 'transferring'
 
 /**
- * - `notReady`: this leader has not committed an entry of its own term yet (invariant RAFT-12).
- * - `changePending`: another configuration change is not committed yet.
+ * Why the leader refused to add or remove a voter.
+ * - `notReady`: the leader has not yet committed an entry in its own term (invariant RAFT-12).
+ * - `changePending`: an earlier configuration change is not committed yet.
  * - `alreadyVoter` / `notVoter`: the change would have no effect.
- * - `nodeHasVoter`: the node is already a voter with another directory id; remove that voter first.
- * - `notCaughtUp`: the new voter is not an active observer, or lags by more than
- *   `newVoterLagMaxEntries`.
+ * - `nodeHasVoter`: a voter with the same node id but another directory id must be removed first.
+ * - `notCaughtUp`: the node to add is not currently replicating the log as an observer, or is more
+ *   than `newVoterLagMaxEntries` behind.
  * - `lastVoter`: the only voter cannot be removed.
  */
 export type ConfigRefusal =

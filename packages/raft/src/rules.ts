@@ -35,8 +35,9 @@ export interface Rules {
   mayVoteFor(votedFor: VoterId | undefined, candidate: VoterId): boolean
 
   /**
-   * Whether to ignore a vote request because this node is in contact with a live leader. The
-   * candidate may only be partitioned from that leader, and must not force it to step down.
+   * Whether to ignore a vote request because this node still hears from a leader. The candidate may
+   * simply have lost its own connection to that leader. Such a candidate must not be able to depose
+   * a healthy leader.
    */
   isDisruptive(hasLeaderContact: boolean, transfer: boolean): boolean
 
@@ -47,10 +48,12 @@ export interface Rules {
   mustHold(message: Message, durableTerm: Term): boolean
 
   /**
-   * Whether a message that was held back may be sent, now that the write `persistedId` is durable.
-   * A message waits for the latest write that had been issued when the message was created. Waiting
-   * until the disk reaches the message's log index would be wrong (an ABA problem): the disk may
-   * hold an older entry at that index, which a later write is about to truncate and replace.
+   * Whether a message that is waiting for a disk write may now be sent. The message must wait for
+   * all writes that were issued before the message was created.
+   *
+   * Comparing log indexes instead of write ids would be wrong. Suppose that a follower acknowledges
+   * a new entry 5 while its disk still holds an old entry 5. The disk already reaches index 5, but
+   * the new entry is not durable yet.
    */
   mayRelease(held: HeldMessage, persistedId: number, diskEndIndex: LogIndex): boolean
 
@@ -83,7 +86,10 @@ export interface Rules {
     lastIndex: LogIndex,
   ): LogIndex | undefined
 
-  /** Whether truncating a configuration entry reverts that configuration. */
+  /**
+   * Whether a node returns to the previous set of voters when a configuration entry is truncated
+   * from its log. Correct Raft always does.
+   */
   revertsConfiguration(): boolean
 
   /**
@@ -113,7 +119,10 @@ export interface Rules {
 
 export interface HeldMessage {
   readonly message: Message
-  /** The id of the latest write issued when the message was created. */
+  /**
+   * The write that must become durable before the message is sent. It is the latest write that had
+   * been issued when the message was created.
+   */
   readonly writeId: number
 }
 

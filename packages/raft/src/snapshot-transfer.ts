@@ -23,8 +23,9 @@ export function continueSnapshot(
 ): void {
   const { transfer } = progress
   if (transfer === undefined || transfer.snapshot.index !== response.snapshotIndex) return
-  // Ignore a duplicate response, which asks for the chunk that is already in flight. A lower offset
-  // means that the follower restarted and lost its chunks.
+  // The response names the offset that the follower needs next. If the chunk at that offset is
+  // already in flight, the response is a duplicate. An earlier offset is valid, because a follower
+  // that restarts loses the chunks that it had received.
   if (response.offset === transfer.offset) return
   if (response.offset > transfer.snapshot.data.length) return
   transfer.offset = response.offset

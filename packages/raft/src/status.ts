@@ -27,7 +27,7 @@ export interface Status {
   readonly votedFor: VoterId | undefined
   readonly leader: VoterId | undefined
   readonly commitIndex: LogIndex
-  /** The last index that `ready` returned for applying. */
+  /** The index of the last entry that the node has handed to its caller in `Ready.apply`. */
   readonly appliedIndex: LogIndex
   /** The last index known to be durable on this node. */
   readonly durableIndex: LogIndex

@@ -85,8 +85,8 @@ function handleHigherTerm(core: RaftCore, from: VoterId, message: Message): bool
 }
 
 /**
- * A leader steps down only for a response from a node that it replicates to, and a candidate only
- * for a response from a voter. A response from any other node never causes a step-down.
+ * Whether a higher term in a response from this peer should make this node step down. A leader
+ * heeds only the nodes that it replicates to. A candidate or pre-candidate heeds only voters.
  */
 function isFromTrackedPeer(core: RaftCore, from: VoterId): boolean {
   switch (core.role) {

@@ -5,7 +5,10 @@ import { assert } from '@klamm/base'
 import type { Write } from './ready.ts'
 import type { PersistedState } from './types.ts'
 
-/** The state after `write`. The parts are applied in the order that `Write` prescribes. */
+/**
+ * Returns the stored state that results from applying `write` to `state`. The fields of `write`
+ * take effect in the order that is documented on `Write`.
+ */
 export function applyWrite(state: PersistedState, write: Write): PersistedState {
   let { entries, logStart } = state
   if (write.truncateFrom !== undefined) {

@@ -12,7 +12,7 @@ interface PendingWrite {
   readonly id: number
   /** The first index whose stored content this write changes; infinity if none. */
   readonly changedFrom: LogIndex
-  /** The last stored index once this write completes. */
+  /** The index at which the log on disk will end after this write has completed. */
   readonly endIndex: LogIndex
   readonly hardState: HardState
   readonly restored: Snapshot | undefined
@@ -50,7 +50,7 @@ export class WriteQueue {
     return this.#issued
   }
 
-  /** The last stored index once all issued writes complete. */
+  /** The index at which the log on disk will end after all pending writes have completed. */
   get issuedEndIndex(): LogIndex {
     return this.#pending.at(-1)?.endIndex ?? this.#diskEndIndex
   }
@@ -65,7 +65,10 @@ export class WriteQueue {
     return this.#rules.durableIndex(issuedIndex, this.#diskEndIndex, firstChange)
   }
 
-  /** Records that `write` was issued in the `Ready` with this `id`. */
+  /**
+   * Starts tracking a write that has just been handed to storage. `id` is the id of the `Ready`
+   * that contains the write.
+   */
   recordIssued(
     id: number,
     write: Write,
@@ -118,8 +121,9 @@ export class WriteQueue {
   }
 
   /**
-   * Returns the state that affects future behaviour, with write ids relative to `baseId`. The
-   * exhaustive model checker uses it to compare states.
+   * Summarizes this queue so that the model checker can recognize a state that it has already
+   * explored. Write ids are given relative to `baseId`, because their absolute values do not affect
+   * behaviour.
    */
   fingerprint(baseId: number): unknown {
     const pending = this.#pending.map(({ changedFrom, endIndex, hardState, id }) => [

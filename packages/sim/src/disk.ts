@@ -46,8 +46,8 @@ export interface PendingCommit {
   readonly puts: readonly StoredPut[]
   readonly bytes: number
   /**
-   * Whether the storage commit's promise has resolved. This happens before the commit is durable
-   * only if the commit does not wait for a flush.
+   * Whether the writer has been told that this transaction succeeded. If the writer did not ask to
+   * wait for a flush, that happens before the transaction is durable.
    */
   isResolved: boolean
 }
@@ -72,7 +72,7 @@ export class DiskFile {
     this.#onDurable = onHardened
   }
 
-  /** Makes the next pending storage commit visible. */
+  /** Lets reads see the oldest database transaction that they cannot see yet. */
   reveal(): void {
     const commit = this.pending[this.visibleCount]
     assert(commit !== undefined, 'cannot make a commit visible: all commits are already visible')
@@ -107,9 +107,9 @@ export interface DiskImage {
 export class SimDisk {
   readonly random: Random
   /**
-   * Called with the database name whenever a storage commit becomes durable, even during a crash.
-   * Invariant checkers use it to compare the disk's contents with what the process claims is
-   * durable.
+   * Called whenever a transaction on the database `name` becomes durable. That includes unflushed
+   * transactions that happen to survive a simulated crash. Invariant checkers use this hook to
+   * verify that data which a process reports as durable is really on disk.
    */
   onDurable: ((name: string, puts: readonly StoredPut[]) => void) | undefined
   /** Called when the disk is wiped by `replace`. */
@@ -238,13 +238,14 @@ export class SimDisk {
   }
 
   /**
-   * Simulates the effect of a process crash or power cut. Each database keeps its durable storage
-   * commits and a random prefix of its pending ones. A process crash loses no storage commit whose
-   * promise has resolved, but with durability 'os' a power cut can.
+   * Simulates what a process crash or a power cut does to the disk. Each database keeps its flushed
+   * transactions, plus a random prefix of its unflushed transactions. An acknowledged transaction
+   * always survives a process crash. With `durability: 'os'`, transactions are acknowledged before
+   * they are flushed, so a power cut can lose them.
    *
-   * If a segment file loses such a commit, the real storage engine's recovery drops the unflushed
-   * segment files after it. To simulate this, a database is deleted if it has no durable data and
-   * its name sorts after that of a database that lost such a commit.
+   * Such a loss leaves a gap in a log. The real storage engine recovers by dropping the unflushed
+   * segment files after the gap. The simulation imitates this by deleting every later database, in
+   * name order, that has no durable data.
    */
   crashed(kind: CrashKind): void {
     const { durability } = this.#options

@@ -84,8 +84,8 @@ export class Gate {
   }
 
   /**
-   * Whether a new event must be queued: the process is frozen, or events that were queued during a
-   * freeze must be delivered first.
+   * Whether a new event must be queued instead of delivered. Events are queued while the process is
+   * frozen. To preserve their order, they are also queued until that backlog has been delivered.
    */
   get #mustWait(): boolean {
     return this.isFrozen || this.#held.length > 0

@@ -108,8 +108,8 @@ export class Link {
   }
 
   /**
-   * Whether `block` has blocked this link on the given network (client or peer). A temporary stall
-   * (see `clog`) does not count as blocked.
+   * Whether traffic of the given kind has been cut off with `block`. Traffic that is merely delayed
+   * by `clog` does not count.
    */
   isBlocked(plane: Plane): boolean {
     return this.#blocked.has(plane)

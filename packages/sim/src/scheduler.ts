@@ -130,9 +130,10 @@ export class Scheduler {
   }
 
   /**
-   * Runs one event per `setImmediate` callback, so that the microtasks queued by one event finish
-   * before the next event runs. Callbacks are queued in batches, to avoid a full event loop
-   * iteration per event.
+   * Runs events for as long as `shouldContinue` returns true. Each event gets its own
+   * `setImmediate` callback, so that its microtasks finish before the next event starts. For speed,
+   * many callbacks are queued at once, which lets one iteration of Node's event loop run many
+   * events.
    */
   #drive(shouldContinue: () => boolean): Promise<void> {
     assert(!this.#isRunning, 'the scheduler must not be run concurrently')
@@ -176,8 +177,8 @@ export class Scheduler {
     if (event === undefined) return
     this.#nowMs = event.atMs
     this.#eventCount += 1
-    // Mark the event as cancelled, so that a later `cancel` has no effect and does not increment
-    // `#cancelledCount`.
+    // The event has left the heap, so cancelling it from now on must do nothing. Setting this flag
+    // makes `#cancel` return early, which keeps `#cancelledCount` correct.
     event.isCancelled = true
     event.run()
   }

@@ -1,5 +1,5 @@
-// A sorted map with byte keys, which holds the visible or the durable data of a simulated database.
-// Appending is cheap, and clones share the values.
+// A sorted map from byte keys to byte values, which stores the contents of a simulated database.
+// Adding a key at the end is cheap. Cloning the map does not copy the bytes of the values.
 
 import { compareBytes } from '@klamm/base'
 

@@ -97,7 +97,10 @@ interface EnvironmentContext {
 /** A promise that never settles, returned for the storage commits of a dead process. */
 const never = new Promise<void>(() => {})
 
-/** A caller waiting for all storage commits up to sequence number `upTo`. */
+/**
+ * A caller that is waiting for database transactions to be written or flushed. Transactions are
+ * numbered consecutively, and `upTo` is the number of the last transaction that the caller needs.
+ */
 interface Waiting {
   readonly upTo: number
   readonly isForFlush: boolean
@@ -112,7 +115,10 @@ class SimEnvironment implements Environment {
   #waiting: Waiting[] = []
   #isWriting = false
   #isClosed = false
-  /** The size of the largest storage commit that still succeeds on a full disk; see `reserve`. */
+  /**
+   * The disk space set aside by `reserve`. A transaction of at most this size succeeds even if the
+   * disk is full.
+   */
   #spareBytes = 0
   #failure: StorageError | undefined
   #whenIdle: PromiseWithResolvers<void> | undefined
@@ -228,7 +234,10 @@ class SimEnvironment implements Environment {
     return promise
   }
 
-  /** Runs one write or flush at a time. Each covers all storage commits made before it started. */
+  /**
+   * Starts a simulated disk write or flush, unless one is already running. The operation covers
+   * every transaction that has been submitted so far.
+   */
   #write(): void {
     const { disk, gate } = this.#context
     if (this.#isWriting || this.#waiting.length === 0 || this.#failure !== undefined) return

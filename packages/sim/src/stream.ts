@@ -143,10 +143,7 @@ export class SimStream implements ByteStream {
     this.#close(error)
   }
 
-  /**
-   * The number of simulated TCP segments in flight. This is the largest useful value for the
-   * `keepSegments` parameter of `processDied`.
-   */
+  /** The number of simulated TCP segments that this end has sent and that have not arrived yet. */
   get segmentsInFlight(): number {
     return this.#inFlight.length
   }
@@ -205,8 +202,8 @@ export class SimStream implements ByteStream {
   }
 
   /**
-   * Passes each TCP segment whose arrival time has come to the other end of the connection. If the
-   * link is not open, the stream stalls instead.
+   * Delivers the TCP segments that are due to the other end of the connection. If the network link
+   * is blocked or stalled, delivery waits until the link reopens.
    */
   #arrive(): void {
     const { link, plane, scheduler } = this.#options
@@ -254,7 +251,8 @@ export class SimStream implements ByteStream {
         this.#breakAfter(delayMs, sinceMs)
         return
       }
-      // The peer receives the reset only when the link reopens.
+      // Drop the undelivered segments and queue a reset. The link is still blocked, so the peer
+      // will not see the reset until the link reopens.
       this.#inFlight = []
       this.#send({ kind: 'reset', arrivesMs: 0 })
       this.#close(new NetworkError('closed', 'connection timed out: the link is blocked'))
@@ -269,7 +267,8 @@ export class SimStream implements ByteStream {
 
   #receive(segment: Segment, link: Link): void {
     if (this.#state === 'closed') {
-      // A closed end does not acknowledge data, so the sender times out unless it closes first.
+      // This side of the connection is closed, so it never acknowledges the data. The sender
+      // therefore gets a timeout, unless the sender closes its own side first.
       const { stallLimitMs } = this.#options
       if (segment.kind === 'data')
         this.#peer.break('connection timed out: the peer is closed', stallLimitMs)

@@ -69,7 +69,10 @@ export class Trace {
   }
 }
 
-/** The number of bytes hashed at each end of a chunk. */
+/**
+ * How many bytes are hashed from the start of a data chunk, and again from its end. The middle of
+ * the chunk is skipped for speed.
+ */
 const endBytes = 48
 
 /**

@@ -1,8 +1,9 @@
 // The session: who is using the console, and what they may do.
 
 /**
- * GET /api/v1/session. Works without a session. While `needs` is set, all other routes respond with
- * status 401 and TOKEN_REQUIRED or LOGIN_REQUIRED.
+ * The response to GET /api/v1/session, a route that requires no authentication. Until the user has
+ * authenticated as `needs` specifies, all other routes respond with status 401 and the error code
+ * TOKEN_REQUIRED or LOGIN_REQUIRED.
  */
 export interface Session {
   /**
@@ -26,4 +27,5 @@ export type SessionRequest =
   | { readonly token: string }
   | { readonly username: string; readonly password: string }
 
-// DELETE /api/v1/session logs out, and responds with the new `Session`.
+// DELETE /api/v1/session logs the user out. The response is a `Session` that describes the state
+// after the logout.

@@ -66,8 +66,8 @@ export interface Config {
   /** Null if unset or sensitive. */
   readonly value: string | null
   /**
-   * `topic` if the config is set on the topic; otherwise, for example, `default` or
-   * `static-broker`.
+   * Where the config's value comes from, such as `default` or `static-broker`. The source is
+   * `topic` if the value was set on the topic itself.
    */
   readonly source: string
   readonly isReadOnly: boolean

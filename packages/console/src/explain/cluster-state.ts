@@ -27,7 +27,9 @@ export async function readReplicas(
     return []
   })
   if (states.length > maxPartitions) {
-    const why = `there are ${numberText(states.length)}, and only the first ${numberText(maxPartitions)} are observed`
+    const why =
+      `there are ${numberText(states.length)} partitions, ` +
+      `and only the first ${numberText(maxPartitions)} are observed`
     observer.couldNotCheck('all partitions', why, options)
   }
   return states.slice(0, maxPartitions)
@@ -88,8 +90,9 @@ export async function readDisks(
   for (const { key: brokerId, value, error } of results ?? []) {
     if (error !== undefined) observer.couldNotCheck(what, error)
     for (const { error, usableBytes, isCordoned, replicas } of value?.logDirs ?? []) {
-      // A cordoned directory indicates a full disk only on Klamm, which cordons full directories
-      // automatically. In Apache Kafka, directories are cordoned by an operator.
+      // Klamm automatically cordons a log directory when its disk fills up, so `isCordoned`
+      // identifies a full disk. In Apache Kafka only an operator cordons directories, so check the
+      // free space instead.
       if (error !== undefined) observer.couldNotCheck(`a disk of broker ${brokerId}`, error)
       else if (usableBytes < 0)
         observer.couldNotCheck('disk space', 'the cluster does not report free space')

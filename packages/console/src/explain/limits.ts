@@ -23,8 +23,9 @@ export const sampleIntervals = 10
 export const maxPartitions = 10_000
 
 /**
- * A share group's records are counted by state (waiting, active or backing off) only if the group
- * has at most this many partitions, because counting takes one request per partition.
+ * `explain` counts how many of a share group's records are waiting, in progress or due for a retry.
+ * Counting takes one request per partition, so it is skipped for a group with more partitions than
+ * this limit.
  */
 export const maxCountedPartitions = 500
 
@@ -40,7 +41,10 @@ export const maxProbedPartitions = 20
  */
 export const maxProbeFetches = 3
 
-/** The maximum number of delayed jobs that are checked for retries and for being overdue. */
+/**
+ * The maximum number of delayed jobs that `explain` inspects to find jobs that have failed or are
+ * overdue.
+ */
 export const maxDelayedJobs = 100
 
 /**

@@ -104,8 +104,9 @@ async function findTransaction(
 ): Promise<Transaction | undefined> {
   const [found] = await admin.describeProducers([{ topic, partition }])
   const { lastStable } = last(samples)
-  // Use `<=`, not `===`: the last stable offset is clamped to the log start offset, so the open
-  // transaction may start before the last stable offset.
+  // The open transaction normally starts exactly at the last stable offset. But if its first
+  // records were deleted, the broker reports the log start offset as the last stable offset. The
+  // transaction then starts earlier, which is why the comparison is `<=`.
   const producer = found?.producers.find(
     ({ currentTxnStartOffset: start }) => start >= 0 && start <= lastStable,
   )

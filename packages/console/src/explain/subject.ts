@@ -65,8 +65,9 @@ async function findGroupTopics(observer: Observer, groupId: string): Promise<Sub
   )
   const assigned = group.members.flatMap(({ assignment = [] }) => assignment)
   const read = [...(positions ?? []), ...assigned].map(({ topic }) => topic)
-  // Use the subscriptions only if the group has no offsets and no assignments, because members may
-  // subscribe to topics that do not exist.
+  // Observe the topics in which the group has offsets or assigned partitions, because those topics
+  // are really being read. Fall back to the members' subscriptions only if there are no such
+  // topics, since a subscription can name a topic that does not exist.
   const topics = new Set(read.length > 0 ? read : group.members.flatMap(each => each.topics ?? []))
   return { topics: [...topics].sort(), group }
 }

@@ -1,6 +1,6 @@
-// The console as a request handler. The rest of the console's code and the Kafka client are loaded
-// on the first request, so a console that is never visited costs no start-up time, no connections
-// and no timers.
+// Creates the web console in the form of an HTTP request handler. The handler loads the Kafka
+// client and most of the console's code only when the first request arrives. Until then, the
+// console adds no start-up time and has no connections or timers.
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { App } from './app.ts'

@@ -36,8 +36,9 @@ export function hostOf(c: Pick<Context, 'req'>): string {
 }
 
 /**
- * Guards against DNS rebinding: a web page can point its own host name at this machine, but it
- * cannot choose the Host header.
+ * Rejects requests for unknown host names, to prevent DNS rebinding. In that attack, a malicious
+ * site makes its own host name resolve to this machine. The browser still sends the malicious
+ * site's name in the Host header, which gives the attack away.
  */
 export function checkHost(allowedHosts: readonly string[]): MiddlewareHandler {
   return async (c, next) => {
@@ -64,8 +65,9 @@ export function checkOrigin(allowedHosts: readonly string[]): MiddlewareHandler 
       const message = `the console accepts requests only from its own pages, got one from ${origin ?? 'another origin'}`
       throw new ApiError('FORBIDDEN', message)
     }
-    // POST is the only method with a body that a page can send to another origin without a CORS
-    // preflight. Requiring a JSON content type forces that preflight.
+    // A page from another origin can send a POST with a body, such as a form, without a CORS
+    // preflight. It cannot do so with any other method, or with a JSON content type. So require
+    // JSON for every POST.
     const type = c.req.header('content-type') ?? ''
     if (c.req.method === 'POST' && !/^application\/json\s*(?:;|$)/i.test(type)) {
       throw new ApiError('INVALID_REQUEST', `Content-Type must be application/json, got '${type}'`)

@@ -59,5 +59,8 @@ export const maxSearches = 8
 export const tailMs = 10 * 60_000
 export const tailBytes = 1024 * 1024 * 1024
 
-/** Maximum open live tails per login session, or in total if the console has no login. */
+/**
+ * The maximum number of live tails, which stream a topic's new records to the browser. The limit
+ * applies to each login session, or to the whole console if logins are disabled.
+ */
 export const maxTails = 8

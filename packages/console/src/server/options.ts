@@ -8,20 +8,29 @@ import type { Cluster } from '@klamm/cluster'
 
 /** Set either `cluster` or `kafka`. */
 export interface ConsoleOptions {
-  /** A cluster returned by `startCluster`. The charts show its metrics. */
+  /**
+   * The cluster to show, as returned by `startCluster`. The console's charts use the metrics of
+   * this cluster.
+   */
   readonly cluster?: Cluster | undefined
-  /** A client for any Kafka cluster. If `login` is set, pass the client's options instead. */
+  /**
+   * The connection to any Kafka cluster, given as a client or as client options. If `login` is set,
+   * this must be client options, because the console creates a client for each user.
+   */
   readonly kafka?: Kafka | KafkaOptions | undefined
   /**
-   * When the `kafka` option is used: the SASL mechanism with which users log in under their own
-   * names. When the `cluster` option is used and the cluster has users, a login is required by
-   * default. Set `false` to disable the login: every visitor then gets the access of the process
-   * that started the cluster, which bypasses ACLs.
+   * The SASL mechanism with which visitors log in as Kafka users.
+   * - With the `kafka` option, visitors log in only if this option is set.
+   * - With the `cluster` option, visitors must log in by default if the cluster has users. `false`
+   *   disables the login, which gives every visitor unrestricted access that bypasses ACLs.
    */
   readonly login?: PasswordSasl['mechanism'] | false | undefined
   /**
-   * The secret that a visitor needs, at least 16 characters long. Default: a random one. Use
-   * `false` only with a login, or if your service authenticates the requests that it passes on.
+   * The secret that visitors must present to open the console. It must have at least 16 characters.
+   * Default: a random secret.
+   *
+   * `false` disables the check. Use `false` only if visitors have to log in, or if your own server
+   * authenticates each request before it calls the console.
    */
   readonly token?: string | false | undefined
   /** Rejects every change. Default: false. */
@@ -51,8 +60,8 @@ export interface Settings extends Omit<ConsoleOptions, 'token' | 'login'> {
   /** The SASL mechanism for logins; undefined if the console has no login. */
   readonly login: PasswordSasl['mechanism'] | undefined
   /**
-   * True if the console has no login although `login: false` was not set explicitly. Visitors then
-   * act as the owner of the embedded `cluster`, which gives them unrestricted access.
+   * True if visitors get unrestricted access to `cluster` merely by default, because the cluster
+   * has no users to log in as. False if that access was requested with `login: false`.
    */
   readonly isOwnerByDefault: boolean
 }

@@ -1,7 +1,9 @@
-// Without a login, the console of an embedded cluster acts as the cluster's owner (the process that
-// started the cluster), and so bypasses ACLs. This check denies that access if the cluster enforces
-// ACLs. It has to query a broker: the options show only the static config, but stored users or a
-// dynamic config also enable ACLs.
+// Keeps a console that has no login from bypassing ACLs by accident. Such a console has
+// unrestricted access to its `cluster`. So it refuses requests if the cluster enforces ACLs, unless
+// `login: false` was set explicitly.
+//
+// The check has to query a broker. The cluster's start-up options are not enough, because users
+// stored in the cluster or a dynamic config can also turn on ACL enforcement.
 
 import { once } from 'node:events'
 import { Deadline } from '@klamm/base/env'
@@ -12,15 +14,17 @@ import { ApiError } from './errors.ts'
 const maxAgeMs = 2_000
 
 /**
- * How long a request waits for a new check of whether the cluster enforces ACLs, in ms, before it
- * uses the previous result.
+ * How long an HTTP request waits for a broker to report whether ACLs are enforced. After this time,
+ * the request proceeds with the last known answer.
  */
 const refreshWaitMs = 300
 
 /**
- * Returns a function that throws FORBIDDEN if the cluster enforces ACLs, because a console without
- * a login would bypass them. While no broker responds, the function uses its previous result, so
- * that a user who killed all brokers with the console's fault injection can still restart them.
+ * Creates a check that throws FORBIDDEN if the cluster enforces ACLs. The console runs the check
+ * before API requests that would otherwise bypass those ACLs.
+ *
+ * If no broker responds, the check relies on the last answer from a broker. That way, a user who
+ * has killed all brokers from the console can still restart them.
  */
 export function ownerAccessCheck(): (owner: UserContext) => Promise<void> {
   let isEnforced: boolean | undefined
@@ -43,8 +47,8 @@ export function ownerAccessCheck(): (owner: UserContext) => Promise<void> {
     }
     if (!isEnforced) return
     const message =
-      'the cluster enforces ACLs, but no listener accepts passwords for a login: start it with ' +
-      '--users or a SASL listener, or use `klamm console --command-config FILE`'
+      'the cluster enforces ACLs, but no listener accepts passwords for a login: start the ' +
+      'cluster with --users or a SASL listener, or use `klamm console --command-config FILE`'
     throw new ApiError('FORBIDDEN', message)
   }
 }

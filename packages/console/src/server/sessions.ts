@@ -53,7 +53,10 @@ export class Sessions {
     if (settings.login === undefined) this.#shared = new User(null, () => this.#kafka(), clock)
   }
 
-  /** Whether the request carries the console's access token or its cookie, or needs no token. */
+  /**
+   * Whether the request proves that its sender knows the console's access token, through either the
+   * token cookie or a Bearer header. Always true if the console has no token.
+   */
   hasToken(c: MountedContext): boolean {
     const { token } = this.#settings
     if (token === undefined) return true

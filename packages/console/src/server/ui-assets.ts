@@ -1,6 +1,6 @@
-// Loads the static files of the console's UI. The `klamm` package ships them in `console-ui/`. A
-// source checkout builds them from packages/console/ui on the first request, so the build does not
-// slow down cluster startup.
+// Loads the static files of the console's UI. The published `klamm` package contains prebuilt files
+// in `console-ui/`. In a source checkout, the files are built from packages/console/ui. That build
+// waits for the first request, so that it does not slow down cluster startup.
 
 import { createHash } from 'node:crypto'
 import { readdir, readFile } from 'node:fs/promises'

@@ -1,4 +1,5 @@
-// The Explain panel of a group, queue or topic. `explain=SECONDS` in the URL opens it.
+// The panel that diagnoses why a group, queue or topic is stuck. The panel is open while the URL
+// has an `explain` parameter, whose value is the number of seconds to observe.
 
 import type { ExplainKind, Explanation, Finding } from '../../src/api/explain.ts'
 import { apiUrl } from '../lib/api.ts'

@@ -1,4 +1,5 @@
-// A list that the server searches, sorts and pages. Search, order and page are in the URL.
+// A paginated list. The server does the searching, sorting and paging. The browser's URL stores the
+// search text, the sort order and the current page.
 
 import type { ComponentChildren } from 'preact'
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'

@@ -1,4 +1,5 @@
-// Notices, and the loading, empty and error states of a resource.
+// Components that show a notice, or a placeholder for data that is still loading, is empty or
+// failed to load.
 
 import type { ComponentChildren } from 'preact'
 import { ApiError } from '../lib/api.ts'

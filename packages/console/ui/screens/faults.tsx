@@ -70,8 +70,8 @@ export function FaultsScreen() {
       ) : (
         <Card>
           <Empty title="Fault injection is not available">
-            Fault injection requires the console of a development cluster, such as the one that{' '}
-            <code>npm start</code> runs, and a user who may alter the cluster.
+            Fault injection works only on a development cluster, such as the cluster that{' '}
+            <code>npm start</code> runs. You also need permission to alter the cluster.
           </Empty>
         </Card>
       )}

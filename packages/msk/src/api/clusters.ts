@@ -72,7 +72,10 @@ async function deleteCluster({ store, clusters, arn, query }: RequestContext) {
   return { clusterArn: arn, state: 'DELETING' }
 }
 
-/** Returns one broker per zone, as MSK does: the zone's first broker, which is never removed. */
+/**
+ * Lists one bootstrap broker per availability zone, as MSK does. It picks the first broker of each
+ * zone, because scaling in never removes that broker.
+ */
 function bootstrapBrokers(call: RequestContext) {
   const cluster = clusterOf(call.store.state, call.arn)
   checkState(call, cluster, runningStates)

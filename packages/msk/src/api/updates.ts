@@ -173,10 +173,11 @@ function countChange(cluster: ClusterRecord, count: number): Change {
   checkBrokerCount(count, cluster.zoneIds.length, parameter)
   const added = count - cluster.settings.numberOfBrokerNodes
   if (added === 0) throw unchanged(parameter, count)
-  // Rolling back a failed scale-in replaces the removed brokers, so it needs unused ids too.
+  // Removing brokers also requires spare broker ids. If the removal fails, the rollback adds new
+  // brokers in place of the removed brokers, and each new broker needs an unused id.
   const shortage = brokerIdShortage(cluster.highestBrokerId, Math.abs(added))
   if (shortage !== undefined) {
-    const purpose = added > 0 ? '' : 'to be able to roll back a failed scale-in, '
+    const purpose = added > 0 ? '' : 'a failed scale-in would be impossible to undo, because '
     throw badRequest(`cannot scale to ${count} brokers: ${purpose}${shortage}`, parameter)
   }
   const type = added > 0 ? 'INCREASE_BROKER_COUNT' : 'DECREASE_BROKER_COUNT'

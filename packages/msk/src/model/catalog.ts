@@ -6,8 +6,8 @@ import type { ProvisionSpec } from '@klamm/cluster/provision'
 type BrokerType = NonNullable<ProvisionSpec['brokerType']>
 
 /**
- * Maps each MSK instance size to the Klamm broker type whose replica limit equals MSK's
- * recommendation for that size.
+ * The Klamm broker type to use for each MSK instance size. AWS recommends a maximum number of
+ * partition replicas for each size, and the chosen broker type has that same maximum.
  */
 const sizes: Readonly<Record<string, BrokerType>> = {
   large: 'medium',

@@ -1,5 +1,5 @@
-// Handles the broker configs in the `server.properties` text of an MSK configuration, and defines
-// MSK's default broker configs, which apply unless that text overrides them.
+// Parses and validates the broker configs that a user uploads as the `server.properties` of an MSK
+// configuration. Also defines MSK's defaults for the configs that the user does not set.
 
 import { Buffer } from 'node:buffer'
 import { ConfigError } from '@klamm/base/env'

@@ -1,7 +1,9 @@
-// Runs the reconciliation loop that makes one provisioned cluster match its stored record. Each
-// pass of the loop starts from the record and the provisioner's status, and `apply` is idempotent.
-// So no special recovery is needed after the server or supervisor is killed: the next pass repeats
-// the unfinished work.
+// The reconciliation loop of one MSK cluster. Each pass compares the desired state, which is stored
+// in a `ClusterRecord`, with the running cluster. It then asks the provisioner to apply any
+// difference.
+//
+// Applying is idempotent. So if the server or the brokers' supervisor process is killed, no special
+// recovery is needed: the next pass repeats the unfinished work.
 
 import type { Random } from '@klamm/base'
 import { type Clock, type Logger, Notifier } from '@klamm/base/env'
@@ -131,8 +133,8 @@ export class ClusterRunner {
   }
 
   /**
-   * Stores the highest broker id that the provisioner has used. A failed `apply` may have consumed
-   * ids for brokers that the provisioner's status never listed.
+   * Saves the highest broker id that has ever been used in this cluster. The current brokers do not
+   * reveal that id, because a failed `apply` can use up ids for brokers that never appeared.
    */
   async #storeHighestBrokerId(): Promise<void> {
     const { highestId } = await this.provisioned.brokerIdUsage()
@@ -155,8 +157,9 @@ export class ClusterRunner {
    */
   async #maintain(status: ProvisionStatus | undefined): Promise<void> {
     if (status !== undefined) await this.#syncRecordWithStatus(status)
-    // If an operation has started in the meantime, do not apply it here. The next pass applies it
-    // in `#runOperation()`, which counts failed attempts.
+    // A user may have started an operation during the `await` above. `#apply()` would then carry
+    // out that operation without counting a failed attempt. So return, and leave the operation to
+    // the next call of `#runOperation()`.
     if (activeOperation(this.#record) !== undefined) return
     const hasApplied = await this.#apply()
     this.isHealthy = hasApplied || status?.state !== 'HEALING'
@@ -203,8 +206,8 @@ export class ClusterRunner {
   }
 
   /**
-   * Returns an error message if too few broker ids are left for the active operation. Called before
-   * each attempt, because a failed attempt consumes ids.
+   * Returns an error message if the current operation needs more unused broker ids than are left.
+   * The check is repeated before every attempt, because even a failed attempt uses up ids.
    */
   async #brokerIdShortage(): Promise<string | undefined> {
     const wanted = activeOperation(this.#record)?.target.numberOfBrokerNodes
@@ -225,8 +228,8 @@ export class ClusterRunner {
   }
 
   /**
-   * Updates the cluster's stored record if its brokers or volume size have changed other than
-   * through a completed operation, for example through an automatic storage expansion.
+   * Copies the actual brokers and volume size into the stored `ClusterRecord`. Both can change
+   * without a successful operation, for example when storage expands automatically.
    */
   async #syncRecordWithStatus(status: ProvisionStatus): Promise<void> {
     const expanded = Math.ceil((status.expandedBytes ?? 0) / 2 ** 30)
@@ -253,9 +256,9 @@ export class ClusterRunner {
 }
 
 /**
- * Whether the provisioner's status lists different brokers than the cluster's record. The status
- * omits brokers that are not running, so this returns false unless the status lists the expected
- * number of brokers.
+ * Whether the ids of the running brokers differ from the ids in the `ClusterRecord`. `status` omits
+ * stopped brokers, and a stopped broker must not be mistaken for a removed broker. So the ids are
+ * compared only if the expected number of brokers is running.
  */
 function hasDifferentBrokers(
   { brokers, settings }: ClusterRecord,

@@ -44,8 +44,9 @@ export class Clusters implements AsyncDisposable {
   }
 
   /**
-   * Creates a cluster and starts provisioning it. `add` must add the cluster's record to the state,
-   * using the ports from `firstPort` on.
+   * Creates a cluster and starts provisioning it. This method reserves a block of ports that begins
+   * at `firstPort`. The `add` callback must then insert a `ClusterRecord` with those ports into
+   * `draft`.
    */
   async create(add: (draft: State, firstPort: number) => ClusterRecord): Promise<ClusterRecord> {
     const firstPort = await this.#ports.allocate()

@@ -46,8 +46,9 @@ function rejectWebPages({ headers }: SignedRequest): void {
       'requests from web pages are rejected unless the server was started with --keys',
     )
   }
-  // With DNS rebinding, a web page's requests are same-origin and may pass the check above. Their
-  // Host header still contains the page's own host name, so check that header too.
+  // A web page can use DNS rebinding to point its own host name at this machine. The browser then
+  // treats the page's requests as same-origin, and may omit the headers checked above. But the Host
+  // header still names the page's host, so check that header too.
   const host = `${headers.host ?? ''}`
   const name = host
     .toLowerCase()

@@ -58,7 +58,10 @@ export const DescribeSchedule = apiSchema({
       maxEntries: int32(),
       /** Where the page starts: the `next` field of the previous response. */
       from: struct(position),
-      /** If not empty, the entries with these keys are returned instead of a page. */
+      /**
+       * The ids of specific jobs or cron schedules to look up. If any ids are given, the response
+       * contains those entries instead of a page of the list.
+       */
       ids: array(bytes()),
     }),
   },

@@ -28,18 +28,22 @@ export const DescribeSharePartitions = apiSchema({
         /** The high watermark, or the last stable offset for a read_committed group. */
         endOffset: int64(),
         /**
-         * The number of records waiting for delivery. The count is exact for the first 5,000
-         * batches. For any later batches, it also includes transaction markers and aborted records.
+         * The number of records waiting for delivery. A very large backlog may be overestimated,
+         * because transaction markers and aborted records are excluded only from the backlog's
+         * first 5,000 batches.
          */
         waiting: int64(),
         active: int32(),
         backingOff: int32(),
         deadLettering: int32(),
-        /** The max timestamp of the first batch with a waiting record; -1 if there is none. */
+        /**
+         * Approximates the timestamp of the oldest waiting record by the maximum timestamp of its
+         * batch. -1 if no record is waiting.
+         */
         oldestWaitingTimestamp: int64(),
         /**
-         * The first 1,000 ranges of offsets above the start offset that the group has finished
-         * processing. Both ends of a range are inclusive.
+         * The offset ranges beyond `startOffset` whose records the group has already finished. Only
+         * the first 1,000 ranges are returned. Both ends of a range are inclusive.
          */
         finished: array({ firstOffset: int64(), lastOffset: int64() }),
       }),

@@ -53,8 +53,8 @@ export const Metadata = apiSchema({
     }),
     clusterId: nullableString({ since: 2 }),
     /**
-     * The id of a broker, not of the controller, because clients cannot reach controllers directly;
-     * -1 when there is none.
+     * The broker that clients should treat as the controller, or -1 if there is none. Clients
+     * cannot connect to the real controller, so an ordinary broker is named in its place.
      */
     controllerId: int32({ since: 1, default: -1 }),
     topics: array({

@@ -82,9 +82,10 @@ export const Produce = apiSchema({
           { since: 10, tag: 0 },
         ),
         /**
-         * Klamm only, for schedule topics (which store delayed jobs): the positions in the batch of
-         * the records that the broker dropped. The broker drops a record that is a duplicate
-         * according to its `klamm.dedup` header, and a tombstone that has no job to cancel.
+         * A Klamm extension for topics that store delayed jobs. Lists the records that the broker
+         * dropped, by their index in the batch. The broker drops a record in two cases:
+         * - Its `klamm.dedup` header identifies it as a duplicate.
+         * - It is a tombstone that is meant to cancel a job, but that job does not exist.
          */
         klammDropped: array(int32(), { since: 9, tag: 10_000 }),
       }),

@@ -16,8 +16,9 @@ import { sharePartitionFields } from '../share-records.ts'
 const partition = { topicId: uuid(), partition: int32(), ...sharePartitionFields }
 
 /**
- * Sent by a broker to a share coordinator, to read or change the stored state of one share group.
- * This API replaces Kafka's API keys 83 to 87 (see design decision 46).
+ * A broker sends this request to a share coordinator to read or change the stored state of one
+ * share group. Klamm uses this single API where Kafka uses five, with the API keys 83 to 87. See
+ * docs/decisions/0046-share-state-is-stored-whole.md.
  */
 export const ShareState = apiSchema({
   key: 10_010,
@@ -29,8 +30,9 @@ export const ShareState = apiSchema({
     /** 0: describe; 1: initialize; 2: load; 3: write; 4: reset; 5: delete. */
     action: int8(),
     /**
-     * A state epoch. The reset and delete actions fail with FENCED_STATE_EPOCH if the coordinator
-     * has issued a later state epoch for the group.
+     * Protects the reset and delete actions against concurrent changes. The sender passes the last
+     * state epoch that it knows. If the coordinator has since issued a later epoch for the group,
+     * the action fails with FENCED_STATE_EPOCH.
      */
     epoch: int64(),
     partitions: array(partition),

@@ -144,8 +144,9 @@ export class BatchBuilder {
 }
 
 /**
- * Returns a copy of the batch that is compressed with another codec. `records` are the batch's
- * decompressed records. The checksum is recomputed; the other header fields are kept.
+ * Builds a copy of `batch` that uses the given compression. The caller passes the decompressed
+ * contents of the batch as `records`. Only the length, the compression type and the checksum change
+ * in the header.
  */
 export function recompressBatch(
   batch: Uint8Array,

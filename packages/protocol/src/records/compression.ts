@@ -22,9 +22,13 @@ export function compress(codec: CompressionName, bytes: Uint8Array, level?: numb
 }
 
 /**
- * Throws RecordsError MESSAGE_TOO_LARGE if the output exceeds `limit` bytes, and INVALID_RECORD for
- * malformed input. The codec `none` returns the input without copying it. To measure how much work
- * the decompression took, pass a new `DecompressedOutput` as `limit` and read its `costBytes`.
+ * Decompresses `bytes`. With the codec `none`, the input is returned without being copied.
+ *
+ * `limit` is the maximum output size in bytes. To also measure the work done, pass a new
+ * `DecompressedOutput` instead of a number, and read its `costBytes` afterwards.
+ *
+ * Throws a RecordsError with MESSAGE_TOO_LARGE if the output exceeds the limit, or with
+ * INVALID_RECORD if the input is malformed.
  */
 export function decompress(
   codec: CompressionName,

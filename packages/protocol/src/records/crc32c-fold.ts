@@ -1,15 +1,17 @@
-// Folds a long input into a short one with the same CRC-32C. Folding the input is faster than
-// having the CRC library checksum all of it.
+// Speeds up CRC-32C by first shrinking a long input to a short input that has the same CRC. This
+// step is called folding.
 //
-// A CRC is the remainder of a polynomial division, so the input can first be reduced modulo any
-// multiple of that polynomial. Some multiples have so few terms that this is fast.
+// A CRC is the remainder of dividing the input by a fixed polynomial. Dividing the input by a
+// multiple of that polynomial first, and keeping only the remainder, does not change the CRC. If
+// the multiple has very few terms, this first division is faster than the CRC library.
 
 import { type Divider, openDivider, pageBytes, stepBytes } from './sparse-division.ts'
 
 /**
- * x^209 + x^144 + x^54 + x^39 + x^14 + 1 is a multiple of Castagnoli's polynomial, and so is its
- * 32nd power, whose exponents are 32 times as large. The constants below are the exponents of that
- * power, converted from bits to bytes.
+ * These constants describe the divisor used for folding, which must be a multiple of the CRC-32C
+ * polynomial. P = x^209 + x^144 + x^54 + x^39 + x^14 + 1 is such a multiple, and therefore so is
+ * P^32. In CRC arithmetic, raising P to the 32nd power just multiplies each exponent by 32. An
+ * exponent is a distance in bits, so the factor is 4 in bytes.
  */
 const degreeBytes = 209 * 4
 const termBytes = [144, 54, 39, 14, 0].map(exponent => exponent * 4)
@@ -40,8 +42,8 @@ export class CrcFolder {
   }
 
   /**
-   * Returns fewer than `minFoldBytes` bytes such that crc32c(result, 0xffffffff) equals
-   * crc32c(input, previous). The result is valid until the next call.
+   * Shrinks `input` to fewer than `minFoldBytes` bytes. `crc32c(result, 0xffffffff)` gives the same
+   * checksum as `crc32c(input, previous)`. The next call overwrites the result.
    */
   fold(input: Uint8Array, previous: number): Uint8Array {
     const bytes = this.#bytes
@@ -53,9 +55,10 @@ export class CrcFolder {
     // bytes of the input.
     this.#view.setInt32(inputAt, this.#view.getInt32(inputAt, true) ^ ~previous, true)
     this.#divide(inputAt, quotientEnd, inputAt - degreeBytes)
-    // Finish the polynomial long division: subtract the shifted copies of the quotient from the
-    // last bytes of the input, which leaves the remainder. These last bytes add no further terms to
-    // the quotient.
+    // The quotient is now complete, and the last `remainderBytes` bytes still have to be turned
+    // into the remainder. `#divide` would mistake those bytes for more of the quotient if they
+    // stayed in place. So move them away, leave zeros behind, and finish the division at their new
+    // position.
     bytes.copyWithin(remainderAt, quotientEnd, end)
     bytes.fill(0, quotientEnd, end)
     this.#divide(remainderAt, remainderAt + remainderBytes, quotientEnd - degreeBytes)

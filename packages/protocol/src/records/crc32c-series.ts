@@ -1,10 +1,10 @@
-// Verifies the CRC-32C of many inputs by computing a single remainder.
+// Verifies the CRC-32C checksums of many inputs at once, which is faster than one at a time.
 //
-// An input followed by its own checksum has a zero remainder, and so does a concatenation of such
-// inputs, with or without zero padding. One corrupt input is detected exactly as it would be alone;
-// errors in several inputs cancel out with a probability of about 1 in 2^31. For speed, the long
-// concatenation is first divided by a multiple of the CRC polynomial that has only four terms,
-// which needs few XORs. The CRC library is then called only once, on the short remainder.
+// A CRC is the remainder of a polynomial division. An intact input followed by its CRC leaves a
+// remainder of zero, and so does a concatenation of such pairs, even with zero padding. So one
+// division checks all inputs. A single corrupt input is detected as reliably as on its own. Errors
+// in several inputs cancel out with a probability of about 1 in 2^31. For speed, the concatenation
+// is first shrunk with the technique of crc32c-fold.ts, and the CRC library checks only the result.
 
 import { crc32c } from './crc32c.ts'
 import { type Divider, openDivider, pageBytes, stepBytes } from './sparse-division.ts'
@@ -17,9 +17,9 @@ export interface CrcSeries {
 }
 
 /**
- * If the buffers to verify total at least this many bytes, their CRCs are verified together, by one
- * polynomial division. Below this size, one CRC per buffer is estimated to be faster, because the
- * division has a fixed cost: a `crc32c` call on its remainder.
+ * The minimum total input size at which the checksums are verified together. Verifying them
+ * together has a fixed cost, a final `crc32c` call over about 5 KiB. For less input, verifying each
+ * checksum separately is estimated to be faster.
  */
 const worthDividingBytes = 32 * 1024
 
@@ -51,26 +51,30 @@ class OneByOne implements CrcSeries {
 }
 
 /**
- * x^5275 + x^4508 + x^2751 + 1 is a multiple of the CRC polynomial, and so is its 8th power. The
- * constants below are the exponents of that power, converted from bits to bytes.
+ * These constants describe the divisor, which must be a multiple of the CRC-32C polynomial. P =
+ * x^5275 + x^4508 + x^2751 + 1 is such a multiple, and therefore so is P^8. In CRC arithmetic,
+ * raising P to the 8th power just multiplies each exponent by 8. An exponent is a distance in bits,
+ * so the distances in bytes are the original exponents of P.
  */
 const degreeBytes = 5275
 const termBytes = [4508, 2751, 0]
 
 const crcBytes = 4
 /**
- * Where the input starts in the WebAssembly memory. The CRC's polynomial long division replaces the
- * input with the quotient, in place. The space before this position holds the last bytes of the
- * quotient so far, which are needed to divide the next input bytes.
+ * The position in the WebAssembly memory at which the input starts. Each step of the division looks
+ * back at the previous `degreeBytes` bytes of its own output, so that much space is reserved before
+ * the input.
  */
 const inputAt = Math.ceil(degreeBytes / stepBytes) * stepBytes
 /**
- * Where the input area ends in the WebAssembly memory. Each input is followed by its expected CRC,
- * which makes the remainder of the CRC division zero if the input is intact. Only that CRC and the
- * zero padding after it may extend beyond this position.
+ * The position in the WebAssembly memory at which the input must end. The space after this position
+ * is reserved for `#appendChecksum`, which adds the expected CRC and some padding to each input.
  */
 const inputEnd = pageBytes - stepBytes
-/** The value that `crc32c` returns when the remainder is zero. */
+/**
+ * A CRC is the remainder of a division, with all bits inverted. So `crc32c` returns this value if
+ * the remainder is zero.
+ */
 const noRemainder = 0xffff_ffff
 
 class DividedSeries implements CrcSeries {
@@ -78,8 +82,8 @@ class DividedSeries implements CrcSeries {
   readonly #bytes: Uint8Array
   readonly #view: DataView
   /**
-   * The position in the WebAssembly memory up to which the CRC's polynomial long division has
-   * processed the input. It is a multiple of `stepBytes`.
+   * The position in the WebAssembly memory to which the next input is copied. Everything before
+   * this position has already been divided. Always a multiple of `stepBytes`.
    */
   #at = inputAt
 
@@ -105,7 +109,8 @@ class DividedSeries implements CrcSeries {
       this.#bytes.set(length === input.length ? input : input.subarray(taken, taken + length), at)
       const end =
         taken + length === input.length ? this.#appendChecksum(at + length, crc) : at + length
-      // The initial CRC value of all ones is equivalent to inverting the first four bytes.
+      // CRC-32C starts with a register of all ones, but this division starts with zero. Inverting
+      // the first four bytes of each input makes up for the difference.
       if (taken === 0) view.setInt32(at, ~view.getInt32(at))
       this.#divide(at, end, at - degreeBytes)
       this.#at = end
@@ -115,10 +120,10 @@ class DividedSeries implements CrcSeries {
 
   end(): boolean {
     this.#makeRoom()
-    // Finish the polynomial long division as if zero bytes followed the input. To get the
-    // remainder, multiply the quotient by the divisor without its highest term, and keep the
-    // low-order bytes. Write them to a separate zeroed area, so that they are not treated as
-    // further terms of the quotient.
+    // The division so far has produced only the quotient. To obtain the remainder, continue the
+    // division over a run of zero bytes. Send that output to a separate area, between `from` and
+    // `to`. If the output directly followed the quotient, `#divide` would read it back as more of
+    // the quotient.
     const [from, to] = [2 * inputAt, 3 * inputAt]
     this.#bytes.fill(0, inputAt, to)
     this.#divide(from, to, inputAt - degreeBytes)

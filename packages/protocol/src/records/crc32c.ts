@@ -1,6 +1,8 @@
-// CRC-32C (Castagnoli), the checksum of record batches. A native call costs as much as a few dozen
-// table lookups, so short inputs use a lookup table. Long inputs are first reduced to a short input
-// with the same CRC (crc32c-fold.ts). All paths give the same result.
+// Computes CRC-32C (Castagnoli), the checksum of record batches. The fastest method depends on the
+// size of the input:
+// - A short input uses a lookup table in JavaScript, which avoids the overhead of a native call.
+// - A medium input goes to the native library.
+// - A long input is first shrunk to a short input with the same CRC. See crc32c-fold.ts.
 
 import { crc32c as crc32cNative } from '@node-rs/crc32'
 import { CrcFolder, maxFoldBytes } from './crc32c-fold.ts'

@@ -46,8 +46,8 @@ export class DecompressedOutput {
   }
 
   /**
-   * Records that a decoder failed after producing at most `byteLength` bytes. That output is
-   * discarded, but still counts toward `costBytes`, the estimate of the decompression work done.
+   * Call this when decoding a frame has failed. The decoder may have produced up to `byteLength`
+   * bytes before it failed, so that wasted work is added to `costBytes`.
    */
   frameFailed(byteLength: number): void {
     this.#failureCostBytes += Math.min(byteLength, this.remainingBytes)

@@ -14,17 +14,18 @@ export const maxOpenedBatchBytes = 64 * 1024 * 1024
 export const frameCostBytes = 4 * 1024
 
 /**
- * A zstd frame's declared window size is divided by this number and added to the frame's estimated
- * decoding work, which is measured in output bytes (see `DecompressedOutput.costBytes`). The
- * decoder allocates the window, and an allocation of 64 MiB or more triggers garbage collection in
- * V8, so such a frame takes milliseconds even if it is tiny.
+ * Even a tiny zstd frame can be slow to decode if it declares a large window. The decoder has to
+ * allocate the window, and allocating 64 MiB or more triggers a garbage collection that takes
+ * milliseconds. So `DecompressedOutput.costBytes` counts this many bytes of window as the same work
+ * as one byte of output.
  */
 export const zstdWindowBytesPerCostByte = 256
 
 /**
- * Limits the number of compressed frames in a batch. Each frame is charged a setup cost in bytes
- * (see `frameCostBytes`). A batch is rejected if its total setup cost exceeds the decompressed size
- * limit plus this allowance. The allowance keeps a small limit from rejecting ordinary batches.
+ * A batch can contain so many compressed frames that just setting up their decoders takes too long.
+ * To prevent that, each frame counts as a number of bytes, normally `frameCostBytes`. The sum may
+ * exceed the limit on the decompressed size by at most this margin. Without the margin, a very low
+ * size limit would reject even a batch with few frames.
  */
 export const freeFrameCostBytes = 512 * 1024
 

@@ -161,9 +161,11 @@ function walkFrame(view: Buffer, start: number, output: DecompressedOutput): Fra
 }
 
 /**
- * Scans the frame's blocks and returns the position after its end mark. The native decoder rejects
- * a block that decompresses to more than `maxBlockBytes`, which gives an upper bound for the
- * output. The exact decompressed size is computed only if that bound exceeds the output limit.
+ * Validates the sizes of the frame's blocks, and returns the position after the frame's end mark.
+ * Throws if the blocks would decompress to more than `output` has room for.
+ *
+ * Measuring the exact output size is usually unnecessary. The native decoder never produces more
+ * than `maxBlockBytes` per block, so the blocks are measured only if that worst case does not fit.
  */
 function walkBlocks(
   view: Buffer,

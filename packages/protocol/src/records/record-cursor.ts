@@ -12,7 +12,10 @@ export interface RecordHeader {
   readonly value: Uint8Array | null
 }
 
-/** Stored as a field's start position if the field is null. */
+/**
+ * The cursor stores the position at which each field of a record starts. This value marks a null
+ * field.
+ */
 const absent = -1
 
 /**

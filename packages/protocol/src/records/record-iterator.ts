@@ -81,8 +81,8 @@ export interface TimestampedOffset {
 }
 
 /**
- * The first record of the batch whose timestamp is at least `timestampMs`; undefined when there is
- * none. Given the batch's max timestamp, this finds the first record with that timestamp.
+ * Finds the first record in the batch whose timestamp is `timestampMs` or later. Returns undefined
+ * if there is no such record.
  */
 export function firstRecordAtOrAfter(
   batch: Uint8Array,

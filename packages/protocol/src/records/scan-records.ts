@@ -6,8 +6,9 @@ import type { BatchHeader } from './batch-header.ts'
 import type { RecordRules } from './validate.ts'
 
 /**
- * The largest input that `scanRecords` handles. It reads varints of up to four bytes, so a length
- * is below 2^27, and a position plus a length always fits in an int32.
+ * `scanRecords` rejects larger inputs, so that adding a length to a position never overflows an
+ * int32. Lengths are below 2^27, because a varint is limited to four bytes here. Four bytes hold 28
+ * bits, one of which is the sign.
  */
 const maxScannedBytes = 2 ** 30
 
@@ -81,9 +82,11 @@ export function scanRecords(
 }
 
 /**
- * Reads a varint whose first byte was `first` and whose remaining bytes start at `at`. The result
- * is still zigzag-encoded. Only the shortest encoding is accepted, so that `moreBytes` can derive
- * the encoded size from the value.
+ * Reads the rest of a multi-byte varint, starting at `at`. `first` is the byte that the caller has
+ * already read. The result is still zigzag-encoded.
+ *
+ * The caller infers from the result how many bytes were read. That works only for the shortest
+ * encoding of a value, so a longer encoding returns `unreadable`.
  */
 function longVarint(bytes: Uint8Array, at: number, first: number): number {
   const second = bytes[at] as number

@@ -17,10 +17,12 @@ const xerialMagicBytes = 8
 const xerialBlockBytes = 32 * 1024
 
 /**
- * The cost in bytes that is charged for each snappy block, to limit the number of blocks in a
- * batch: the total is checked against the decompressed size limit. The cost is low because a block
- * needs only a native call and no decoder setup. 1 KiB is snappy-java's smallest block size, so a
- * full block from snappy-java is never charged more than its decompressed size.
+ * Limits the number of snappy blocks in a batch. Each block counts as this many bytes, and the sum
+ * for all blocks is checked against the limit on the decompressed size.
+ *
+ * The value is lower than for other codecs, because a snappy block needs no decoder setup. It
+ * equals snappy-java's smallest block size, so full blocks from Java clients never count as more
+ * than their real size.
  */
 const blockCostBytes = 1024
 

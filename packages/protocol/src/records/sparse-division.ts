@@ -1,6 +1,8 @@
-// Polynomial long division for CRC computation, by a divisor that has few terms and whose exponents
-// are multiples of 8, so that its terms are whole bytes apart. Each term costs one XOR, which
-// WebAssembly SIMD applies to 16 bytes at a time (decision 20).
+// Fast polynomial long division for CRCs, implemented with WebAssembly SIMD.
+//
+// The divisor must have only a few terms, and every exponent must be a multiple of 8. The division
+// then works on whole bytes, and needs just one XOR per term for every 16 bytes of input. See
+// docs/decisions/0020-checksums-on-read.md.
 
 const vectorBytes = 16
 /** Bytes processed per loop iteration. */
@@ -11,10 +13,11 @@ export const pageBytes = 64 * 1024
 export interface Divider {
   readonly memory: { readonly buffer: ArrayBuffer }
   /**
-   * Runs the polynomial long division over the memory range from `at` to `end`. For each byte
-   * offset that was passed to `openDivider`, XORs the bytes that start at `from + offset` into that
-   * range. The range's length is rounded up to a non-zero multiple of `stepBytes`, so this may
-   * write beyond `end`.
+   * Divides the bytes from `at` to `end` in place. For each `term` in the `termBytes` passed to
+   * `openDivider`, it computes `memory[at + i] ^= memory[from + term + i]` for every byte `i`.
+   *
+   * The routine works in whole steps of `stepBytes`, and runs at least one step. So it may write
+   * beyond `end`.
    */
   divide(at: number, end: number, from: number): void
 }
@@ -29,10 +32,12 @@ declare const WebAssembly: {
 }
 
 /**
- * Creates a WebAssembly routine that divides by a fixed polynomial, for CRC computation.
- * `termBytes` lists that polynomial's exponents except the highest, each divided by 8 to give a
- * byte offset, which must be below 8,000. Returns undefined if WebAssembly or its SIMD support is
- * unavailable, or if there is not enough address space for its memory.
+ * Creates a WebAssembly routine that divides by one fixed polynomial. `termBytes` describes the
+ * polynomial: take its exponents, omit the highest, and divide the rest by 8. Each resulting number
+ * must be below 8,000.
+ *
+ * Returns undefined if WebAssembly or SIMD is unavailable, or if the process has too little address
+ * space for a WebAssembly memory.
  */
 export function openDivider(termBytes: readonly number[]): Divider | undefined {
   try {

@@ -60,7 +60,8 @@ export function validateRecords(
       `must be ${header.recordCount - 1}, got ${header.lastOffsetDelta}`
     throw new RecordsError('INVALID_RECORD', message)
   }
-  // Check the records' own timestamps, whichever timestamp type the producer has set.
+  // Clear the LogAppendTime flag in case the producer has set it. With that flag, the cursor would
+  // report the batch's timestamp, and the timestamps of the records would go unchecked.
   const attributes = header.attributes & ~batchAttribute.logAppendTime
   return validateEach(new RecordCursor(records, { ...header, attributes }, batch), rules)
 }

@@ -1,5 +1,6 @@
-// Finds the end of a zstd frame (RFC 8878) from its headers, without decoding it. Some releases of
-// Node.js 24 decode a truncated frame without an error, but Kafka's consumers cannot read one.
+// Finds the end of a zstd frame (RFC 8878) by reading only its headers. This also detects a
+// truncated frame. Some releases of Node.js 24 decode such a frame without an error, but Kafka's
+// consumers would fail on it.
 
 import type { Buffer } from 'node:buffer'
 import { RecordsError } from './records-error.ts'
@@ -16,15 +17,18 @@ const flag = { singleSegment: 0x20, checksum: 0x04 } as const
 const repeatedByteBlock = 1
 
 /**
- * The largest window size that the zstd decoder accepts. It rejects a frame that declares a larger
- * window without allocating any memory for that window.
+ * The zstd decoder never allocates a window larger than this. If a frame declares a larger window,
+ * the decoder rejects the frame first.
  */
 const maxWindowBytes = 2 ** 27
 
 export interface ZstdFrame {
   /** The end offset of the frame, exclusive. */
   readonly end: number
-  /** An upper bound on the decoder's window allocation; 0 if the output serves as the window. */
+  /**
+   * The most memory that the decoder allocates for its window of recently decoded bytes. 0 for a
+   * single-segment frame, which needs no separate window.
+   */
   readonly windowBytes: number
 }
 

@@ -1,6 +1,8 @@
-// SCRAM key derivation (RFC 5802 section 3). A broker stores only a verifier, never the password or
-// anything that could be used in its place. Deriving the salted password is deliberately slow, and
-// is left to the caller.
+// Derives SCRAM keys as specified in RFC 5802, section 3. A broker stores only a `ScramVerifier`,
+// which lets it check a password but is not enough to log in.
+//
+// The functions here take an already salted password. Salting is slow by design, so the caller
+// decides how to run it.
 
 import { createHmac, hash as digest, timingSafeEqual } from 'node:crypto'
 

@@ -131,8 +131,8 @@ function unfinishedRebalance(observed: Observations): Finding | undefined {
 }
 
 /**
- * Reports that the lag could not be checked in the non-empty partitions for which the consumer
- * group has no committed offset.
+ * Lag is measured from a committed offset. If a partition contains records but the consumer group
+ * has never committed an offset for it, this function reports the lag as unchecked.
  */
 function unknownLagChecks({ group, partitions }: Observations): UncheckedFact[] {
   if (group === undefined || group.type === 'share') return []
@@ -153,7 +153,8 @@ function unknown(observed: Observations): Finding {
     summary: `No cause was found, but too few checks could be run to confirm that ${subjectText(observed)} is healthy.`,
     evidence: [],
     nextStep:
-      'See what could not be checked and why. If brokers did not respond, run `klamm cluster health`.',
+      'Review the checks that could not be run. ' +
+      'If brokers did not respond, run `klamm cluster health`.',
   }
 }
 

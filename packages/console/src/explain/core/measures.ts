@@ -69,10 +69,11 @@ export function isUnmoved({ samples }: Sampled): boolean {
 }
 
 /**
- * Whether an unconsumed record stayed at the group's position for the whole observation window. A
- * lag of 1 is not enough to prove this: many clients commit the offset that follows their last
- * record, so a transaction marker at that offset counts as lag even though nothing is left to
- * consume.
+ * Whether the group had a record to consume, but never advanced during the observation window.
+ *
+ * A lag of 1 does not prove that there is such a record. Suppose that the last record is at offset
+ * 9 and its transaction marker is at offset 10. Many clients then commit offset 10, so the lag
+ * stays at 1 although they have consumed everything.
  */
 export function isStuck(partition: ObservedPartition): boolean {
   if (!isUnmoved(partition) || partition.nextRecord === null) return false
@@ -80,9 +81,11 @@ export function isStuck(partition: ObservedPartition): boolean {
 }
 
 /**
- * Whether records that were waiting at the start of the observation window were still waiting at
- * its end. Unlike comparing the lag at those two times, this check does not depend on when the
- * consumer last committed.
+ * Whether the group failed to finish, during the observation window, the records that were already
+ * waiting when the window began.
+ *
+ * Checking whether the lag grew would be unreliable, because the lag jumps up and down as the
+ * consumer periodically commits its offsets.
  */
 export function isBehind(partition: ObservedPartition): boolean {
   if (partition.nextRecord === null) return false

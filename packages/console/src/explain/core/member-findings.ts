@@ -93,7 +93,7 @@ export function rebalanceLoop(observed: Observations): Finding | undefined {
       left.length > 0
         ? `${counted(left.length, 'member')} left the group: ` +
           `${listed([...new Set(left.map(memberText))])}.`
-        : 'No member left the group, so members are rejoining or their subscriptions ' +
+        : 'No member left, so existing members keep rejoining or their subscriptions ' +
           'keep changing.',
       ...sentences(stuck, each => stuckText(each, observed)),
     ],

@@ -8,7 +8,7 @@ export interface Observations {
   readonly name: string
   /** The time between the first and the last sample. */
   readonly windowMs: number
-  /** The wall-clock time after the last sample. */
+  /** A wall-clock timestamp, taken when sampling had finished. */
   readonly nowMs: number
   /**
    * Undefined if `klamm explain` is diagnosing a topic rather than a group or queue, or if the
@@ -67,9 +67,10 @@ export interface ObservedPartition extends TopicPartition {
   /** The average stored size of a record. */
   readonly bytesPerRecord?: number | undefined
   /**
-   * The first committed record at or after the group's position; read only if that position did not
-   * move during the observation. Null if there are only transaction markers and aborted records
-   * between the position and the last stable offset; undefined if the record was not read.
+   * The next record that a `read_committed` consumer of the group would receive. It is fetched only
+   * if the group did not advance during the observation, and is undefined if it was not fetched.
+   * Null means that only transaction markers and aborted records remain before the last stable
+   * offset.
    */
   readonly nextRecord?: { readonly offset: number; readonly timestamp: number } | null | undefined
   /** The open transaction that blocks the last stable offset, if that transaction was looked up. */
@@ -95,8 +96,8 @@ export interface Progress {
   readonly position: number
   readonly lag: number
   /**
-   * A counter that grows with each record that the group finishes processing. It is calculated as
-   * the offset up to which the group may read, minus the lag.
+   * Grows by one for each record that the group finishes processing. The value is the end offset
+   * that is visible to the group, minus the group's lag.
    */
   readonly finished: number
   /** The states of a share group's unfinished records, which only Klamm reports. */

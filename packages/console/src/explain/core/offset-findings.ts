@@ -48,8 +48,9 @@ export function offsetOutOfRange(observed: Observations): Finding | undefined {
 }
 
 /**
- * Reports out-of-range offsets in partitions that no member reads. Once a group stops reading a
- * topic, retention eventually moves the log start offset past the group's offsets.
+ * Reports committed offsets that are out of range in partitions that no member reads. Such offsets
+ * are normal after a group stops reading a topic, because retention eventually deletes the records
+ * that the offsets point to.
  */
 function staleOffsets(
   observed: Observations,
@@ -62,7 +63,7 @@ function staleOffsets(
     code: 'offset_out_of_range',
     severity: 'warning',
     summary:
-      `${capitalized(subjectText(observed))} has offsets outside the log in ` +
+      `${capitalized(subjectText(observed))} has out-of-range offsets in ` +
       `${counted(found.length, 'partition')} of ${topics}. No member reads ${unread}.`,
     evidence: sentences(found, rangeText),
     nextStep:
@@ -85,9 +86,11 @@ function deletedUnread({ samples }: ObservedPartition): number {
 }
 
 /**
- * Whether the group's position is beyond the end of the log. The position in every sample is
- * compared with the end offset in the last sample. The reason is that each sample reads the end
- * offset before the position, so a valid position can exceed the end offset in the same sample.
+ * Whether the group's committed offset is beyond the end of the log.
+ *
+ * One sample is not enough to decide. A sample reads the end offset first and the committed offset
+ * afterwards. In between, the log can grow and the group can commit a higher offset. So the
+ * committed offsets of all samples must exceed the latest end offset.
  */
 function isBeyondEnd({ samples }: ObservedPartition): boolean {
   const { high } = last(samples)
@@ -111,7 +114,7 @@ export function openTransaction(observed: Observations): Finding | undefined {
     code: 'open_transaction',
     severity: ageOf(oldest) >= longTransactionMs ? 'problem' : 'warning',
     summary:
-      'An open transaction blocks the last stable offset, which hides ' +
+      'An open transaction keeps the last stable offset from advancing. This hides ' +
       `${counted(hidden, nounsOf(observed).record)} from ${readers}.`,
     evidence: [
       ...sentences(oldestFirst, each => blockedPartitionText(each, ageOf(each))),
@@ -122,8 +125,8 @@ export function openTransaction(observed: Observations): Finding | undefined {
 }
 
 /**
- * Whether an open transaction blocks the last stable offset, and the group has received every
- * record before that offset and none after it.
+ * Whether the group is waiting for an open transaction to end. Such a group has read exactly up to
+ * the last stable offset, which cannot advance while the transaction is open.
  */
 export function waitsForTransaction(partition: ObservedPartition): boolean {
   const { progress, lastStable } = last(partition.samples)

@@ -36,8 +36,8 @@ import {
 const overdueMs = 60_000
 
 /**
- * Reports a partition that is stuck although the member that it is assigned to keeps up with its
- * other partitions.
+ * Reports a record that probably keeps failing. The sign of such a record is a member that makes no
+ * progress in one partition while keeping up in its other partitions.
  */
 export function failingRecord(observed: Observations): Finding | undefined {
   const found = byMember(observed).flatMap(own => (keepsUp(own) ? own.filter(isStuck) : []))
@@ -82,8 +82,8 @@ export function stalledMember(observed: Observations): Finding | undefined {
 }
 
 /**
- * Reports whether a group is catching up or falling behind. This finding applies only if the group
- * makes progress, but some records waited for the whole observation window.
+ * Reports whether a group is catching up or falling behind. Applies only to a group that is
+ * consuming records, but did not clear its initial backlog during the observation window.
  */
 export function lagTrend(observed: Observations): Finding | undefined {
   const { partitions, windowMs } = observed
@@ -97,7 +97,8 @@ export function lagTrend(observed: Observations): Finding | undefined {
   const subject = capitalized(subjectText(observed))
   const lag = counted(sum(partitions, lagOf), record)
   const evidence = [
-    `In ${durationText(windowMs)}, ${counted(sum(partitions, produced), record)} arrived and ${numberText(sum(partitions, consumed))} finished.`,
+    `In ${durationText(windowMs)}, ${counted(sum(partitions, produced), record)} arrived and ` +
+      `${numberText(sum(partitions, consumed))} finished.`,
     `In the ${counted(behind.length, 'partition')} with a backlog, the lowest lag was ${numberText(earlier)} in the first half of the observation, and ${numberText(later)} in the second.`,
     ...(observed.group?.type === 'share'
       ? []
@@ -158,9 +159,11 @@ function byMember({ partitions }: Observations): ObservedPartition[][] {
 }
 
 /**
- * Whether a member committed repeatedly, and has no backlog in the partitions where it committed.
- * The second condition excludes a member that is merely slow, which may work through one
- * partition's backlog before it starts on the next partition.
+ * Whether a group member is keeping up with the partitions in which it makes progress. The member
+ * must have committed at least twice, and must not be behind in any of those partitions.
+ *
+ * A slow member may work through one partition's backlog while its other partitions wait. If such a
+ * member counted as keeping up, the wait would be blamed on a failing record.
  */
 function keepsUp(own: readonly ObservedPartition[]): boolean {
   const moving = own.filter(each => consumed(each) > 0)

@@ -26,16 +26,18 @@ import {
 } from './text.ts'
 
 /**
- * If no record keys were found by sampling, a partition is reported as hot only if it received at
- * least this many records. Below this number, the skew may just be a sticky partitioner sending a
- * run of small keyless records to one partition.
+ * The minimum number of records that a partition must receive to be reported as hot when its
+ * sampled records have no keys. The sticky partitioner sends many consecutive keyless records to
+ * the same partition, so a smaller imbalance can be normal.
  */
 const minKeylessRecords = 10_000
 
 /**
- * A quota is reported as the bottleneck if the observed byte rate divided by the quota is between
- * these bounds. They are far apart because a throttled client works in bursts. The tighter
- * `mayApply` bounds are used if it is unknown whether the quota applies to the observed clients.
+ * A quota is reported as the bottleneck if the ratio of the observed byte rate to the quota lies in
+ * one of these ranges.
+ * - `applies`: the quota is known to apply to the clients. The range is wide because a throttled
+ *   client works in bursts.
+ * - `mayApply`: the quota might not apply to the clients, so a closer match is required.
  */
 const quotaRanges = { applies: [0.6, 2.5], mayApply: [0.8, 1.25] } as const
 

@@ -1,5 +1,4 @@
-// Findings of `klamm explain`, which diagnoses a group, queue or topic, about the leaders, replicas
-// and disks of the partitions involved.
+// Detects offline partitions, out-of-sync replicas and full disks for `klamm explain`.
 
 import type { Finding } from '../../api/explain.ts'
 import type { Observations, ReplicaState } from './observations.ts'
@@ -55,7 +54,9 @@ export function underReplicated(observed: Observations): Finding | undefined {
     severity: 'warning',
     summary: `Not all replicas are in sync for ${partitionsOf(found, observed)}.`,
     evidence: sentences(found, each => `${isrText(each)}.`),
-    nextStep: `${restoreReplicasAdvice(found)} A replica that a reassignment is adding is also out of sync until it has caught up.`,
+    nextStep:
+      `${restoreReplicasAdvice(found)} During a reassignment, ` +
+      'a new replica is also out of sync until it has caught up.',
   }
 }
 

@@ -1,5 +1,5 @@
-// Findings about the records of a share group. They also apply to the jobs of a queue, whose
-// workers form a share group.
+// Detects failing, stalled and delayed records in a share group for `klamm explain`. The checks
+// also cover job queues, because the workers of a queue form a share group.
 
 import type { Finding } from '../../api/explain.ts'
 import {
@@ -78,8 +78,9 @@ export function rateLimit(observed: Observations): Finding | undefined {
   const finished = sum(partitions, consumed)
   const allowed = Math.floor(windowMs / duration) * max
   if (finished >= sum(partitions, backlogOf)) return undefined
-  // If the observation window is shorter than one rate limit period, the limit may allow no job to
-  // start during the window. Idle workers are then the only sign of the limit.
+  // Suppose that the rate limit is per minute, but the queue was observed for only 10 s. Then
+  // `allowed` is 0, and the number of finished jobs proves nothing. In that case, blame the rate
+  // limit if the workers are idle although jobs are waiting.
   const isIdle = sum(partitions, each => statesOf(each).at(-1)?.active ?? 0) === 0
   if (allowed > 0 ? finished < 0.8 * allowed : !isIdle) return undefined
   return {
@@ -95,8 +96,8 @@ export function rateLimit(observed: Observations): Finding | undefined {
 }
 
 /**
- * Reports a share group that finished processing no record during the observation window, although
- * records are waiting and members are connected.
+ * Reports a share group that has connected members and waiting records, but did not finish a single
+ * record during the observation window.
  */
 export function stalledShareGroup(observed: Observations): Finding | undefined {
   const { partitions, windowMs, kind } = observed
@@ -142,8 +143,8 @@ export function overdueJobs(observed: Observations): Finding | undefined {
       ({ id, runAt }) => `Job ${id} was due ${durationText(nowMs - runAt)} ago.`,
     ),
     nextStep:
-      `The broker that leads the topic ${name}.later logs why a job is blocked. ` +
-      "Also compare the clock of this host with that broker's.",
+      `To see why a job is blocked, read the log file of the leader of topic ${name}.later. ` +
+      "Also check that the leader's clock agrees with the clock of this host.",
   }
 }
 
@@ -161,9 +162,11 @@ function isRetrying(partition: ObservedPartition): boolean {
 }
 
 /**
- * Whether the share group finished processing any record in the partition. On Apache Kafka, the
- * `Progress.finished` counter is computed from two separate requests and fluctuates while records
- * arrive, so for such a cluster this function checks the start offset and the lag instead.
+ * Whether the share group finished at least one record in the partition.
+ *
+ * On Apache Kafka, `Progress.finished` is unreliable. It is the high watermark minus the lag, and
+ * those two values come from separate requests. Records that arrive between the requests distort
+ * the difference. So on Apache Kafka, look for a rising start offset or a falling lag.
  */
 function hasFinished(partition: ObservedPartition): boolean {
   const progress = progressOf(partition)

@@ -2,7 +2,7 @@
 
 import type { Member, Observations, TopicPartition } from './observations.ts'
 
-/** One diagnosis (finding) names at most this many partitions, members or jobs. */
+/** The maximum number of partitions, members or jobs that one finding lists by name. */
 const maxNamed = 5
 
 export function numberText(value: number): string {
@@ -42,7 +42,10 @@ export function capitalized(text: string): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}`
 }
 
-/** The nouns for a diagnosis: job and worker for a queue, otherwise record and member. */
+/**
+ * Chooses the words that the output uses. For a queue it says "job" instead of "record", and
+ * "worker" instead of "member".
+ */
 export function nounsOf({ kind }: Observations): { record: string; member: string } {
   return kind === 'queue'
     ? { record: 'job', member: 'worker' }

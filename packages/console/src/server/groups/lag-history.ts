@@ -11,8 +11,8 @@ const maxPoints = 360
 const minIntervalMs = 2_000
 
 /**
- * The maximum number of groups with a history, equal to the largest page size. Beyond that, the
- * least recently updated group is dropped.
+ * The maximum number of groups whose lag history is kept. It is enough for the longest page of the
+ * group list. When the limit is exceeded, the least recently updated history is dropped.
  */
 const maxGroups = 500
 
@@ -21,7 +21,8 @@ export class LagHistory {
 
   add(groupId: string, point: LagPoint): void {
     const points = this.#points.get(groupId) ?? []
-    // Allow 10% of slack: a poll that is sent every 2 s arrives a little early half of the time.
+    // Accept a point that is up to 10% early. The browser polls every 2 s, but network jitter makes
+    // about half of the intervals slightly shorter than that.
     const sinceMs = point.timeMs - (points.at(-1)?.timeMs ?? Number.NEGATIVE_INFINITY)
     if (sinceMs < 0) points.length = 0
     else if (sinceMs < 0.9 * minIntervalMs) return

@@ -19,7 +19,8 @@ const safeExtensions = [-1, 0]
  */
 export function msgpackAsJson(bytes: Buffer): string | undefined {
   for (let at = 0; at < bytes.length; ) at = skipToken(bytes, at)
-  // Pass a copy: msgpackr attaches a view to its input buffer and returns views of that buffer.
+  // Give msgpackr a copy of the bytes. It adds a `dataView` property to its input, and the binary
+  // values that it returns share memory with that input.
   const data: unknown = new Unpackr({ useRecords: false }).unpack(Buffer.from(bytes))
   return JSON.stringify(data, function (this: Record<string, unknown>, key, converted: unknown) {
     const value = this[key]
@@ -38,8 +39,9 @@ function skipToken(bytes: Buffer, at: number): number {
   const next = at + 1
   const isIn = (first: number, last: number): boolean => type >= first && type <= last
   /**
-   * Returns the size in bytes that `type` encodes: 1 if it equals `first`, 2 for the next type
-   * code, then 4, and so on.
+   * MessagePack gives consecutive type codes to variants whose size doubles each time, such as
+   * uint8, uint16 and uint32. Given the code of the `first` variant, returns 1, 2, 4 and so on for
+   * the variant that `type` denotes.
    */
   const sizeFrom = (first: number): number => 1 << (type - first)
   const afterData = (size: number): number => next + size + bytes.readUIntBE(next, size)

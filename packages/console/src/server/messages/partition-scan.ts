@@ -37,8 +37,9 @@ const maxFetchBytes = 1024 * 1024
 const objectBytes = 32
 
 /**
- * The maximum number of headers that are decoded per batch. A limit is needed because a header can
- * be as small as two bytes, so a compressed batch can contain 30 million headers.
+ * The maximum number of record headers that are decoded from one batch. Without a limit, a single
+ * compressed batch could expand to 30 million headers, because a header can be as small as two
+ * bytes.
  */
 const maxHeaders = 500_000
 
@@ -56,8 +57,9 @@ export class PartitionScan {
   /** The matching records of the current batch. The last element is returned next. */
   #matches: StoredRecord[] = []
   /**
-   * The offset at which the scan continues once `#matches` is empty. Undefined if the current batch
-   * may contain more matches than `#matches` holds.
+   * Where the scan continues after the caller has taken all of `#matches`. This offset skips the
+   * rest of the current record batch. It is undefined if `#matches` was cut off at `limit`, because
+   * the rest of the batch may then contain more matches.
    */
   #offsetAfterMatches: number | undefined
   /** The first offset of the range that is being fetched when reading backwards. */
@@ -83,7 +85,10 @@ export class PartitionScan {
     }
   }
 
-  /** The step that the caller must perform before the `next` match is available. */
+  /**
+   * What the caller must do before `next` can return a record: fetch more batches, decode a fetched
+   * batch, or nothing.
+   */
   get needs(): 'fetch' | 'decode' | 'nothing' {
     if (this.#matches.length > 0 || this.isDone) return 'nothing'
     return this.#batches.length > 0 ? 'decode' : 'fetch'
@@ -178,7 +183,8 @@ export class PartitionScan {
     let headerCount = 0
     try {
       const body = openedBytes(bytes, header)
-      // Count the decompressed size, because a single match keeps the whole batch in memory.
+      // Charge the batch's decompressed size against the search's byte limit. A matching record
+      // points into the decompressed batch, and so keeps all of it in memory.
       scanned.bytes += Math.max(0, body.length - bytes.length)
       const cursor = new RecordCursor(body, header, bytes)
       while (cursor.next()) {

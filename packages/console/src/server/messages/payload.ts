@@ -31,7 +31,8 @@ export class Decoded {
     const isText = this.#requested !== 'hex' && this.#requested !== 'msgpack' && isUtf8(this.bytes)
     if (isText) return this.bytes.toString()
     const { format, text } = this.#decoded
-    // Search undetected formats as raw text, so that strings in Avro or Protobuf can be found.
+    // If the format could not be detected, search the bytes as UTF-8 instead of as hex digits. A
+    // search can then find strings inside Avro or Protobuf data.
     return format === 'hex' && this.#requested === 'auto' ? this.bytes.toString() : text
   }
 

@@ -50,8 +50,9 @@ export async function search(options: Search): Promise<Found> {
   let spent: 'bytes' | 'time' | undefined
   let hasDecoded = false
   while (records.length < limit) {
-    // Relax the limits until the first batch is decoded. Otherwise the search could return without
-    // progress, and its cursor would repeat this page.
+    // Until one batch has been decoded, ignore the byte limit and double the time limit. Otherwise
+    // the search could stop at the offsets where it started, and a request for the next page would
+    // start at those same offsets again.
     if (hasDecoded && scanned.bytes >= options.maxBytes) spent ??= 'bytes'
     if (clock.monotonicMs() >= endMs + (hasDecoded ? 0 : options.maxMs)) spent ??= 'time'
     // Once a limit is reached, return the matches so far without reading the other partitions.
@@ -89,7 +90,10 @@ export async function search(options: Search): Promise<Found> {
   return { records, stoppedBy, remainders, skippedOffsets, scanned, warnings }
 }
 
-/** The scan whose next match is the oldest, or the newest when reading backwards. */
+/**
+ * Picks the partition scan that supplies the next search result. That is the scan with the oldest
+ * pending record, or with the newest when the search runs backwards.
+ */
 function nextScanByTimestamp(
   scans: readonly PartitionScan[],
   isBackwards: boolean,

@@ -1,6 +1,7 @@
-// The live tail, which shows a topic's new records as they arrive. It fetches only after the
-// browser has read the previous event, so a slow browser costs one buffered event in the console
-// and nothing in the brokers. Records that arrive faster than they can be shown are skipped.
+// The live tail streams a topic's new records to the browser as server-sent events. It fetches more
+// records only after the browser has read the previous event. So a slow browser makes the console
+// buffer only one event, and puts no extra load on the brokers. If records arrive faster than the
+// browser can show them, some are skipped.
 
 import type { Clock } from '@klamm/base/env'
 import type { Message, TailEvents } from '../../api/messages.ts'

@@ -53,9 +53,10 @@ export class History {
       this.#samples.push({ time, sample })
       if (this.#samples.length > maxSamples) this.#samples.shift()
       this.#started.resolve()
-      // If collecting the chart metrics is consistently slow, the cluster is probably large, so
-      // collect them less often. Ignore a single slow collection. Also ignore one that took
-      // `minIntervalMs` or longer, because it was probably waiting for an unresponsive broker.
+      // Sample less often if sampling is expensive, as it is on a large cluster. Estimate the cost
+      // from the faster of the last two samples, so that one outlier has no effect. A sample that
+      // took `minIntervalMs` or longer was probably waiting for an unresponsive broker, so leave it
+      // out of the estimate.
       const tookMs = clock.monotonicMs() - startMs
       const costMs = tookMs < minIntervalMs ? Math.min(tookMs, previousMs) : previousMs
       previousMs = tookMs < minIntervalMs ? tookMs : previousMs

@@ -11,7 +11,8 @@ const charts: Source['charts'] = [
     id: 'records',
     title: 'Records in',
     description:
-      'Growth of the end offsets of the topics that you may describe, transaction markers included.',
+      'How fast end offsets grow, including transaction markers. ' +
+      'Covers only topics on which you have Describe permission.',
     unit: 'records/s',
   },
   {

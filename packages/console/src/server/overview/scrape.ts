@@ -1,4 +1,5 @@
-// Reads the metrics of the cluster, from the embedded cluster or from its metrics URLs.
+// Reads the cluster's metrics for the console. The metrics come directly from the `cluster` object
+// if that option is set, and otherwise from the URLs in `metricsUrls`.
 
 import { Buffer } from 'node:buffer'
 import { type Clock, Deadline, type Logger } from '@klamm/base/env'

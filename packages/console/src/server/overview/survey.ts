@@ -1,5 +1,5 @@
-// Collects the state of a cluster over the Kafka protocol. Every broker is asked, because one that
-// is cut off from the controller still responds, with outdated metadata.
+// Collects the state of a cluster over the Kafka protocol. Querying a single broker is not enough,
+// because a broker that has lost contact with the controller keeps serving outdated metadata.
 
 import { type BrokerDescription, KafkaError } from '@klamm/client'
 import { errorOf } from '@klamm/client/internal'
@@ -85,8 +85,8 @@ export function surveyOf(user: UserContext): Promise<Survey> {
 
 async function survey(user: UserContext): Promise<Survey> {
   const { core } = user
-  // The timeout exceeds the two seconds after which the client detects a hung broker, so that the
-  // retry below goes to a different broker.
+  // The Kafka client needs two seconds to notice that a broker hangs, and then avoids that broker.
+  // Wait slightly longer than that, so that the second attempt goes to another broker.
   const anyBroker = () => requestMetadata(user, 'any', [], optionalTimeoutMs + 200)
   const first = (await anyBroker().catch(ignoreKafkaError)) ?? (await anyBroker())
   core.brokers.learn(first.brokers.map(({ nodeId, ...rest }) => ({ id: nodeId, ...rest })))
@@ -106,8 +106,8 @@ async function survey(user: UserContext): Promise<Survey> {
   ])
   const brokers = source.brokers.map((broker): SurveyedBroker => {
     const found = probes.find(({ brokerId }) => brokerId === broker.brokerId)
-    // A broker that joined after the first Metadata response was not contacted, so it counts as
-    // fenced until the cluster state is collected again.
+    // Only the brokers listed in `first` were probed. A broker that has joined since then would
+    // look unresponsive, so report it as fenced until the next survey probes it.
     const isFenced = broker.isFenced || first.brokers.every(each => each.nodeId !== broker.brokerId)
     return { ...broker, isFenced, roundTripMs: found?.roundTripMs, disk: found?.disk }
   })

@@ -9,7 +9,10 @@ import type { ConsoleEnv } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import { integerParameter, queryOf } from '../input.ts'
 
-/** Maximum concurrent Explain requests per user. Each holds samples of up to 10,000 partitions. */
+/**
+ * The maximum number of diagnoses that one user can run at a time. Each diagnosis keeps the sampled
+ * offsets of up to 10,000 partitions in memory.
+ */
 const maxExplanations = 4
 
 const query = z.object({

@@ -23,7 +23,8 @@ import { bodyOf, checked, integerParameter, queryOf } from '../input.ts'
 import { pageOf } from '../paging.ts'
 
 /**
- * The maximum number of groups whose members and lag are read in order to sort or filter a list.
+ * The group list can be sorted by members or lag, or filtered by topic, only if it has at most this
+ * many groups. Those operations have to read the details of every group in the list.
  */
 const maxSortedGroups = 2_000
 const maxTopicLags = 1_000

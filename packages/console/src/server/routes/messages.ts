@@ -108,7 +108,8 @@ export function messageRoutes(log: Logger) {
 
 function tail(c: Context<ConsoleEnv>, topic: string, log: Logger): Response {
   const headers = { 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' }
-  // For HEAD, do not start a stream: the body would be discarded without being cancelled.
+  // Do not start the stream for a HEAD request. The response body would be dropped without being
+  // cancelled, so the stream's resources would not be released.
   if (c.req.method === 'HEAD') return c.body(null, 200, headers)
   const { context } = c.var
   const { clock, core, call } = context

@@ -1,4 +1,5 @@
-// Routes that show the job counts and the jobs of queues, redrive dead letters, and cancel jobs.
+// The HTTP routes for job queues. They list queues and their jobs, requeue dead letters, and cancel
+// jobs.
 
 import { Buffer, isUtf8 } from 'node:buffer'
 import { KafkaError, type Queue, type Serde, type StoredJob } from '@klamm/client'
@@ -27,8 +28,8 @@ import { pageOf } from '../paging.ts'
 const parallelQueues = 16
 
 /**
- * Maximum concurrent requests per user that list or change jobs. Each request opens its own
- * connections and reads partition logs.
+ * The maximum number of requests to list or change jobs that one user can have in progress. Such
+ * requests are expensive, because each opens its own broker connections and fetches records.
  */
 const maxOpenQueues = 8
 

@@ -1,4 +1,5 @@
-// Topics, their partitions and their configs. Offsets and sizes are fetched for one page only.
+// The HTTP routes for topics, including their partitions and configs. The topic list is paginated,
+// and offsets and sizes are fetched only for the topics on the requested page.
 
 import type { TopicInfo } from '@klamm/client/internal'
 import { Hono } from 'hono'

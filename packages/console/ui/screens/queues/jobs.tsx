@@ -223,7 +223,7 @@ function CancelDialog({ queue, job }: { queue: string; job: Job }) {
       onSubmit={cancel}
     >
       <p>
-        <JobName job={job} /> will not run. If it is running, its worker is asked to abort it.
+        <JobName job={job} /> will not run. If it has already started, the worker is asked to stop.
       </p>
     </Dialog>
   )

@@ -117,8 +117,8 @@ export function AclsTab() {
     <>
       {acls.data?.isEnforced === false && (
         <Notice tone="warn">
-          This cluster has no authorizer, so all operations are allowed. Start it with users to
-          enforce ACLs.
+          This cluster has no authorizer, so all operations are allowed. To enforce ACLs, start the
+          cluster with users.
         </Notice>
       )}
       <PagedList
