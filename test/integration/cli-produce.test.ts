@@ -64,7 +64,7 @@ test('-K splits at the first separator, skips blank lines and stops at a line wi
     code: 1,
     out: '',
     err:
-      'klamm: line 4: no key separator "→"; fix the line, or give a key for such lines with -k\n' +
+      'klamm: line 4: no key separator "→"; fix the line, or use -k to set a default key\n' +
       'klamm: stopped at line 4: 2 records were stored in keyed, ' +
       'and nothing from line 4 onward was stored\n',
   })

@@ -69,7 +69,7 @@ test('movePartitions() rejects when the reassignment is cancelled', async () => 
   // Isolate broker 2, so that the reassignment is still in progress when it is cancelled.
   await cluster.faults.isolate(2)
   const moving = expect(movePartitions(admin, [{ ...at, replicas: [2] }])).rejects.toThrow(
-    'the reassignment of heavy-0 was cancelled: its replicas are 1',
+    'the reassignment of heavy-0 was cancelled: its replicas are on brokers 1',
   )
   await eventually(async () => {
     const moves = await admin.listPartitionReassignments([at])

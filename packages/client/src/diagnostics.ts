@@ -78,7 +78,10 @@ export const diagnostics = {
    * consumers set `records`.
    */
   consumerFetch: plain('consumer.fetch'),
-  /** Traces one handler call. `ProcessEvent` describes the event's fields. */
+  /**
+   * Traces one handler call. `ProcessEvent` explains the event's fields:
+   * { clientId, groupId, topic, partition, offset, messages, around }.
+   */
   consumerProcess: tracing<ProcessEvent>('consumer.process'),
   /** An offset commit succeeded or failed: { clientId, groupId, offsets, error }. */
   consumerCommit: plain('consumer.commit'),

@@ -94,7 +94,7 @@ test(
       'does not belong to a queue',
     )
     await expect(kafka.queue('alerts')).rejects.toThrow('the topic alerts.high exists')
-    await expect(kafka.queue('billing')).rejects.toThrow('which a consumer group has')
+    await expect(kafka.queue('billing')).rejects.toThrow('belongs to a consumer group')
     expect(await admin.listTopics()).toEqual(['alerts.high', 'orders'])
   }),
 )

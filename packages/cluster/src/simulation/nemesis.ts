@@ -121,8 +121,7 @@ export class Nemesis {
         break
       case 'lagBehind':
         // Isolate the broker until its partitions have new leaders. Then stall its disk just as it
-        // reconnects. The broker is then back on the network, but cannot yet persist the leader
-        // changes.
+        // reconnects. The broker is then reachable, but cannot yet persist the leader changes.
         this.#partition([[a], this.#others(victim)], leaderFailoverMs)
         this.#later(leaderFailoverMs, () => node.disk.stall(durationMs / 4))
         break

@@ -66,8 +66,8 @@ export function AddPartitionsDialog({ topic: { name, partitions } }: { topic: To
         hint={`The topic currently has ${plural(partitions, 'partition')}.`}
       />
       <Notice tone="warn">
-        Partitions cannot be removed later. New records may go to a different partition than
-        earlier records with the same key, so consumers can see them out of order.
+        Partitions cannot be removed later. New records may go to a different partition than earlier
+        records with the same key, so consumers can see them out of order.
       </Notice>
     </Dialog>
   )
