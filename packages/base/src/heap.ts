@@ -81,7 +81,10 @@ export class Heap<T> {
     this.#put(hole, rank, arrival, value)
   }
 
-  /** Whether the element at `index` sorts after one with this rank and insertion order. */
+  /**
+   * Whether the element at `index` sorts after an element with the given `rank` and `arrival`.
+   * Elements of equal rank are sorted by `arrival`, which is their insertion order.
+   */
   #isAfter(index: number, rank: number, arrival: number): boolean {
     const own = at(this.#ranks, index)
     return own > rank || (own === rank && at(this.#arrivals, index) > arrival)

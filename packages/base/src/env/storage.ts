@@ -58,9 +58,9 @@ export interface Environment {
     visit: (key: Uint8Array, value: Uint8Array) => boolean,
   ): void
   /**
-   * Reserves about `bytes` of disk space for this store, so that the store can still write small,
-   * essential data when the disk is full. Does nothing if the disk does not have that much free
-   * space. Writes use up the reserved space, and deletions return space to this store.
+   * Reserves about `bytes` of disk space, so that this store can still write small, essential data
+   * when the disk is full. Writes use up the reserve, and deleting data from the store refills the
+   * reserve. Does nothing if the disk has too little free space.
    *
    * Do not call this while a call to `commit` is pending.
    */

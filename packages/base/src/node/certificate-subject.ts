@@ -50,9 +50,10 @@ export function subjectNames({ raw, subject }: X509Certificate): SubjectNames | 
     .reverse()
     .join(',')
   const alias = subject.split('\n').reverse().join(',')
-  // One certificate's `alias` must never equal another certificate's `name`. That could happen if
-  // the alias contains an escaped NUL (`\00`), so drop such an alias. A `name` can contain `\00`
-  // too: like Kafka, we decode UTF-16 values as UTF-8, which turns each zero byte into a NUL.
+  // `name` is the subject in Kafka's format, and `alias` is the subject in OpenSSL's format. One
+  // certificate's alias must never equal another certificate's name. Kafka's format prints the
+  // UTF-16 value "a" as `\00a`. OpenSSL prints the same text for a different value, a NUL character
+  // followed by "a". So drop any alias that contains `\00`.
   return { name, alias: alias === name || /(?<!\\)(?:\\\\)*\\00/.test(alias) ? undefined : alias }
 }
 
@@ -68,9 +69,9 @@ function attributeText(attribute: Element): string {
 /**
  * Decodes an ASN.1 string, or returns undefined if the caller should print the value in hex.
  *
- * To match Kafka, this normally decodes the bytes as UTF-8, whatever the ASN.1 string type. But two
- * different values must not produce the same text. Where UTF-8 would allow that, this uses the
- * encoding of the string type or returns undefined.
+ * Kafka decodes every ASN.1 string type as UTF-8, and normally so do we. But for some values, UTF-8
+ * decoding would give the same text as for a different value. We decode those values with the
+ * encoding of their ASN.1 type, or return undefined.
  */
 function stringOf({ tag, content }: Element): string | undefined {
   if (tag === tags.bmp) {

@@ -6,12 +6,12 @@ import { type Clock, sleepOn, type Timer } from '../env/index.ts'
 const maxDelayMs = 2 ** 31 - 1
 
 /**
- * The longest delay for which we call `unref` on a timer before clearing it.
+ * We call `unref` on a timer before clearing it, unless the timer's delay exceeds this limit.
  *
- * Node keeps an internal list of timers for each distinct delay. Clearing the last timer normally
- * discards the list, so the next timer with that delay has to create a new list. After `unref`,
- * Node instead keeps the empty list until the delay has passed. The limit is needed because clients
- * choose their request timeouts, so each request could otherwise leave a list in memory for weeks.
+ * Node keeps one list of timers per delay. Clearing the last timer normally discards the list, and
+ * the next timer with that delay has to create a new list. Calling `unref` saves that work, because
+ * Node then keeps the empty list until the delay has passed. But clients choose their request
+ * timeouts. Without this limit, each request could leave a list in memory for weeks.
  */
 const maxKeptDelayMs = 60_000
 

@@ -5,9 +5,9 @@
 import { setFlagsFromString } from 'node:v8'
 
 /**
- * The percentage by which memory usage may grow between two full garbage collections. Without this
- * setting, V8 would collect whenever a broker's memory had grown by about 35 MB, which is more than
- * twice as often.
+ * The percentage by which memory usage may grow between two full garbage collections. By default,
+ * V8 would collect each time a broker's memory has grown by about 35 MB. This setting cuts the
+ * number of collections by more than half.
  */
 const growthPercent = 200
 
@@ -71,10 +71,10 @@ export function collectByAllMemory(): void {
  */
 const startMs = 2_000
 /**
- * The V8 flags that we turn off during startup. Without these flags, V8 collects garbage only when
- * the heap is full.
+ * We turn these V8 features off during startup to postpone garbage collection. While the features
+ * are off, V8 collects garbage only when the heap is full.
  *
- * Do not turn off the JIT compilers in the same way. Code that runs while they are off stays
+ * Do not add the JIT compilers to this list. Code that runs while the compilers are off stays
  * interpreted for thousands of calls, which would slow down every request.
  */
 const deferredGcFlags = ['incremental-marking', 'minor-gc-task'] as const

@@ -1,8 +1,9 @@
 // Loads the JavaScript files of a Klamm release build, using our own V8 code cache.
 //
-// Node's compile cache is not enough, because it stores only the code that V8 compiles while a file
-// loads. V8 compiles most functions later, on their first call, and that makes up a fifth of a
-// broker's startup time. We save our cache a few seconds after startup to include them too.
+// Node's compile cache stores only the code that V8 compiles while a file loads. But V8 compiles
+// most functions later, on their first call. Compiling those functions takes a fifth of a broker's
+// startup time. So we save our cache a few seconds after startup, when V8 has compiled those
+// functions too.
 
 import {
   closeSync,

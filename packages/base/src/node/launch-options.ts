@@ -58,8 +58,9 @@ export function launchOptions(kind: 'thread' | 'process', host: Host = process):
   }
   const onCommandLine = flagsIn(host.execArgv)
   const all = [...onCommandLine, ...inEnvironment]
-  // Filter the flags only if we have to remove `--input-type`. If we pass no options, the worker
-  // thread inherits all flags of the parent, even flags that the `perThread` list is missing.
+  // By default, a worker thread inherits all flags of its parent. Keep that default unless we must
+  // remove `--input-type`. The code below passes on only the flags that we know a worker thread
+  // accepts, so it could drop a useful flag.
   if (!all.some(({ name }) => name === '--input-type')) return {}
   return {
     execArgv: onCommandLine.filter(isPerThread).flatMap(({ args }) => args),
@@ -73,8 +74,8 @@ function isPerThread({ name }: Flag): boolean {
 }
 
 /**
- * Groups each flag in `args` with the values that follow it. Every argument that starts with a dash
- * begins a new flag, because Node.js does not accept such an argument as a value.
+ * Groups each flag in `args` with the values that follow it. An argument that starts with a dash is
+ * always a flag, because Node.js does not allow a flag's value to start with a dash.
  */
 function flagsIn(args: readonly string[]): Flag[] {
   const flags: { name: string; args: string[] }[] = []

@@ -2,7 +2,7 @@
 // - A file lock, implemented in file-lock.ts.
 // - A listening socket. This keeps out Klamm 0.1.0, which checks only the socket.
 //
-// The OS releases both locks however the process exits, so no stale lock needs cleaning up.
+// The OS releases both locks when the process exits, even in a crash, so no lock goes stale.
 
 import { createHash } from 'node:crypto'
 import { mkdirSync, statSync, unlinkSync } from 'node:fs'

@@ -13,11 +13,11 @@ import type { StreamHandlers } from '../env/index.ts'
  */
 const sharedBuffer = Buffer.allocUnsafeSlow(64 * 1024)
 /**
- * A small buffer for reading the start of a message. We use it after reading into a buffer from
- * `StreamHandlers.room`, because the next bytes probably begin a new message.
+ * A small buffer for reads that probably contain the start of a new message.
  *
- * `room` cannot supply a buffer for a message until the message's header has arrived. Any bytes
- * that we read along with the header have to be copied, so we read only a few.
+ * The receiver can supply a buffer for a whole message, but only after it has seen the message's
+ * header. Any bytes that we read together with the header must later be copied into the receiver's
+ * buffer. A small read leaves few bytes to copy.
  */
 const peekBuffer = sharedBuffer.subarray(0, 1024)
 

@@ -46,7 +46,8 @@ export function createTlsListener(
     ...withDefaults(source.options),
   })
   applyPartialTrust(server, source.options)
-  // Start watching only once listening, so that a failed `listen` leaks no watcher.
+  // Wait until the server is listening before we watch for new TLS options. Otherwise the watcher
+  // would leak if `listen` failed.
   server.once('listening', () => {
     const stop = source.watch(options => {
       // The new context has new ticket keys, so sessions verified by the old trust store cannot

@@ -11,13 +11,12 @@ export interface TrackedTask {
    */
   run<T>(work: () => Promise<T>): Promise<T>
   /**
-   * Adds the rest of the calling async function to this task, so that `isCurrent` is true in that
-   * code. Timer and promise callbacks that the task scheduled earlier no longer belong to the task.
-   * A call costs about as much as two awaits.
+   * Starts tracking the async function that calls `enter`: `isCurrent` is true from this call until
+   * that function ends. Tracking starts afresh, so `isCurrent` becomes false in timer and promise
+   * callbacks that were scheduled earlier. A call costs about as much as two awaits.
    *
-   * Before Node.js 24, the async function has to be found on the call stack, so `callee` is
-   * required. Pass a function that the async function called directly and that has not returned
-   * yet.
+   * Before Node.js 24, `callee` is required, and `enter` tracks the function that called `callee`.
+   * `callee` must still be on the call stack, because `enter` searches the stack for it.
    */
   enter(callee?: () => unknown): void
   readonly isCurrent: boolean
@@ -25,8 +24,8 @@ export interface TrackedTask {
    * True if the function that was passed to `run` is awaiting the current code, directly or
    * indirectly.
    *
-   * This relies on V8's async stack trace. The trace stops at a callback and at a promise with
-   * several listeners, so the result can be a false negative.
+   * The result can be false even though the function is waiting. We follow V8's async stack trace,
+   * which cannot see past a callback or past a promise that has several listeners.
    */
   readonly isAwaiting: boolean
   /** Ends the task, so that `isCurrent` is false until the next `run` or `enter`. */

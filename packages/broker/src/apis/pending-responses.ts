@@ -26,8 +26,8 @@ export class PendingResponses {
   }
 
   /**
-   * Registers a function to call if the request times out or is aborted. The function should cancel
-   * the wait for one partition's write to become durable or committed.
+   * Registers a cleanup function that runs if the request times out or is aborted. A caller that is
+   * waiting for a write to become durable or committed uses the function to stop waiting.
    */
   onCancel(giveUp: () => void): void {
     this.#cancellers.push(giveUp)

@@ -51,9 +51,9 @@ export interface BrokerServices {
   readonly partitions: PartitionLookup
   readonly schedules: Pick<Schedules, 'replicaOf'>
   /**
-   * Resolves to true if the controller is known not to have fenced this broker. If the result is
-   * false, other brokers may have taken over this broker's partitions. A handler must then not tell
-   * a client that data does not exist, because a new leader may have that data.
+   * Resolves to true if this broker can confirm that the controller has not fenced it. After a
+   * false result, a request handler must not tell a client that data does not exist. Another broker
+   * may have become the partition's leader, and may have the data.
    */
   readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>
   readonly recordWork: RecordWork

@@ -21,8 +21,9 @@ import { KeyOffsets } from './key-offsets.ts'
 /**
  * The largest delete horizon that compaction writes. It is 140,000 years away, so it means "never".
  *
- * Older Klamm releases reject a batch if its delete horizon or a timestamp delta exceeds 2^53. The
- * deltas are relative to the horizon, so this cap leaves room for both.
+ * Older Klamm releases reject a batch if its delete horizon or a timestamp delta exceeds 2^53. Each
+ * delta is a record's timestamp minus the horizon, so a huge horizon also makes the deltas huge.
+ * With this cap, the horizon and the deltas stay within the limit.
  */
 const maxDeleteHorizonMs = 2 ** 52
 
@@ -58,13 +59,14 @@ export interface CleanedTransactions {
   /** For each batch, whether its transaction was aborted. */
   readonly isAborted: readonly boolean[]
   /**
-   * The ids of the producers that have a transaction open where `CleanTask.batches` begins. A
-   * producer is included only if compaction has kept an earlier batch of that transaction.
+   * A transaction may have started earlier in the log and still be open at the first batch of this
+   * task. If compaction kept any of that transaction's earlier batches, this set contains the
+   * transaction's producer id. The cleaner must then keep the transaction's marker.
    */
   readonly withBatches: ReadonlySet<number>
   /**
-   * Whether transaction markers may be removed. False while another replica may have received the
-   * records of a transaction but still needs the marker.
+   * Whether the cleaner may remove transaction markers. This is false while another replica may
+   * have copied a transaction's records but not yet the marker that ends the transaction.
    */
   readonly mayRemoveMarkers: boolean
 }

@@ -284,8 +284,8 @@ async function replaceWithCleaned(
 ): Promise<boolean> {
   const first = cleaned.findIndex(outcome => outcome !== 'same')
   if (first < 0) return true
-  // `log.replace` requires the old and the new batches to end at the same offset. So the range that
-  // we replace must not end with a removed batch. If it would, extend it by one batch.
+  // `log.replace` requires the old and the new batches to end at the same offset. So if compaction
+  // removed the last batch of the range, extend the range to include the next batch.
   let end = cleaned.findLastIndex(outcome => outcome !== 'same') + 1
   if (cleaned[end - 1] === 'gone') end += 1
   const kept = cleaned.slice(first, end).flatMap((outcome, i): StoredBatch[] => {
@@ -293,9 +293,9 @@ async function replaceWithCleaned(
     assert(header !== undefined && bytes !== undefined, 'the cleaner returned too many results')
     if (outcome === 'gone') return []
     if (outcome === 'same') return [{ header, bytes }]
-    // Compaction must not reset a batch's age. If none of the remaining records has a timestamp,
-    // the age is measured from the append time. So carry over the old batch's timestamp or append
-    // time.
+    // Compaction must not reset a batch's age. The rewritten batch may have no record with a
+    // timestamp left, and its age is then measured from its append time. So set the append time of
+    // the rewritten batch to the time from which the old batch's age was measured.
     const timeMs = batchTimeOf(header) ?? 0
     return [{ header: withAppendTime(readBatchHeader(outcome), timeMs), bytes: outcome }]
   })

@@ -36,8 +36,9 @@ export function brokerKey(name: string): BrokerKey | undefined {
 }
 
 /**
- * Returns the definition of a config that has a listener prefix. Kafka lets any such config be
- * changed at run time, so the returned definition always sets `update`.
+ * Returns the definition of a per-listener config, `listener.name.<listener>.<base>`. Kafka allows
+ * every per-listener config to be changed at run time. So the returned definition always has an
+ * `update` mode, which marks a config as dynamic.
  */
 function forListener(
   definition: ConfigDefinition,

@@ -35,7 +35,7 @@ export interface Rejection {
    * does anyway. The comparison ignores case.
    */
   readonly allowed?: readonly string[]
-  /** If set, only values that match this pattern are rejected. */
+  /** If set, Klamm rejects a value only if it matches this pattern, and accepts all others. */
   readonly onlyIf?: RegExp
 }
 

@@ -66,8 +66,9 @@ const unitsMs: ReadonlyMap<string, number> = new Map([
  * Config defaults for schedule topics, which take precedence over the broker's defaults. A schedule
  * topic holds records until they are due and then moves them to another topic.
  *
- * The response to a retried produce request depends on the records that the first attempt wrote.
- * min.compaction.lag.ms keeps those records long enough for the retry to get the same response.
+ * min.compaction.lag.ms is set for the sake of producer retries. A Produce response lists the
+ * records that were dropped as duplicates. To send the same list for a retry, the broker needs the
+ * records that the first attempt wrote, so compaction must not remove those records too soon.
  */
 const scheduleDefaults: ReadonlyMap<string, string> = new Map([
   ['cleanup.policy', 'compact'],
@@ -177,18 +178,21 @@ export function brokerDefaultEntries(brokerDefault: ReadonlyMap<string, string>)
 }
 
 /**
- * Whether DescribeConfigs reports a config as read-only. This includes configs for which Klamm
- * accepts only certain values, because admin tools assume that a writable config can be set to any
- * value that Kafka allows.
+ * Whether DescribeConfigs reports a config as read-only.
+ *
+ * Admin tools assume that a writable config can be set to any value that Kafka allows. So if Klamm
+ * accepts only some of those values, we report the config as read-only.
  */
 function isReadOnly({ update, rejected }: ConfigDefinition): boolean {
   return update === undefined || update === 'unchangedOnly' || rejected !== undefined
 }
 
 /**
- * Returns the layers to search when a topic inherits its value from the broker config `name`. Some
- * configs can be set for a single broker only for compatibility with Kafka. They are marked
- * `storedPerBroker`, and for them the per-broker layer is replaced with an empty map.
+ * Returns the sources of config values to search when a topic inherits the broker config `name`.
+ *
+ * A config that is marked `storedPerBroker` must have the same value on all brokers. Like Kafka,
+ * Klamm lets users set such a config for one broker, but Klamm ignores that value. So the result
+ * omits the per-broker values for such a config.
  */
 function layersForTopics(name: string, layers: BrokerLayers): BrokerLayers {
   return brokerDefinitions.get(name)?.storedPerBroker ? { ...layers, broker: new Map() } : layers
@@ -246,7 +250,10 @@ function documentationOf(definition: ConfigDefinition, source: ConfigSource): st
     : doc
 }
 
-/** Converts a value of the config `name` to ms. -1 means no limit in any unit and is not scaled. */
+/**
+ * Converts a value of the config `name` to milliseconds. The value -1 means "no limit", so it is
+ * returned unchanged.
+ */
 function inMs(name: string, value: string): string {
   const unitMs = unitsMs.get(name)
   return unitMs === undefined || value.startsWith('-') ? value : `${Number(value) * unitMs}`

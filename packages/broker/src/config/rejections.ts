@@ -76,8 +76,9 @@ export const rejections = {
   jaas: {
     instead:
       'users and login modules are not read from JAAS. Create users with the users option, the --users flag or "klamm user create"',
-    // Kafka requires each mechanism to have a JAAS entry that names Kafka's built-in login module,
-    // so accept such an entry.
+    // Reject a JAAS entry only if it defines users, sets an `unsecuredValidator` option or names a
+    // custom login module. Other entries must be accepted, because Kafka requires an entry for each
+    // SASL mechanism.
     onlyIf:
       /\buser_|\bunsecuredValidator|(?:^|;)\s*(?!org\.apache\.kafka\.common\.security\.)[^\s;]/,
   },

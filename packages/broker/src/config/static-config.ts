@@ -40,7 +40,8 @@ export function isIgnoredAtStart(name: string, listeners: readonly RunningListen
   const key = brokerKey(name)
   if (key === undefined) return false
   const { base, listener, definition } = key
-  // As in Kafka, a prefix matches only if it spells the listener's name in lower case.
+  // As in Kafka, the prefix `listener.name.<listener>.` must give the listener's name in lower
+  // case. Otherwise the config applies to no listener.
   const addressed = listeners.filter(
     each => listener === undefined || each.name.toLowerCase() === listener,
   )
@@ -78,8 +79,9 @@ export function brokerSynonymOf(topicConfigName: string): string | undefined {
  * Whether `klamm provision` applies this config to the running cluster, instead of passing it to
  * the brokers at startup.
  *
- * This is false for a config that Klamm accepts at run time but then ignores. Older releases reject
- * such a change, and the controller may still run an older release during a rolling upgrade.
+ * Some configs can be changed at run time, but the change has no effect in Klamm. This returns
+ * false for those configs. During a rolling upgrade the controller may still run an older release,
+ * which would reject a request to change them.
  */
 export function isLiveConfig(name: string): boolean {
   const update = staticBrokerDefinitions.get(name)?.update

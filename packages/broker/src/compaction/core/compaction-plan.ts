@@ -84,8 +84,9 @@ export function* compactionPlan(
   const dirtyOffset = Math.max(log.cleanEndOffset, log.logStartOffset)
   let [endOffset, dirtyBytes, recordCount] = [dirtyOffset, 0, 0]
   let isOverdue = false
-  // Some batches have neither a timestamp nor an append time. Treat them as old, but only once the
-  // log has been open for min.compaction.lag.ms. Until then they could still be too young.
+  // The age of a batch is unknown if the batch has neither a timestamp nor an append time. Such a
+  // batch may have been written just before the log was opened. So treat the batch as old only
+  // after the log has been open for min.compaction.lag.ms.
   const unknownTimeMs = wallMs - log.openedMs < limits.minCompactionLagMs ? log.openedMs : -1
   let cleanBytes: number | undefined
   for (const batch of batchesInSteps(log, dirtyOffset)) {

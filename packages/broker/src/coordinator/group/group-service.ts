@@ -94,11 +94,10 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
         return { kind: 'patternResolved', groupId, pattern, ...resolution, availableBytes }
       },
       commitTimeoutMs: () => this.#config.commitTimeoutMs,
-      // Delete the offsets of topics that are missing from this broker's metadata. This is safe
-      // even if the metadata lags. This broker learned from the metadata log that it is the
-      // coordinator, so it has seen every topic that was created before that point. Earlier
-      // coordinators accepted offsets only for such topics. So a missing topic must have been
-      // deleted.
+      // Delete the offsets of topics that are missing from this broker's metadata. A missing topic
+      // must have been deleted, even if the metadata lags. An earlier coordinator accepted the
+      // offsets, so the topic was created before this broker became the coordinator. This broker
+      // has read the metadata log at least that far, so it has seen the topic's creation.
       onLoaded: (machine, schedule) => {
         for (const operation of missedDeletions(machine.offsets, topicIdOf)) {
           schedule(topicKey(operation), operation)

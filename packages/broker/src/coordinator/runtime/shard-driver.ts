@@ -120,8 +120,9 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
   }
 
   /**
-   * Appends a transaction marker synchronously, and resolves when the marker is committed and
-   * applied. Rejects like `run`, or with the error of the append.
+   * Appends a transaction marker to the log before returning. The returned promise resolves when
+   * the marker is committed and applied. It rejects if the append fails, or with the same errors as
+   * the `run` method.
    */
   async appendMarker(marker: Marker, signal: AbortSignal): Promise<void> {
     await this.#park<void>(signal, replyTo => {
@@ -198,9 +199,9 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
     let offset = log.logStartOffset
     do {
       offset = await this.#loadFrom(offset, signal)
-      // Wait until everything that we loaded is below the high watermark. We cannot simply ignore
-      // the records above it, because the previous leader may have acknowledged them. A group's
-      // offsets could then move backwards (invariant GRP-3).
+      // Wait until all loaded records are below the high watermark. The previous leader may have
+      // acknowledged records that are still above our high watermark. If we ignored those records,
+      // a group's offsets could move backwards (invariant GRP-3).
       await untilAborted(log.whenCommitted(offset), signal)
       if (this.#state !== 'loading') return
     } while (offset < log.logEndOffset)

@@ -27,10 +27,10 @@ interface Batch {
 const maxBatchBytes = 512 * 1024
 
 /**
- * An estimate of the size of one partition's state. When we load a state, the coordinator writes
- * the whole state back to its log with a new state epoch. So loads count toward `maxBatchBytes`
- * just as writes do. We need an estimate because the real size is unknown until the state is
- * loaded.
+ * The number of bytes that a request to load one share partition's state counts toward
+ * `maxBatchBytes`. A load causes a write: the coordinator appends the whole state to its log again
+ * with a new epoch, in order to fence earlier partition leaders. The real size is unknown until the
+ * response arrives, so we use this estimate.
  */
 const assumedLoadBytes = 32 * 1024
 

@@ -105,8 +105,9 @@ export class ShareGroups {
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error
       const message = `The start offsets of the share group could not be stored: ${error.message}`
-      // This broker is still the group coordinator, so return an error that makes the client retry
-      // here instead of looking up the coordinator again.
+      // COORDINATOR_NOT_AVAILABLE would make the client look up its group coordinator again. But
+      // this broker is still the group coordinator. So return COORDINATOR_LOAD_IN_PROGRESS instead,
+      // which makes the client retry with this broker.
       const isBusy = error.errorName === 'COORDINATOR_NOT_AVAILABLE'
       return failedHeartbeat({
         error: isBusy ? 'COORDINATOR_LOAD_IN_PROGRESS' : error.errorName,
@@ -146,10 +147,10 @@ export class ShareGroups {
       return { topicId, partitionCount, isCreatedLater: false }
     })
     const states = offsets.map(each => ({ ...initialState, ...each }))
-    // `offsets` may cover only some partitions of a topic that is new to the group. So first store
-    // a start offset for every partition of such a topic. Otherwise the share coordinator would
-    // assume that the omitted partitions were added to the topic later, and would start them at
-    // offset 0.
+    // Suppose that the group has no state for a topic yet, and `offsets` lists only some of the
+    // topic's partitions. The share coordinator would assume that the other partitions were added
+    // to the topic later, and would start them at offset 0. So first store a start offset for every
+    // partition of the topic.
     await this.#initialize(groupId, topics, signal, states)
     return this.#resetOrDeleteState(groupId, 'reset', () => states, signal)
   }
@@ -182,10 +183,11 @@ export class ShareGroups {
   /**
    * Resets or deletes the share state of a group. The group must be empty.
    *
-   * A member may join just after the group was found empty. While handling that member's first
-   * heartbeat, the broker sends `initialize` to the share coordinator, which advances the state
-   * epoch. If our request arrives after `initialize`, it carries an outdated epoch and is rejected.
-   * If it arrives before `initialize`, it takes effect before the member starts consuming.
+   * A member may join between our check that the group is empty and our request to the share
+   * coordinator. The member's first heartbeat sends `initialize` to the share coordinator and so
+   * advances the state epoch. Both orders are safe:
+   * - If `initialize` arrives first, our reset or deletion has an old epoch and is rejected.
+   * - If our reset or deletion arrives first, it takes effect before the member consumes anything.
    */
   async #resetOrDeleteState(
     groupId: string,
@@ -214,14 +216,14 @@ export class ShareGroups {
   }
 
   /**
-   * Stores a start offset for every partition of the topics that are new to the group. A partition
-   * that is listed in `given` starts at the given offset. The other partitions start at a default
-   * offset that depends on share.auto.offset.reset.
+   * Stores a start offset for every partition of the topics for which the group has no state yet.
+   * The offset comes from `given` if the partition is listed there. Otherwise
+   * share.auto.offset.reset determines a default offset.
    *
-   * It would be unsafe to store the default offset first and the given offset afterwards, because
-   * the default may be higher. If a topic is configured as the group's queue (`klamm.queue.group`),
-   * the partition leaders delete all records below the start offset. They could delete records that
-   * the group still needs.
+   * The given offsets must be part of this first write. If a topic is the group's queue
+   * (`klamm.queue.group`), its partition leaders delete all records below the start offset. Suppose
+   * that we stored a default of 100 and then corrected it to 50. Between the two writes, a leader
+   * could delete records 50 to 99, which the group still needs.
    */
   async #initialize(
     groupId: string,

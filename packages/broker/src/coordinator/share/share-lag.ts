@@ -39,10 +39,10 @@ export async function shareLags(
 ): Promise<Map<TopicImage, PartitionLag[]>> {
   const stored = grouped(await shareGroups.storedStates(groupId, signal), ({ topicId }) => topicId)
   const { offsetReset, priorityTopics } = shareGroups.configOf(groupId)
-  // A queue has a lag even before any consumer has joined, and that lag is measured from the first
-  // record. Two kinds of topic can be a queue of this group: the topic that has the same name as
-  // the group, and the group's priority topics. The topic config `klamm.queue.group` must also name
-  // the group.
+  // Find the topics that serve as this group's queues. Their records count as lag even before the
+  // first consumer joins. A queue topic has its config `klamm.queue.group` set to the group id. The
+  // topic must also be named after the group, or be listed in the group config
+  // `klamm.priority.topics`.
   const queueTopics = (offsetReset === 'earliest' ? [groupId, ...priorityTopics] : [])
     .filter(name => nameOf(image.configs.of('topic', name).get('klamm.queue.group')) === groupId)
     .map(name => image.topics.byName(name))

@@ -17,8 +17,8 @@ export interface LoadedShareState {
   /** `state.startOffset` may be below the log start offset or above the log end offset. */
   readonly state: ShareState
   /**
-   * A leader may deliver records only for a limited time, called its lease. This is the lease
-   * duration that the last call to write() stored.
+   * The `leaseMs` argument of the most recent `write` for this share partition. A lease is the
+   * limited time during which a partition leader may deliver records.
    */
   readonly leaseMs: number
   /**

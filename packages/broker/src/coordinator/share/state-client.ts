@@ -25,7 +25,7 @@ const retriable: ReadonlySet<ErrorName> = new Set([
   'COORDINATOR_NOT_AVAILABLE',
 ] as const)
 
-/** The delay before a retry starts at `firstRetryMs` and doubles up to `maxRetryMs`. */
+/** The first retry waits `firstRetryMs`. Each later retry doubles the wait, up to `maxRetryMs`. */
 const firstRetryMs = 2
 const maxRetryMs = 100
 

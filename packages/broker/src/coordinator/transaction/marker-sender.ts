@@ -150,13 +150,13 @@ export class MarkerSender implements AsyncDisposable {
 
   /**
    * Looks up the leader of each partition that still needs the marker, and groups the partitions by
-   * leader. Topics are looked up by name. A recreated topic therefore still gets the marker, which
-   * it needs if it has accepted batches of this transaction.
+   * leader. Topics are looked up by name, so a recreated topic also gets the marker. The recreated
+   * topic may have accepted batches of this transaction.
    *
    * A partition that is missing from this broker's metadata has been deleted, and needs no marker.
-   * It cannot be a new partition that this broker has yet to learn about, even if a previous
-   * coordinator added it to the transaction. The partition was then created before this broker was
-   * elected coordinator, and this broker has applied all metadata up to that election.
+   * Lagging metadata cannot be the cause. Any partition that a previous coordinator added to the
+   * transaction was created before this broker became the coordinator. This broker has read the
+   * metadata log at least that far.
    */
   #route(job: Job): Map<number, LeaderPartitions['topics'][number][]> {
     const { topics } = this.#options.image()

@@ -91,9 +91,9 @@ export class GroupTable {
     const { groupId, memberId, protocolType } = operation.request
     const group = this.#consumer.get(groupId)
     const storedType = group ? consumerProtocolType : this.#classic.get(groupId)?.protocolType
-    // If the coordinator is out of memory for groups, reject a join that would use more memory even
-    // after the member has left. That is the case if the join creates a group, or replaces the
-    // group's protocol type with a longer string.
+    // A group and its protocol type stay in memory even after all members have left. So if the
+    // coordinator is out of memory, reject a join that would create a group or give the group a
+    // longer protocol type.
     if (operation.isFull && protocolType.length > (storedType?.length ?? -1)) {
       effects.answer(operation.replyTo, failedJoin(noMemory.error, memberId))
       return

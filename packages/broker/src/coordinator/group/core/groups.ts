@@ -50,7 +50,10 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange,
     return this.table.classic
   }
 
-  /** Approximate memory used by members, offset metadata and offsets of open transactions. */
+  /**
+   * The approximate memory used by group members, by the metadata strings of committed offsets, and
+   * by the offsets that belong to open transactions.
+   */
   get heldBytes(): number {
     return this.table.bytes + this.offsets.heldBytes
   }
@@ -179,9 +182,9 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange,
       failure === undefined
         ? this.table.consumerHeartbeat(operation, effects)
         : failedHeartbeat(failure)
-    // Some responses may reflect log records that are not replicated yet, so they must wait for
-    // replication. These are errors, new assignments, and responses to a member that is leaving.
-    // The last kind has a negative epoch.
+    // A response must wait for replication if it may depend on records that are not replicated yet.
+    // This applies to errors, to new assignments and to responses to a leaving member. A negative
+    // epoch identifies a leaving member.
     const mustWait =
       reply.error !== 'NONE' || reply.assignment !== undefined || reply.memberEpoch < 0
     if (mustWait) effects.waitForAppended()

@@ -51,7 +51,8 @@ export function commit(offsets: Offsets, operation: CommitOperation, effects: Ef
       if (operation.isFull && offsets.candidates(groupId, topic, partition).length === 0) {
         return { partition, error: 'INVALID_COMMIT_OFFSET_SIZE' as const }
       }
-      // A transactional offset is stored in addition to the current offset, so it frees no memory.
+      // An ordinary commit replaces the current offset, which frees that offset's memory. A
+      // transactional commit frees nothing yet, because both offsets are kept for now.
       const before = producer ? undefined : offsets.get('appended', groupId, topic, partition)
       const growthBytes = metadataBytes({ metadata }) - metadataBytes(before)
       const isTooMuch = growthBytes > 0 && growthBytes > leftBytes
@@ -172,9 +173,9 @@ export function deleteTopicOffsets(
   let count = 0
   for (const groupId of offsets.groupIds()) {
     for (const partition of offsets.partitions(groupId, topic)) {
-      // The topic may have been recreated under the same name. The group may already have committed
-      // an offset for the new topic, possibly in an open transaction. Our tombstone would delete
-      // that offset too, so skip the partition in that case.
+      // Suppose that the topic was recreated under the same name, and the group has committed an
+      // offset for the new topic, possibly in an open transaction. A tombstone for the old topic's
+      // offset would delete the new offset too. So skip the partition in that case.
       const values = offsets.candidates(groupId, topic, partition)
       if (values.length === 0 || !values.every(value => isOfTopic(value, topicId))) continue
       if (count === maxTombstonesPerBatch) {

@@ -16,8 +16,8 @@ interface Cell {
   /** How many changes to `appended` are not replicated yet, and so have not reached `committed`. */
   pendingCount: number
   /**
-   * The sequence number of the log record that last set `appended`. Offset commits and tombstones
-   * are numbered in log order, so that we can tell which of two records was written later.
+   * The position in log order of the offset commit or tombstone that last changed this offset. We
+   * compare positions to tell which of two records was written later.
    */
   sequence: number
   /** The offsets of open transactions, by producer id; undefined if there are none. */

@@ -88,8 +88,8 @@ export interface Outcome<Operation, Entry, Change, Request = never> {
   /** If set, `records` are appended as a transactional batch of this producer. */
   readonly producer?: Producer | undefined
   /**
-   * Requests that the coordinator wants to send. They are sent after `records` have been
-   * replicated. They are not dropped if replication takes longer than `commitTimeoutMs`.
+   * Requests for the coordinator to send once `records` have been replicated. A slow replication
+   * only delays these requests. Unlike the responses, they are not subject to `commitTimeoutMs`.
    */
   readonly requests?: readonly Request[]
   /**

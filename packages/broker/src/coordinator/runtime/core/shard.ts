@@ -307,8 +307,8 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
 
   #release({ answers, requests }: Pick<Pending<Entry, Request>, 'answers' | 'requests'>): void {
     for (const answer of answers) this.#answers.push(answer)
-    // While loading, we are replaying old records, and an earlier coordinator has already sent
-    // their requests. Do not send those again. `Machine.loaded` resends the ones that did not
+    // Replaying the log during loading can produce requests that an earlier coordinator has already
+    // sent. Drop those requests. After loading, `Machine.loaded` resends any request that did not
     // finish.
     if (requests === undefined || !this.#isLoaded) return
     for (const request of requests) this.#requests.push(request)

@@ -37,9 +37,10 @@ const nothing: StateOutcome = {
 }
 
 /**
- * Limits how many share partitions one group may have, so that the tombstones that delete them all
- * fit into one record batch. For this limit, each share partition counts with the size of an empty
- * state, because a tombstone does not contain the state's data.
+ * The limit on the total size of the tombstones that are needed to delete one group. All of these
+ * tombstones must fit into one record batch. Each share partition needs one tombstone, so this
+ * limits the number of share partitions per group. We estimate a tombstone's size as the size of an
+ * empty state.
  */
 const maxGroupBytes = 16 * 1024 * 1024
 
@@ -58,12 +59,13 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
   readonly table = new StateTable()
   readonly #partitionCountOf: (topicId: string) => number
   /**
-   * The newest state epoch at the time when this coordinator finished loading its log.
+   * The value of the epoch counter when this coordinator finished loading its log. All groups take
+   * their state epochs from this one counter.
    *
-   * A request to reset or delete a group's state must fail if the group has used a newer epoch than
-   * the request carries. But all groups draw their epochs from one counter, and compaction keeps
-   * only the counter's last value. So after loading, we assume that every group has used that
-   * value.
+   * A request to reset or delete a group's state carries an epoch. The request must fail if the
+   * group has taken a newer epoch since. But compaction keeps only the counter's last value, so the
+   * log may not show each group's latest epoch. To be safe, we assume that every group has taken
+   * the last value.
    */
   #loadedEpoch = 0
 
@@ -215,9 +217,11 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
   }
 
   /**
-   * Resets the start offsets of the partitions. A partition leader may still try to write the state
-   * that it loaded before the reset. To reject such writes, this sets the state epoch to 0, which a
-   * load never returns.
+   * Resets the start offsets of the partitions.
+   *
+   * A partition leader must not overwrite the reset with state that it loaded earlier. Each write
+   * carries the epoch that the leader received when it loaded the state, and fails if the stored
+   * epoch differs. So this sets the stored epoch to 0, an epoch that no leader ever receives.
    */
   #reset({ groupId, partitions }: StateRequest): Decision {
     const isKnown = partitions.every(({ topicId }) => this.table.hasTopic(groupId, topicId))
@@ -241,12 +245,11 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
   }
 
   /**
-   * Deletes the state of topics that are missing from this broker's metadata.
-   *
-   * This is safe even if the metadata lags. If an earlier coordinator stored the state, the topic
-   * was created before this broker's election, and this broker has read the metadata up to that
-   * election. If this broker stored the state, it first checked that the topic was in its metadata.
-   * In both cases a topic can be missing only because it was deleted.
+   * Deletes the state of topics that are missing from this broker's metadata. A missing topic must
+   * have been deleted, even if the metadata lags:
+   * - If this broker stored the state, it first checked that the topic was in its metadata.
+   * - If an earlier coordinator stored the state, the topic was created before this broker became
+   *   the coordinator. This broker has read the metadata log at least that far.
    */
   #purge(at: Instant): StateOutcome {
     const records: StateRecord[] = []

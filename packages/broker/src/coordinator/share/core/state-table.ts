@@ -1,5 +1,5 @@
-// Holds the share partition states that one shard of the share coordinator stores. A state is
-// looked up by group, topic and partition.
+// The in-memory table of one share coordinator shard. The table maps a group, topic and partition
+// to the state of that share partition.
 
 import type { PartitionId, PartitionState, StateRecord, StoredState } from './types.ts'
 

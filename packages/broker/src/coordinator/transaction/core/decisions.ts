@@ -206,8 +206,10 @@ function endWithBump(known: Transaction, request: EndRequest, context: DecisionC
 }
 
 /**
- * Accepts the request with `next` as the new state, which must have no pending markers. If the
- * producer epoch has reached the maximum, the transactional id gets a new producer id with epoch 0.
+ * Returns a decision to store `next` as the transaction's state. If the producer epoch has reached
+ * its maximum, the stored state gets a new producer id with epoch 0.
+ *
+ * Call this only if no commit or abort markers remain to be written for `next`.
  */
 function withUsableEpoch(
   next: Transaction,

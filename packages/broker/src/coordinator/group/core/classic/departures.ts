@@ -1,10 +1,10 @@
-// Keeps a new coordinator from waiting for group members that are gone. A member is gone if it left
-// after the last assignment was stored, or if it ran in the process of an embedded cluster that has
-// since restarted.
+// A new coordinator should not wait for group members that are gone. A member is gone if it left
+// after the last assignment was stored. A member is also gone if it shared a process with an
+// embedded cluster and that cluster has restarted.
 //
-// To store that a member left, we append the last group record again with that member's session
-// timeout set to zero. Any coordinator, even of an older release, then expires the member on load
-// and rebalances. If we omitted the member instead, the group would load as stable, and the
+// When a member leaves, we append the last group record again with that member's session timeout
+// set to zero. Any coordinator that loads the record, even one of an older release, expires the
+// member and rebalances. If we omitted the member instead, the group would load as stable, and the
 // member's partitions would have no owner.
 
 import type { Effects } from '../effects.ts'
@@ -13,8 +13,8 @@ import { ClassicGroup } from './group.ts'
 import { prepareRebalance, removeMember } from './rebalance.ts'
 
 /**
- * `logged` is the group's latest record in the log. If any of the members that it lists have since
- * left `group`, returns a copy of that record in which those members are marked as gone.
+ * Returns a copy of `logged`, the group's latest log record, that marks the members that have since
+ * left the group. Returns undefined if no member has left.
  */
 export function departureRecord(
   logged: GroupMetadataRecord,

@@ -45,8 +45,9 @@ export function join(group: ClassicGroup, operation: JoinOperation, effects: Eff
     // A member that needs no additional memory can always rejoin.
     effects.answer(replyTo, failedJoin('COORDINATOR_NOT_AVAILABLE', request.memberId))
   } else if (!fitsInGroup(group, request.memberId, growthBytes, effects.config)) {
-    // The group is full. The sender may already be a member, if `group.max.size` was lowered and
-    // the other members rejoined first. So remove the sender from the group as well.
+    // The group is full, so reject the join. Even an existing member can be rejected, if
+    // `group.max.size` was lowered and the other members rejoined first. Such a member must also be
+    // removed from the group.
     group.remove(request.memberId)
     effects.endSession(group.groupId, request.memberId)
     effects.answer(replyTo, failedJoin('GROUP_MAX_SIZE_REACHED', ''))

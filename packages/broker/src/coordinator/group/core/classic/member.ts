@@ -10,8 +10,9 @@ export interface Member {
   readonly clientId: string
   readonly clientHost: string
   /**
-   * Set only if this consumer runs in the same process as an embedded cluster. Such a cluster gets
-   * a new run id each time it starts. This is the run id that it had when the consumer joined.
+   * Lets the coordinator detect that this consumer's process has restarted. An embedded cluster
+   * gets a new run id on every start, and this field holds the run id from when the consumer
+   * joined. Set only if the consumer runs in the same process as the embedded cluster.
    */
   readonly runId?: string | undefined
   /**

@@ -61,8 +61,10 @@ export function joinExpired(group: ClassicGroup, effects: Effects): void {
 
 /**
  * Handles the SyncGroup timeout. Removes the members that have not sent SyncGroup (KIP-735), and
- * starts a new rebalance. The timeout can also fire because the coordinator was too slow to
- * replicate the assignment. The group leader has sent SyncGroup in that case, so it is not removed.
+ * starts a new rebalance.
+ *
+ * The timeout also fires if the group leader sent its assignment in time but the coordinator was
+ * too slow to replicate the assignment. In that case the group leader stays in the group.
  */
 export function syncExpired(group: ClassicGroup, generationId: number, effects: Effects): void {
   const isWaiting = group.state === 'completingRebalance' || group.pendingSyncs.size > 0
@@ -81,8 +83,8 @@ export function sessionExpired(group: ClassicGroup, memberId: string, effects: E
   const member = group.member(memberId)
   if (member === undefined) return
   // Do not expire a member that is waiting for our JoinGroup or SyncGroup response. Its session
-  // restarts when we respond. New members are the exception. Their timer limits the wait for the
-  // first JoinGroup response, and is our only way to detect that such a client has died.
+  // restarts when we respond. But do expire a new member that is waiting for its first JoinGroup
+  // response, because we have no other way to detect that a new client has died.
   const isWaiting = member.awaitingJoin !== undefined || member.awaitingSync !== undefined
   if (isWaiting && !member.isNew) return
   removeMember(group, memberId, effects)

@@ -90,16 +90,17 @@ export const noMemory = {
 } as const satisfies Failure
 
 /**
- * A member may subscribe to a regex and to topic names at once. The assignor has to build a merged
- * topic list for each distinct subscription of that kind. This constant limits the total number of
- * regex matches in those lists. Building lists of that size takes about 0.1 s.
+ * Limits the assignor's work for members that subscribe to both a regex and topic names. For each
+ * distinct subscription of that kind, the assignor merges the names and the regex's matches into
+ * one list. All these lists together may contain at most this many regex matches. Building lists of
+ * that size takes about 0.1 s.
  */
 const maxCombinedTopics = 200_000
 
 /**
- * Enforces `maxCombinedTopics`, which applies to members that subscribe to a regex and to topic
- * names at once. Such subscriptions are expensive for the assignor, so this returns an error if
- * their regexes match too many topics. `matchCount` returns the number of matches of one regex.
+ * Checks the members that subscribe to both a regex and topic names, because their subscriptions
+ * are expensive for the assignor. Returns an error if their regexes match more than
+ * `maxCombinedTopics` topics in total. `matchCount` returns how many topics one regex matches.
  */
 export function validateCombinations(
   members: Iterable<MemberMetadata>,
@@ -115,9 +116,9 @@ export function validateCombinations(
   }
   if (count <= maxCombinedTopics) return undefined
   const message =
-    `In one group, subscriptions that combine a pattern with topic names may match at most ` +
-    `${maxCombinedTopics} topics in total, but would match ${count}. Give the members the same ` +
-    'subscription, or split the group.'
+    `The subscriptions of this group that have both a pattern and topic names would match ` +
+    `${count} topics in total, but the limit is ${maxCombinedTopics}. Identical subscriptions ` +
+    'count only once, so give the members the same subscription, or split the group.'
   return { error: 'GROUP_MAX_SIZE_REACHED', message }
 }
 
@@ -183,9 +184,9 @@ export function eraseGroup(draft: Draft): void {
 }
 
 /**
- * Whether the member is presumed dead because its process has restarted. We can tell this only for
- * a consumer that shares its process with an embedded cluster. Such a member carries the cluster's
- * run id, which changes each time the cluster starts.
+ * Whether the member is presumed dead because its process has restarted. We can detect a restart
+ * only if the consumer shares its process with an embedded cluster. The cluster gets a new `runId`
+ * on every start, so a member with an old `runId` joined before the restart.
  */
 export function isOrphaned(
   { runId }: Pick<MemberMetadata, 'runId'>,
@@ -224,10 +225,10 @@ export function stopRebalanceTimer(group: ConsumerGroup, memberId: string, effec
 /**
  * Starts the timers of all members after a coordinator has loaded the group.
  *
- * Normally every member gets a full session. But if an embedded cluster has restarted, the
- * consumers that shared its process are gone, so their sessions expire at once. Static members
- * always get a full session. They get their partitions back if they rejoin before the next target
- * assignment is computed.
+ * Normally every member gets a full session timeout. But after an embedded cluster restarts, the
+ * consumers that shared its process are gone, so their sessions expire at once. The exception is a
+ * static member, which always gets the full timeout. A static member gets its partitions back if it
+ * rejoins before the next target assignment is computed.
  */
 export function startTimers(group: ConsumerGroup, effects: Effects): void {
   for (const [memberId, member] of group.members) {

@@ -96,9 +96,10 @@ export function downgradeIfReady(draft: Draft): boolean {
   const [first] = members
   if (first === undefined) return false
   const [protocolName] = commonProtocols(members)
-  // The new classic group must rebalance, even if another coordinator takes over first. To force
-  // that, store a fake member with a session timeout of zero. Any coordinator that loads the group
-  // treats the fake member as having left, and so starts a rebalance. See classic/departures.ts.
+  // The converted group must start with a rebalance, even if the coordinator fails over first. So
+  // add a fake member to the stored group. Its session timeout is zero, which marks a member that
+  // has left. Every coordinator that loads the group will remove the fake member and start a
+  // rebalance. See classic/departures.ts.
   const departed = { memberId: '', groupInstanceId: undefined, sessionTimeoutMs: 0 }
   const record: GroupMetadataRecord = {
     ...emptyRecord(group),

@@ -14,9 +14,10 @@ const overheadBytes = 512
 const noEpoch: ShareGroupEpoch = { epoch: 0, wallMs: 0, topics: new Map() }
 
 /**
- * The state of one share group, built from its log records. `replay` must tolerate a record that
- * arrives before a record that it depends on, because compaction may have removed the earlier
- * version of that other record.
+ * The state of one share group, built from its log records.
+ *
+ * `replay` must accept records out of order. Suppose that record B depends on record A, and that A
+ * is written again after B. Compaction then removes the first A, so `replay` sees B before A.
  */
 export class ShareGroup {
   readonly groupId: string

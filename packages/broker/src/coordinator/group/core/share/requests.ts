@@ -18,8 +18,8 @@ import type { DescribedShareGroup, ShareHeartbeatReply } from './types.ts'
 type ShareGroupLookup = ShareGroup | 'other' | undefined
 
 /**
- * This error is deliberately not retriable: share groups do not expire, so waiting may never free
- * enough memory.
+ * This error is deliberately not retriable. Share groups never expire, so their memory may stay in
+ * use no matter how long the client retries.
  */
 const tooManyGroups: Failure = {
   error: 'GROUP_MAX_SIZE_REACHED',

@@ -66,13 +66,13 @@ function previousOwners(cohorts: readonly Cohort[]): Map<string, RankedMember[]>
 type CoAssignedTopics = readonly [SubscribedTopic, ...SubscribedTopic[]]
 
 /**
- * Returns the members that may receive a partition of the topics in `family`, in the order in which
- * partitions are handed out. Each entry includes the partition numbers that the member owned
- * before.
+ * Returns the members that may receive a partition of the given topics. The members are sorted in
+ * the order in which they receive partitions. Each entry includes the partition numbers that the
+ * member owned before.
  *
- * N partitions need at most N members, so this returns only the previous owners and the first N
- * subscribers in that order. Visiting every subscriber would make the assignor's running time
- * proportional to members times topics.
+ * N partitions need at most N members, so the result contains only the first N subscribers and the
+ * previous owners. Visiting every subscriber would make the assignor's running time proportional to
+ * members times topics.
  */
 function candidates(
   family: CoAssignedTopics,

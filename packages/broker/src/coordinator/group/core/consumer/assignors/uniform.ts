@@ -166,7 +166,8 @@ function assignUnassigned(
 }
 
 /**
- * Moves partitions away from members, the most loaded member first. Returns the number of moves.
+ * Evens out the assignment by repeatedly moving a partition from the most loaded member to a less
+ * loaded member. Returns the number of moves.
  */
 function balance(
   holders: readonly MemberLoad[],
