@@ -132,9 +132,8 @@ export const inlineRecordBytes = {
   perTask: 4 * 1024 * 1024,
   perIteration: 8 * 1024 * 1024,
   /**
-   * The `perIteration` budget is refilled by a timer. The broker starts that timer only when the
-   * remaining budget falls below this value, so that light traffic does not start one in every
-   * iteration.
+   * When fewer than this many bytes of `perIteration` remain, the broker starts a timer that resets
+   * the budget. The threshold avoids starting a timer in every iteration under light traffic.
    */
   refillBelow: 7 * 1024 * 1024,
 } as const
@@ -196,9 +195,9 @@ export const maxRejectedSequences = 10_000
 export const markerTimeoutMs = 4_000
 
 /**
- * A batch header can claim a higher max timestamp than any of the batch's records has. When a
- * lookup by timestamp finds such a batch, the leader caches the true value. This is the maximum
- * number of cached values per partition. Each value uses about 50 bytes.
+ * The maximum number of corrected timestamps that a leader caches per partition, at about 50 bytes
+ * each. A lookup by timestamp may find that the max timestamp in a batch header is too high. The
+ * leader then caches the correct value for later lookups.
  */
 export const maxCorrectedTimestamps = 10_000
 
@@ -215,11 +214,12 @@ export const maxGroupsBytes = 256 * 1024 * 1024
 export const maxBytesPerGroup = 32 * 1024 * 1024
 
 /**
- * The memory limit on one broker for the groups themselves and their committed offsets, in bytes.
- * Beyond this, new groups and offsets are rejected.
+ * The memory that one broker may use for groups and their committed offsets, in bytes. At this
+ * limit, the broker rejects new groups and new offsets.
  *
- * This data remains after all members have left. It has a limit of its own, so that abandoned
- * groups cannot use up the memory that members need to join existing groups (`maxGroupsBytes`).
+ * A group and its offsets remain after all members have left. If they counted toward
+ * `maxGroupsBytes`, abandoned groups could fill that limit and prevent members from joining
+ * existing groups.
  */
 export const maxRetainedGroupsBytes = 512 * 1024 * 1024
 

@@ -51,7 +51,7 @@ export interface ReadMemory {
    * now.
    */
   readonly availableBytes: number | undefined
-  /** Charges the memory budget for bytes that were read for a response that is about to be sent. */
+  /** Counts `bytes` against the memory budget. Call this after reading the data for a response. */
   read(bytes: number): void
   /** Calls `run` once when memory may be available again. Returns a function that cancels this. */
   whenAvailable(run: () => void): () => void
@@ -68,8 +68,8 @@ export interface FetchReaderOptions {
   readonly clock: Clock
   readonly lookup: PartitionLookup
   /**
-   * Asks the controller whether this broker may have lost a leadership without noticing. Resolves
-   * with true only if the controller confirms that it has not. See `BrokerServices`.
+   * Resolves to true if the controller confirms that it has not fenced this broker. If the result
+   * is false, other brokers may have taken over this broker's partitions.
    */
   readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>
   /**
@@ -88,10 +88,7 @@ export interface FetchReaderOptions {
   readonly replicaLagTimeMaxMs: () => number
   /** Undefined if the fetch is from a consumer. */
   readonly follower: FollowerId | undefined
-  /**
-   * Tracks the follower fetches that are waiting for data. The broker uses it to end the wait when
-   * a follower asks for an immediate response.
-   */
+  /** Limits the rate at which data is sent to followers that are catching up. */
   readonly throttle: ReplicationThrottle
   /** The registry of waiting follower fetches, through which a follower can end its wait early. */
   readonly parkedFetches: ParkedFetches
@@ -236,11 +233,12 @@ export class FetchReader {
   }
 
   /**
-   * Adds to `#partitionReads` the partitions that the fetch session skipped at first, but that have
-   * changed since the request arrived.
+   * Adds partitions to `#partitionReads` while the fetch is in progress. The fetch session skips
+   * idle partitions, but such a partition must be read after all if it changes before the response
+   * is sent.
    *
-   * Unlike `#begin`, this method does not update a follower's replication progress. The request has
-   * already been counted as a fetch of all partitions in the session, including the skipped ones.
+   * Unlike `#begin`, this method does not report a follower's fetch to the partition leader. Every
+   * request in a session already counts as a fetch of the idle partitions too.
    */
   #addWoken(): void {
     const { fetch, lookup } = this.#options

@@ -43,10 +43,10 @@ export function watchIfIdle(
   }
   const progress = leader?.followers.get(follower.replicaId)
   if (progress === undefined || !leader?.isFollowerIdle(follower.replicaId)) return undefined
-  // A follower's fetch also updates what the leader knows about that follower. So the partition can
-  // be skipped only if repeating the fetch would not change `progress`. For example, `progress` may
-  // hold a different broker epoch, from a fetch outside this session. The next fetch in this
-  // session must then be processed, in order to overwrite that epoch.
+  // The leader updates `progress` each time that it processes a follower's fetch. So skip the
+  // partition only if the update would change nothing. For example, a fetch outside this session
+  // may have stored a different broker epoch in `progress`. The leader must then process this
+  // session's next fetch, which overwrites that epoch.
   if (progress.brokerEpoch !== follower.brokerEpoch || !follower.hasDiskSpace) return undefined
   if (request.logStartOffset !== log.logStartOffset) return undefined
   idleFetches.addFollower(fetch, progress)

@@ -1,10 +1,10 @@
 // Finds records by timestamp for ListOffsets.
 //
-// A lookup picks a batch by the max timestamp in the batch header, and then reads the records. The
-// header's value can be too high: the newest record may lie before the log start offset, or the
-// batch may have been stored without validation. The lookup must then try the next batch, and may
-// end up reading many. It therefore yields to the event loop between batches. It also caches the
-// true max timestamps, so that a retried request can skip the batches that were already read.
+// A lookup picks a batch by the max timestamp in its header, and then searches the batch's records.
+// The search can find nothing: the matching record may have been deleted, or the header may be
+// wrong because it was never validated. The lookup then tries the next batch. It may read many
+// batches, so it yields to the event loop between them. It also caches each batch's true max
+// timestamp, so that a retried request does not read the same batches again.
 
 import { KafkaError, type TimestampedOffset } from '@klamm/protocol'
 import { inlineRecordBytes, maxCorrectedTimestamps } from '../limits.ts'
@@ -19,14 +19,14 @@ import type { BatchInfo } from '../storage/segments/segment-store.ts'
 const stepBatches = 4_096
 
 /**
- * The broker limits the record processing in each event loop iteration, and measures this work in
- * decompressed bytes. Reading one row of a log's batch index counts as this many bytes.
+ * The cost of reading one entry of a log's batch index. The cost is charged to `inlineRecordBytes`,
+ * the byte budget that limits the work in one event loop iteration.
  */
 const indexEntryCostBytes = 128
 
 /**
- * The broker limits the record processing in each event loop iteration, and measures this work in
- * decompressed bytes. Reading a batch counts as the size of the batch plus this many bytes.
+ * The fixed cost of reading one batch, in addition to the batch's size. The cost is charged to
+ * `inlineRecordBytes`, the byte budget that limits the work in one event loop iteration.
  */
 const readCostBytes = 4_096
 
@@ -181,9 +181,9 @@ export class TimestampLookup {
     this.#checkLeader()
     const { record } = outcome
     if (timestampOf(record) < timestamp) this.#cacheMaxTimestamp(batch, timestampOf(record))
-    // The record was found, so do not charge this batch to the request's decompression budget. The
-    // request has to read one such batch for each partition. If these batches were charged, a
-    // request for many partitions would run out of budget.
+    // This batch contains the record, so refund its cost to the request's decompression budget.
+    // Even a normal request reads one batch per partition. Without the refund, a request for many
+    // partitions would run out of budget.
     else budget.remainingBytes = remainingBytes
     return record
   }

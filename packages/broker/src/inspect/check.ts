@@ -78,8 +78,8 @@ function checkReplica({ segments }: StoredData, replica: StoredReplica) {
       addTo(damaged, index.baseOffset(n), index.lastOffset(n))
     }
   }
-  // A gap in the offsets does not always mean lost data, because compaction leaves gaps too. So
-  // report gaps only if the log could not be recovered.
+  // Compaction leaves gaps between offsets, so a gap alone does not prove that data was lost.
+  // Report gaps as missing data only if recovery of the log failed with `error`.
   const missing = error === undefined ? [] : gapsOf(replica)
   const of = (spans: readonly Span[], message: string): DirectoryProblem[] =>
     spans.map(({ first, last }) => {

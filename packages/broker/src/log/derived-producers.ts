@@ -9,11 +9,12 @@ import { OpenTransactions } from './core/open-transactions.ts'
 import { ProducerStates } from './core/producer-state.ts'
 
 /**
- * A snapshot of the producer state at some offset. The snapshot stores only the offsets of a few
- * batches. Restoring the snapshot replays those batches from the log.
+ * A snapshot of the producer state at some offset. The snapshot does not hold a copy of the state.
+ * It lists the offsets of a few batches, and the state is rebuilt by reading those batches from the
+ * log.
  *
- * Retention or compaction may remove some of the batches later. Replaying from the log ensures that
- * the restored state never refers to a batch that no longer exists.
+ * Retention or compaction may remove a listed batch after the snapshot is taken. The rebuild skips
+ * any batch that it cannot find, so the restored state never refers to a missing batch.
  */
 export interface ProducersSnapshot {
   /**
@@ -111,9 +112,9 @@ export class DerivedProducers {
     const log = this.#log
     const open = new Set(snapshot.openOffsets)
     const offsets = new Set([...snapshot.sourceOffsets, ...open])
-    // The log keeps the headers of some deleted batches. Replay such a header only if `snapshot`
-    // lists its offset. The other headers belong to expired producers, which may have written later
-    // batches. Replaying one of those headers could restore an outdated sequence number.
+    // The log keeps the headers of some deleted batches. Replay only the headers that `snapshot`
+    // lists. An unlisted header belongs to a producer that has expired, and may not be from that
+    // producer's last batch. Replaying the header could restore an outdated sequence number.
     for (const batch of log.retainedHeaders()) {
       if (offsets.has(batch.baseOffset)) this.#applyToProducers(batch, false, wallMs)
     }

@@ -63,9 +63,9 @@ export class ReplicaLog {
    */
   #pending: { readonly snapshot: Snapshot; readonly batchCount: number } | undefined
   /**
-   * Statistics of the last snapshot, which `#takeSnapshot` uses to decide when the next one is due.
-   * - `batchCount` is the total number of batches that had been applied at that time.
-   * - `size` is the number of batch offsets that the snapshot contains.
+   * `#takeSnapshot` decides from these numbers when the next snapshot is due.
+   * - `batchCount`: how many batches had been applied when the last snapshot was taken.
+   * - `size`: how many batch offsets the last snapshot lists.
    */
   #lastSnapshot = noSnapshot
 
@@ -226,7 +226,10 @@ export class ReplicaLog {
     return this.#log.bytesBefore(offset)
   }
 
-  /** Replaces consecutive durable batches with `batches`; see `PartitionLog`. */
+  /**
+   * Replaces the batches in `replaced`, which must be consecutive and already on disk, with
+   * `batches`. Resolves to false if the log no longer contains the old batches.
+   */
   replace(replaced: readonly BatchInfo[], batches: readonly StoredBatch[]): Promise<boolean> {
     return this.#log.replace(replaced, batches)
   }
@@ -254,17 +257,17 @@ export class ReplicaLog {
   }
 
   /**
-   * Finds the last batch of each producer that has more than one batch in the log, including
-   * expired producers. Returns the base offsets, so that compaction can keep the headers of these
-   * batches.
+   * Returns the base offsets of the batches whose headers compaction must keep. These are the last
+   * batches of all producers, including expired producers.
    *
    * Suppose that compaction removed a producer's last batch but left an earlier one. A broker that
    * replays the log would then expect an outdated sequence number, and would reject the producer's
-   * next batch.
+   * next batch. This cannot happen to a producer with only one batch, so such producers are left
+   * out.
    *
-   * The scan stops at `endOffset`, which must not exceed the high watermark, because later batches
-   * may still be truncated. The generator yields after every `stepBatches` batches. While it is
-   * suspended, the log may change but must not be truncated.
+   * The scan stops at `endOffset`. That offset must not exceed the high watermark, because later
+   * batches may still be truncated. The generator yields after every `stepBatches` batches. While
+   * the generator is suspended, the log may change but must not be truncated.
    */
   *lastProducerHeaders(
     endOffset: number,
@@ -341,9 +344,10 @@ export class ReplicaLog {
     const batches = this.batches(snapshot?.offset ?? logStartOffset, logEndOffset)
     if (snapshot === undefined) return epochCacheOf(batches, logStartOffset)
     const epochs = new EpochCache(snapshot.state.epochs, snapshot.state.epochBeforeStart)
-    // The snapshot may list epochs whose records have since been deleted. Remove those epochs
-    // first. If all records were deleted, the next batch may have a lower epoch than the snapshot's
-    // last one, and `assign` would reject that epoch.
+    // Remove the epochs whose records were deleted after the snapshot was taken. This must happen
+    // before the loop below. Once all records are deleted, the log accepts a batch with any epoch,
+    // even one below the snapshot's last epoch. `assign` would reject that batch's epoch if the old
+    // epochs were still listed.
     epochs.truncateFromStart(logStartOffset, snapshot.offset)
     for (const batch of batches) epochs.assign(batch.partitionLeaderEpoch, batch.baseOffset)
     return epochs

@@ -3,8 +3,8 @@
 import type { MetadataChanges } from './index.ts'
 
 /**
- * A broker component that is notified synchronously of every metadata change. `publish` must not
- * throw just because another broker has failed.
+ * A broker component that reacts to metadata changes. The broker calls `publish` synchronously for
+ * every change. `publish` must tolerate the failure of other brokers without throwing.
  */
 export interface MetadataPublisher {
   readonly name: string

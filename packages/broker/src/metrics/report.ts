@@ -31,8 +31,8 @@ export interface BrokerReport {
   /** The groups that this broker coordinates. */
   readonly groups: readonly GroupReport[]
   /**
-   * One report for each partition of scheduled jobs that this broker leads. Brokers that run an
-   * earlier release omit this field.
+   * Reports on scheduled jobs. The jobs are stored in partitions, and there is one report for each
+   * such partition that this broker leads. Absent if the broker runs an earlier release.
    */
   readonly schedules?: readonly ScheduleReport[]
   /** The share partitions in memory. Absent if the broker runs an earlier release. */

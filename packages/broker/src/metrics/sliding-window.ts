@@ -2,7 +2,10 @@
 // two intervals: the current one and the last complete one. It does no I/O.
 
 export interface Recent<T> {
-  /** One or two intervals, the older one first. */
+  /**
+   * The data of the previous interval, if there is one, followed by the data of the current
+   * interval.
+   */
   readonly parts: readonly T[]
   /** The time that the intervals cover, in ms. */
   readonly spanMs: number

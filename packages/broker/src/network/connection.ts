@@ -85,10 +85,12 @@ export interface IdleLimits {
 }
 
 /**
- * All connections abort their signal with this one Error, to avoid a memory leak. A fetch session
- * can outlive its connection, and keeps the connection's abort signal and its reason. A new Error
- * would capture a stack that refers to the connection. The connection, its socket and its read
- * buffer could then not be garbage-collected.
+ * The abort reason that all connections share, to avoid a memory leak.
+ *
+ * Suppose that each connection created its own Error. The Error's stack trace would refer to the
+ * connection, and the connection's AbortSignal would refer to the Error. A fetch session keeps that
+ * signal after the connection closes. So the connection, its socket and its read buffer could not
+ * be garbage-collected.
  */
 const connectionClosed = new Error('the connection closed')
 

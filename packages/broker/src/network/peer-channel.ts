@@ -230,8 +230,9 @@ export class PeerChannel implements AsyncDisposable {
   }
 
   /**
-   * Starts the timer that detects an unresponsive peer. If the peer stays silent, the timer pings
-   * it. This is why the method can also be called after sending a message that has no response.
+   * Starts the timer that detects an unresponsive peer. Some messages have no response, so a
+   * healthy peer may stay silent. The timer therefore pings a silent peer first, and disconnects
+   * only if the peer does not answer the ping either.
    */
   #expectResponse(): void {
     this.#silentSinceMs ??= this.#options.clock.monotonicMs()

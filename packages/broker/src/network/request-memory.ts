@@ -33,9 +33,8 @@ interface Turn {
   bytes: number
   checks: number
   /**
-   * True once the connection has received its whole request frame. The connection's turn, during
-   * which it may exceed the memory limit, then ends as soon as the broker finishes one of its
-   * requests.
+   * True once the whole request frame has arrived. The connection keeps its permission to exceed
+   * the memory limit until the broker has finished a request from this connection.
    */
   isComplete: boolean
 }
@@ -80,9 +79,10 @@ const stalledMs = 10_000
  * holds at most `freeRequestBytesPerConnection` is never paused, so small requests do not wait.
  *
  * If half-received frames filled the memory, no request could complete and no memory would be
- * freed. To avoid this deadlock, the first waiting connection with a partial frame gets a "turn".
- * During its turn, it may exceed the limit to finish that frame. The turn ends when the frame has
- * arrived and the broker has then finished a request from that connection.
+ * freed. To avoid this deadlock, one connection at a time may exceed the limit to finish its frame.
+ * This permission is called the turn, and goes to the first waiting connection with a partial
+ * frame. The turn ends when the frame has arrived and the broker has then finished a request from
+ * that connection.
  *
  * Invariant: memory use is at most the sum of:
  * - `limitBytes`
@@ -93,10 +93,11 @@ const stalledMs = 10_000
  *
  * Slow senders are disconnected:
  * - The connection that has the turn is closed after 30 s, or if it receives less than 256 KiB/s.
- * - If a turn is cut short before its frame has arrived, there are probably more slow senders.
- *   Giving each of them a turn could take minutes. So the connections with the oldest large partial
- *   frames are closed too, until such frames hold at most half of the memory.
- * - While other connections are waiting, a connection that is free to read is closed if its large
+ * - If the broker closes that connection before its frame has arrived, other senders are probably
+ *   slow too. Giving each of them a turn could take minutes. So the broker also closes the
+ *   connections with the oldest large partial frames, until such frames hold at most half of the
+ *   memory.
+ * - While any connection is waiting for memory, an unpaused connection is closed if its large
  *   partial frame makes no progress for 10 s.
  */
 export class RequestMemory {
@@ -207,9 +208,10 @@ export class RequestMemory {
   leave(claim: RequestClaim): void {
     this.#queue.delete(claim)
     const turn = this.#turn
-    // If this connection has the turn to exceed the memory limit, pass the turn on, unless the
-    // connection has already received its whole frame. That frame still occupies memory. If the
-    // turn moved on now, one connection after another could add a frame beyond the limit.
+    // One connection at a time may exceed the memory limit. If that is this connection, pass the
+    // permission to the next one, but only if this connection's frame is still incomplete. A
+    // complete frame occupies memory until the broker has processed it. Passing the permission on
+    // before then would let one connection after another add a frame beyond the limit.
     if (turn?.claim !== claim || turn.isComplete) return
     this.#turn = undefined
     this.#giveTurn()
@@ -264,8 +266,9 @@ export class RequestMemory {
   #resumeAll(): void {
     this.#isExhausted = false
     const waiting = [...this.#queue]
-    // The connection that has the turn to exceed the limit is not in `#queue`, but it may be paused
-    // too. `mayRead` pauses it as soon as its frame has arrived. So resume it as well.
+    // `#turn` names the one connection that was allowed to exceed the memory limit to finish a
+    // frame. `mayRead` pauses that connection once the frame is complete, but does not add it to
+    // `#queue`. So add it to the connections to resume.
     if (this.#turn !== undefined) waiting.unshift(this.#turn.claim)
     this.#turn = undefined
     this.#queue.clear()

@@ -6,29 +6,30 @@ import { type Clock, NextTurn } from '@klamm/base/env'
 import { clientTimeSliceMs } from '../limits.ts'
 
 /**
- * Large requests get some free processing time, which does not count toward `clientTimeSliceMs`. A
- * request gets 1 ms for each multiple of this size. This is safe because a large request takes time
- * to arrive, and the broker serves other connections meanwhile. Appending records needs far less
- * than the free time, so producers do not use up the time slice.
+ * The broker deducts 1 ms from a request's measured processing time for every 100 KiB of request
+ * size. Only the rest counts toward `clientTimeSliceMs`. This is safe because a large request takes
+ * time to arrive, and the broker serves other connections meanwhile. Appending records takes far
+ * less than 1 ms per 100 KiB, so producers do not use up the time slice.
  */
 const bytesPerUncountedMs = 100 * 1024
 
 /**
- * The minimum time spent on client requests, in ms, that triggers a reset of `#workedMs` in the
- * next event loop iteration. Each reset needs a scheduled callback, so smaller amounts are left to
- * accumulate.
+ * The broker adds up the time spent on client requests, and a callback resets the total in the next
+ * event loop iteration. That callback is scheduled only once the total reaches this many ms. This
+ * avoids scheduling a callback in every iteration under light load.
  */
 const countedMs = 1
 
 /**
- * Shares the event loop among all client connections. In each event loop iteration, client requests
- * may run for `clientTimeSliceMs`. Under ordinary load, they start as they arrive. Once the time is
- * used up, connections that have more requests must wait in a queue. Later iterations serve the
- * queue round-robin, one request at a time. Every connection makes progress, and the busiest
- * connection waits longest.
+ * Shares the event loop among all client connections. Client requests may run for a total of
+ * `clientTimeSliceMs` in each event loop iteration. Until that limit is reached, each request
+ * starts as soon as it arrives. After that, connections with more requests wait in a queue. Later
+ * iterations serve the queue round-robin, one request at a time. Every connection makes progress,
+ * and the busiest connection waits longest.
  *
- * Only the synchronous part of a handler is timed. Encoding the response is not timed, although it
- * can take as long as the handler. Large requests get some extra time (see `bytesPerUncountedMs`).
+ * Only the synchronous part of a handler counts toward the limit. Encoding the response does not
+ * count, although it can take as long as the handler. For a large request, part of the handler's
+ * time does not count either (see `bytesPerUncountedMs`).
  *
  * Invariant: while the queue is not empty, a callback is scheduled for the next iteration.
  */
@@ -40,8 +41,8 @@ export class RequestTurns {
    */
   readonly #queue = new Set<() => void>()
   /**
-   * Identifies the connection that has just been taken from the queue, by its callback. That
-   * connection's next call to `mayBegin` returns true.
+   * The `resume` callback of the connection that has just left the queue. The next call to
+   * `mayBegin` with this callback returns true.
    */
   #permitted: (() => void) | undefined
   #workedMs = 0
@@ -65,7 +66,10 @@ export class RequestTurns {
     return false
   }
 
-  /** Counts the event loop time that a request of `requestBytes` used. */
+  /**
+   * Adds a request's processing time to the total for this event loop iteration, minus an allowance
+   * that grows with the size of the request.
+   */
   worked(requestBytes: number, durationMs: number): void {
     this.#workedMs += Math.max(0, durationMs - requestBytes / bytesPerUncountedMs)
     if (this.#workedMs >= countedMs) this.#nextTurn.schedule()

@@ -5,30 +5,30 @@ import { assert } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
 
 /**
- * When memory is freed, not all waiting fetches are woken at once. Each woken fetch is assumed to
- * need this many bytes.
+ * The estimated memory that one fetch needs. When memory is freed, the broker wakes one waiting
+ * fetch for each such amount that is available, instead of waking all fetches at once.
  */
 const bytesPerWaiter = 1024 * 1024
 
 /**
- * Tracks how much memory unsent responses use, and limits fetches accordingly. It counts:
+ * Tracks how much memory unsent responses use, and limits fetches accordingly. The total includes:
  * - data in a stream whose `write` returned false
  * - responses that are queued behind an earlier response
  * - records that were read from the log in this event loop iteration
  *
- * Data below a stream's high-water mark is not counted, because the stream does not report when it
- * has been sent.
+ * If `write` returns true, the data is not counted, because the stream will not report when that
+ * data has been sent.
  *
  * The total determines how much a fetch returns:
  * - Below `limitBytes`, a fetch may use the remaining memory, and returns at least one batch.
- * - From `limitBytes` on, a fetch returns only one batch, so that consumers still make progress
- *   (KIP-74). A few clients that stop reading could keep all consumers this slow, so
- *   `BrokerListener` disconnects such clients.
- * - From twice `limitBytes` on, a fetch reads nothing and waits. Fetched data therefore never
+ * - Between `limitBytes` and twice that, a fetch returns only one batch, so that consumers still
+ *   make progress (KIP-74). A few clients that stop reading could slow down all consumers in this
+ *   way, so `BrokerListener` disconnects such clients.
+ * - At twice `limitBytes` or more, a fetch reads nothing and waits. Fetched data therefore never
  *   exceeds twice the limit plus one batch.
  *
- * Other APIs are limited by `Connection` instead. Once a few responses are queued on a connection,
- * the broker processes no more of its requests until the client has read them.
+ * This class limits only fetches. For other APIs, `Connection` stops processing a client's requests
+ * once a few responses are queued, and continues when the client has read those responses.
  */
 export class ResponseMemory {
   readonly #limitBytes: number
@@ -47,7 +47,7 @@ export class ResponseMemory {
     return this.#queuedBytes + this.#justReadBytes
   }
 
-  /** Whether the responses that clients have not read yet use all of the allowed memory. */
+  /** Whether unsent responses have reached the memory limit. */
   get isExhausted(): boolean {
     return this.takenBytes >= this.#limitBytes
   }
@@ -63,9 +63,9 @@ export class ResponseMemory {
   }
 
   /**
-   * Adds bytes that a fetch has just read from the log to the memory in use. This covers the short
-   * time until the response is queued on the client's connection, which then reports the bytes
-   * itself.
+   * Counts the bytes that a fetch has just read from the log as memory in use. They are counted
+   * here only until the next event loop iteration. By then the response is queued on a connection,
+   * and the connection has reported its size through `changed`.
    */
   read(bytes: number): void {
     if (bytes === 0) return

@@ -101,11 +101,12 @@ export class CachedPartition implements IdleFetch {
    * `answer` as the last ones sent.
    */
   updateResponseData(answer: PartitionResponseSummary): boolean {
-    // The first two conditions resend the partition's offsets even if they have not changed:
-    // - The leader epoch has changed. A follower discards the response to a fetch from an earlier
-    //   epoch, so it may have missed the offsets.
-    // - The follower's log start offset is below the leader's. The follower cannot join the ISR
-    //   until it adopts the leader's log start offset. Consumers send -1 and are not affected.
+    // The response normally omits a partition whose offsets have not changed. There are two
+    // exceptions:
+    // - The leader epoch has changed. A follower discards responses to fetches from an earlier
+    //   epoch, so the follower may have missed the offsets.
+    // - The follower's log start offset is below the leader's. The follower needs the leader's
+    //   value before it can join the ISR. Consumers send -1 and are not affected.
     const { currentLeaderEpoch, logStartOffset } = this.request
     const hasNews =
       currentLeaderEpoch !== this.#leaderEpoch ||
@@ -117,8 +118,8 @@ export class CachedPartition implements IdleFetch {
       answer.preferredReadReplica >= 0 ||
       answer.hasDivergingEpoch ||
       answer.error !== 'NONE'
-    // After an error, store -1 so that the high watermark appears to have changed. The partition is
-    // then included in a response as soon as the error has cleared.
+    // The client must be sent this partition again when the error clears. So store -1 after an
+    // error. The real high watermark will differ from -1, and the check above will see a change.
     this.#highWatermark = answer.error === 'NONE' ? answer.highWatermark : -1
     this.#lastStableOffset = answer.lastStableOffset
     this.#logStartOffset = answer.logStartOffset
@@ -145,8 +146,8 @@ export interface FetchConditions {
   readonly isolationLevel: number
   readonly rackId: string
   /**
-   * The client's host. ACLs can match on the host, so a different host may change what the client
-   * is allowed to read. The same applies to `alias`, an alternative name of the client's principal.
+   * The client's host. ACLs can match on the host, and also on `alias`, which is a second name for
+   * the client's principal. If either field changes, the client's permissions may change too.
    */
   readonly host: string
   readonly alias: string | undefined
@@ -186,12 +187,14 @@ export interface SessionOptions {
 }
 
 /**
- * Each partition in the session is either active or idle. The next fetch reads the active
- * partitions. It skips the idle ones, because reading them would return nothing new (invariant
- * REP-17). An idle partition becomes active again as soon as it changes.
+ * The broker's state for one incremental fetch session.
  *
- * Partitions that just returned data are read last, so that a few busy partitions do not starve the
- * others.
+ * A fetch reads only the session's active partitions. A partition that has nothing new for the
+ * client is marked idle and is skipped (invariant REP-17). An idle partition becomes active again
+ * as soon as it changes.
+ *
+ * When a partition returns data, it moves to the end of the read order. This prevents a few busy
+ * partitions from starving the others.
  */
 export class FetchSession implements SessionActivity {
   readonly id: number

@@ -9,8 +9,9 @@ export const defaultWaitMs = 500
 const longestWaitMs = 3_000
 
 /**
- * If a follower's fetch lists fewer partitions than this, it never waits longer than
- * `defaultWaitMs`. With a short wait, the follower notices sooner when a request is lost.
+ * A follower may ask for a wait longer than `defaultWaitMs` only if its fetch has at least this
+ * many partitions. A smaller fetch is cheap to repeat, and a short wait lets the follower notice a
+ * lost request sooner.
  */
 const manyPartitions = 50
 
@@ -34,9 +35,11 @@ export function wantedWaitMs(
 }
 
 /**
- * Returns how long, at most, a leader holds the fetch of a follower that has nothing to replicate.
- * If records arrive during the wait, the follower's lag is measured from the time when the fetch
- * began. The wait therefore counts as lag, and must be much shorter than replica.lag.time.max.ms.
+ * Returns the longest time for which a leader lets a follower's fetch wait for new records.
+ *
+ * Suppose that records arrive after the fetch has waited for 3 s. The leader measures lag from the
+ * start of the fetch, so the follower already appears to be 3 s behind. The wait must therefore be
+ * much shorter than replica.lag.time.max.ms.
  */
 export function grantedWaitMs(replicaLagTimeMaxMs: number): number {
   return Math.max(defaultWaitMs, replicaLagTimeMaxMs / 10)

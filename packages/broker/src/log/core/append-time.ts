@@ -11,8 +11,8 @@ interface Timed {
 }
 
 /**
- * Returns the header to store in the index. If the batch has no timestamp, `maxTimestamp` is
- * replaced with the negated append time.
+ * Returns the batch header to store in the batch index. If the batch has no timestamp, the result
+ * has `-appendedMs` as its `maxTimestamp`. The minus sign marks the value as an append time.
  */
 export function withAppendTime<H extends Timed>(header: H, appendedMs: number): H {
   if (header.maxTimestamp >= 0) return header
@@ -20,9 +20,9 @@ export function withAppendTime<H extends Timed>(header: H, appendedMs: number): 
 }
 
 /**
- * Returns the time from which a batch's age is measured. This is the batch's max timestamp, or the
- * time of the append if the records have no timestamp. Returns undefined if neither is known,
- * because earlier releases did not store the append time.
+ * Returns the timestamp that determines a batch's age. This is normally the batch's max timestamp.
+ * If the records have no timestamp, the append time is used instead. Returns undefined if the
+ * append time is missing too, because an earlier release wrote the batch.
  */
 export function batchTimeOf({ maxTimestamp }: Timed): number | undefined {
   return maxTimestamp === -1 ? undefined : Math.abs(maxTimestamp)

@@ -64,9 +64,10 @@ export class OpenTransactions {
     if (firstOffset === undefined) return offsets
     this.#open.delete(producerId)
     const decided = this.#decided
-    // Forget the transactions that started after this one and have already ended. This transaction
-    // holds the last stable offset at a lower value than they would, and for longer, so they make
-    // no difference.
+    // An ended transaction holds back the last stable offset until the high watermark passes its
+    // marker. Suppose that another transaction started after this one and ended before it. This
+    // transaction covers that whole offset range, so the other one can never determine the last
+    // stable offset. Remove such transactions from the list.
     while ((decided.at(-1)?.firstOffset ?? -1) > firstOffset) decided.pop()
     decided.push({ firstOffset, markerOffset })
     return offsets

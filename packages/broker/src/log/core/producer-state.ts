@@ -55,8 +55,9 @@ export interface ProducerSnapshot {
 }
 
 /**
- * The maximum producer epoch. Under transaction protocol v2, a marker that ends a transaction must
- * have a higher epoch than the transaction. This epoch is exempt, because there is no higher one.
+ * The maximum producer epoch. Transaction protocol v2 requires a commit or abort marker to have a
+ * higher epoch than its transaction. That check is skipped when the marker has the maximum epoch,
+ * because the epoch cannot be raised any further.
  */
 const maxProducerEpoch = 32_767
 
@@ -272,10 +273,10 @@ export class ProducerStates {
  * Checks the epoch and sequence number of a batch. Sequence numbers start at 0 in every epoch and
  * have no gaps.
  *
- * If `mayHaveLostState` is true, an unknown producer may start at any sequence number, because its
- * state may have expired. If it is false, a first sequence number above 0 means that an earlier
- * batch failed. Accepting this batch would leave a gap. The retry of the earlier batch would then
- * be rejected as out of order forever (KAFKA-15591).
+ * An unknown producer must therefore start at 0. Suppose that its batch 0 failed and the broker
+ * accepted batch 1. Every retry of batch 0 would then be rejected as out of order (KAFKA-15591).
+ * The exception is when `mayHaveLostState` is true. The producer may then be unknown only because
+ * its state has expired, so any sequence number is accepted.
  */
 function problemWithSequence(
   producer: ProducerRecord | undefined,

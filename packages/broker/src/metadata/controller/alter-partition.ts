@@ -1,11 +1,11 @@
-// Handles AlterPartition, in which a partition leader proposes a new ISR (KIP-497, KIP-841,
-// KIP-903).
+// Handles AlterPartition: a partition leader proposes a new ISR (KIP-497, KIP-841, KIP-903).
 //
-// A leader resends a proposal if its connection breaks, so a duplicate may arrive at any time.
-// Accepting a proposal bumps the partition epoch, which makes duplicates stale. Rejecting a
-// proposal for an ineligible replica also bumps the epoch. Otherwise a duplicate could add the
-// replica to the ISR later, when the leader has already advanced the high watermark without that
-// replica. The replica could then be elected leader although it lacks committed records.
+// A leader resends a proposal if its connection breaks, so a duplicate may arrive at any time. The
+// controller makes duplicates stale by bumping the partition epoch. It does so when it accepts a
+// proposal, and also when it rejects one with INELIGIBLE_REPLICA. After such a rejection, the
+// leader commits records without the replica. Without the bump, a duplicate could still add the
+// replica to the ISR once it becomes eligible. The replica could then be elected leader although it
+// lacks committed records.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { ElectionConfig } from '../image/effective-config.ts'

@@ -67,10 +67,9 @@ export function validateManualAssignment(
  * Builds the metadata record that creates a partition. The replicas on active brokers form the
  * initial ISR, and the first of them becomes the leader.
  *
- * If this ISR is smaller than min.insync.replicas, the partition cannot commit any messages. The
- * replicas outside the ISR are empty, but they therefore lack nothing that was committed. They are
- * put in `lastKnownElr`, so that one of them can take over if the leader loses its disk (design
- * decision 21).
+ * Suppose that this ISR is smaller than min.insync.replicas. Then no message can be committed, so
+ * even an empty replica outside the ISR is not missing any committed data. Such replicas are listed
+ * in `lastKnownElr` as fallback leaders, in case the leader loses its disk (design decision 21).
  */
 export function newPartition(
   state: ControllerState,

@@ -133,10 +133,11 @@ function problemWithFeatures(
 }
 
 /**
- * Rejects a registration while another process with the same broker id is alive, unless the new
- * process has the same log directories. A running broker locks its directories, so in that case the
- * old process must have exited, however recent its last heartbeat was. This exception lets a broker
- * restart without waiting for its old session to expire.
+ * Rejects a registration if another process with the same broker id still has an active session.
+ *
+ * The exception is a new process that has the same log directories as the old one. A running broker
+ * locks its directories, so the old process must have exited. A restarted broker therefore does not
+ * have to wait for its old session to expire.
  */
 function problemWithExisting(
   state: ControllerState,

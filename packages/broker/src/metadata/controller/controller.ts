@@ -58,16 +58,16 @@ import type {
 } from './types.ts'
 
 /**
- * The active controller for one Raft term. It works on its own `MetadataImage`, an immutable view
- * of the cluster metadata. It starts from the image that includes the term's first committed entry.
+ * The active controller for one Raft term.
  *
- * When the node resigns, it discards this object and with it all uncommitted changes. No rollback
- * is needed, because the committed metadata is kept in a separate image.
+ * The controller keeps its own `MetadataImage` of the cluster metadata. This image starts at the
+ * term's first committed entry, and includes later changes even before they are committed. Only
+ * `replay` updates the image. The other methods change only the heartbeat state.
  *
- * Only `replay` changes the image. The other methods change only the heartbeat state.
+ * When the node resigns, it simply discards this object. No rollback is needed, because the node
+ * keeps the committed metadata in a separate image.
  *
- * Invariant: the image equals the image that any broker has after applying the log up to
- * `position`.
+ * Invariant: a broker that has applied the log up to the image's `position` has an equal image.
  */
 export class Controller {
   readonly #options: ControllerOptions
@@ -92,10 +92,10 @@ export class Controller {
       const isPredecessor = id === predecessor?.brokerId
       const sinceMs = isPredecessor ? sessionStartMs(predecessor, options, nowMs) : nowMs
       this.#heartbeats.touch(id, epoch, -1, sinceMs)
-      // A controlled shutdown completes once all active brokers have applied the metadata record
-      // that began it. The offset of that record is unknown here, so use the current offset as an
-      // upper bound. The offset must be fixed now, because brokers might never catch up with a log
-      // that keeps growing.
+      // A broker in controlled shutdown may stop once all active brokers have applied the metadata
+      // record that began the shutdown. A new controller does not know that record's offset, so it
+      // stores the current offset, which is at least as high. Waiting for the brokers to reach the
+      // end of the log instead might never finish, because the log keeps growing.
       if (inControlledShutdown) this.#heartbeats.shuttingDown(id, image.position.offset)
       this.#heartbeats.recordLeadershipLoss(id, image.position.offset)
     }
@@ -115,12 +115,12 @@ export class Controller {
   }
 
   /**
-   * Remembers the metadata offsets of events that brokers must have applied before the controller
-   * takes a further step:
-   * - A broker begins a controlled shutdown. It may stop only after all active brokers have applied
-   *   this record.
-   * - A broker is fenced or loses a leadership. It may be unfenced only after it has applied this
-   *   record itself.
+   * Remembers the offsets of two kinds of metadata records, because the controller later waits for
+   * brokers to apply them:
+   * - A record that begins a broker's controlled shutdown. The broker may stop only after all
+   *   active brokers have applied the record.
+   * - A record that fences a broker or takes a leadership from it. The controller unfences that
+   *   broker only after the broker has applied the record.
    */
   #trackBrokerOffsets(record: MetadataRecord, { topics }: MetadataImage, offset: number): void {
     if (record.kind === 'unregisterBroker') this.#heartbeats.forget(record.brokerId)
@@ -288,10 +288,10 @@ export class Controller {
 }
 
 /**
- * Returns the time at which to start the heartbeat session of the broker that ran the previous
- * controller. Normally this is the time of the last contact with that broker. The time is moved
- * forward if less than a third of the session timeout would remain. If the broker's process has
- * exited, returns -Infinity, so that the session expires immediately.
+ * Returns the time from which a new controller measures the session timeout of the broker that ran
+ * the previous controller. This is normally the time of the last contact with that broker. If less
+ * than a third of the timeout would remain, the result is a later time that leaves exactly a third.
+ * If the broker's process has exited, the result is -Infinity, so the session expires immediately.
  */
 function sessionStartMs(
   { lastContactMs }: Predecessor,

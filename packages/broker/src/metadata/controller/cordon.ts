@@ -19,12 +19,11 @@ const graceMs = 5_000
 
 /**
  * Returns the partition changes that move load off a broker whose disk is full. Where possible, the
- * broker hands over its leaderships to in-sync replicas that have free disk space, and leaves the
- * ISR.
+ * broker leaves the ISR, and in-sync replicas with free disk space take over its leaderships.
  *
- * Partitions that the broker merely follows are handled only once, soon after the disk fills up. A
- * follower that is caught up can rejoin the ISR. If every heartbeat removed it again, it would
- * leave and rejoin endlessly.
+ * Where the broker is only a follower, it is removed from the ISR just once, soon after its disk
+ * fills up. A follower that is caught up can rejoin the ISR. If the controller removed the follower
+ * on every heartbeat, the follower would leave and rejoin endlessly.
  */
 export function cordonRecords(
   state: ControllerState,
@@ -57,7 +56,8 @@ export function cordonRecords(
 /** Whether the broker's disk space allows it to take replicas or leaderships. */
 export function hasDiskSpace({ heartbeats, image }: ControllerState, brokerId: number): boolean {
   if (!heartbeats.isCordoned(brokerId)) return true
-  // The broker's disk is full. Accept the broker anyway if no active broker has free space.
+  // This broker's disk is full. If the disks of all active brokers are full too, there is no better
+  // choice, so this broker may still get replicas and leaderships.
   return ![...image.cluster.brokers.keys()].some(id => {
     return image.cluster.isActive(id) && !heartbeats.isCordoned(id)
   })

@@ -125,9 +125,9 @@ function change(
 }
 
 /**
- * Whether the broker's metadata is recent enough that it cannot act as a stale leader. The broker
- * must have applied two metadata records:
- * - its own registration. The broker epoch is the offset of that record.
+ * Whether the broker has applied enough of the metadata log. A broker that is further behind could
+ * act as the leader of a partition that it no longer leads. The broker must have applied:
+ * - its own registration record, whose offset is the broker epoch
  * - the latest record that fenced the broker or took a leadership away from it
  */
 function isCaughtUp(

@@ -59,7 +59,10 @@ export class BrokerHeartbeats {
     })
   }
 
-  /** Records whether the broker reports a full disk; see `cordonRecords`. */
+  /**
+   * Stores whether the broker reports a full disk. A broker with a full disk is called cordoned,
+   * and the controller moves load off it.
+   */
   cordoned(brokerId: number, isCordoned: boolean, nowMs: number): void {
     const session = this.#sessions.get(brokerId)
     if (session === undefined) return
@@ -105,9 +108,9 @@ export class BrokerHeartbeats {
   }
 
   /**
-   * The metadata offset that the broker must reach to know that it was fenced or has lost a
-   * leadership. Returns -1 if neither has happened during the broker's current session. After a
-   * controller failover, the exact offset is unknown, and the result is an upper bound.
+   * Returns the offset of the latest metadata record that fenced the broker or took a leadership
+   * from it. Returns -1 if the broker's current session has had no such record. A newly elected
+   * controller does not know the exact offset, so its result may be too high.
    */
   lossOffset(brokerId: number): number {
     return this.#sessions.get(brokerId)?.lossOffset ?? -1

@@ -42,22 +42,25 @@ export interface PartitionTarget {
   readonly addingReplicas?: readonly number[]
   readonly removingReplicas?: readonly number[]
   readonly leaderRecoveryState?: LeaderRecoveryState
-  /** A replica that may have lost the tail of its log: it is not in `isr`, and leaves the ELR. */
+  /**
+   * The broker id of a replica that may have lost the end of its log. `isr` must not contain this
+   * replica. The change also removes it from the eligible leader replicas (ELR).
+   */
   readonly lost?: number
   /**
-   * A replica that has lost its whole log. It is removed from `lastKnownElr`, so that it is not
-   * elected as a last resort. As the leader, it would make the other replicas truncate their whole
-   * logs. This field is ignored if the partition has only one replica.
+   * The broker id of a replica that has lost its whole log. If this replica became the leader, the
+   * other replicas would truncate their whole logs to match. So the change removes it from
+   * `lastKnownElr`, the list of fallback leaders. This field is ignored if the partition has only
+   * one replica.
    */
   readonly emptied?: number
   /**
-   * A replica whose log is corrupt. It is removed from `elr` and `lastKnownElr`, even if it is the
-   * partition's only replica.
+   * The broker id of a replica whose log is corrupt. The change removes this replica from `elr` and
+   * `lastKnownElr`, even if the partition has no other replica.
    *
-   * The leader epoch is also bumped, which makes the leader forget how far the replica had caught
-   * up. Otherwise the leader could propose the replica for the ISR. The controller would accept
-   * that proposal, because the replica's broker has not restarted and still has the same broker
-   * epoch.
+   * The change also bumps the leader epoch, so that the leader forgets the replica's progress.
+   * Otherwise the leader could still consider the replica caught up and propose it for the ISR. The
+   * controller would accept the proposal, because the replica's broker epoch is still valid.
    */
   readonly damaged?: number
 }
@@ -194,9 +197,9 @@ function elect(partition: PartitionImage, context: ElectionContext): PartitionIm
     leader: unclean,
     isr: [unclean],
     elr: [],
-    // A new leader from outside `lastKnownElr` may be missing committed records. The replicas in
-    // that list will truncate their logs to match the new leader. They are then no better
-    // candidates than any other replica, so clear the list.
+    // `lastKnownElr` lists the replicas that most likely have all committed records. If the new
+    // leader is not in that list, the listed replicas will truncate their logs to match the new
+    // leader. They are then no better candidates than any other replica, so clear the list.
     lastKnownElr: lastKnownElr.includes(unclean) ? lastKnownElr : [],
     leaderRecoveryState: 'recovering',
   }

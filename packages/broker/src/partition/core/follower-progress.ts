@@ -111,8 +111,9 @@ export class FollowerProgress {
   }
 
   /**
-   * Called when the follower has all records and its fetch session starts to skip this partition.
-   * Until `endIdle`, every request of that session counts as a repetition of the last fetch.
+   * Marks the follower as idle: it has all records, so the leader skips this partition when it
+   * serves the follower's fetch session. The follower must not appear to lag meanwhile. So until
+   * `endIdle`, each request in the session counts as a caught-up fetch of this partition.
    */
   beginIdle(fetch: IdleFetch): void {
     this.endIdle()
@@ -120,8 +121,8 @@ export class FollowerProgress {
   }
 
   /**
-   * Ends the idle state that `beginIdle` started. Must be called when the leader's log grows,
-   * before the next request of the follower's fetch session arrives.
+   * Stops counting the requests of the follower's fetch session as caught-up fetches of this
+   * partition. When the leader's log grows, call this before the session's next request arrives.
    */
   endIdle(): void {
     if (this.#idleFetch === undefined) return
@@ -131,9 +132,9 @@ export class FollowerProgress {
   }
 
   /**
-   * Call this when the controller has removed the follower from the ISR. It forgets when the
-   * follower was last caught up, so that the high watermark does not wait for this follower until
-   * it catches up again.
+   * Call this when the controller has removed the follower from the ISR. The high watermark waits
+   * for any follower that was caught up recently, even outside the ISR. This method clears the
+   * follower's last caught-up time, so that the high watermark can advance without the follower.
    */
   removedFromIsr(): void {
     this.endIdle()

@@ -148,9 +148,9 @@ export class IsrState {
     const { partitionEpoch, replicas } = this.#committed
     if (partition.partitionEpoch < partitionEpoch) return false
     if (partition.partitionEpoch === partitionEpoch) {
-      // The replica list can differ even though the partition epoch is the same. Suppose that the
-      // controller removed a replica while it applied an ISR change. The AlterPartition response
-      // then carried the new partition epoch, but not the new replica list.
+      // The same partition epoch can come with a different replica list. Suppose that the
+      // controller removed a replica as part of an ISR change. This leader learned the new epoch
+      // from the AlterPartition response, which has no replica list. The new list arrives only now.
       if (sameMembers(partition.replicas, replicas)) return false
     } else {
       // The partition epoch has advanced, so the proposed ISR change is no longer pending. The

@@ -245,10 +245,10 @@ export class PartitionFollower {
   }
 
   /**
-   * Handles OFFSET_OUT_OF_RANGE by discarding this replica's log and starting again at the leader's
-   * log start offset. The error means that the leader has already deleted the records at the fetch
-   * offset, or the records that it needs to compare the two logs. In both cases, this replica's
-   * records are no longer needed.
+   * Handles OFFSET_OUT_OF_RANGE. The leader returns this error if it has already deleted the
+   * records at the fetch offset. It does the same if it has deleted the records needed to compare
+   * the two logs. This replica's records are then obsolete, so the replica discards its log and
+   * starts again at the leader's log start offset.
    */
   #outOfRange(answer: FetchedPartition): FollowerAction {
     const { logStartOffset } = answer
@@ -282,11 +282,13 @@ export class PartitionFollower {
   }
 
   /**
-   * Whether the marker of a transaction that is open in this log may already be compacted away on
-   * the leader. A leader keeps commit and abort markers while a replica is out of sync. That does
-   * not protect a transaction that this replica fetched before it began to follow this leader: the
-   * transaction may have come from another leader, or this replica may have had the marker and then
-   * lost the end of its log.
+   * Whether this replica might never receive the commit or abort marker of a transaction that is
+   * open in its log, because the leader has removed the marker by compaction.
+   *
+   * A leader keeps its markers while a replica is out of sync. So the risk exists only for a
+   * transaction that this replica fetched before it began to follow this leader. Such a transaction
+   * may have come from another leader. Or this replica may have been in sync and had the marker,
+   * and then lost the end of its log.
    */
   #mayMissMarker(): boolean {
     if (!this.#lossIsAccepted) return false
@@ -312,9 +314,11 @@ export class PartitionFollower {
 
   /**
    * Returns how many of the fetched batches can be appended to this log. Gaps between offsets are
-   * normally allowed, because the leader's log may be compacted. A batch may start before this
-   * log's end offset only if this log is empty. That happens when the leader's log start offset is
-   * in the middle of a batch, because the leader still sends the whole batch.
+   * normally allowed, because the leader's log may be compacted.
+   *
+   * If this log is empty, the first batch may start before the log end offset. The reason is that
+   * the leader's log start offset can lie inside a batch, and the leader always sends whole
+   * batches.
    */
   #appendableCount(batches: readonly ReplicatedBatch[]): number {
     let nextOffset = this.#logEndOffset

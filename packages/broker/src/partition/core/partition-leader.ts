@@ -240,7 +240,7 @@ export class PartitionLeader {
     this.#effects.push({ kind: 'logStartAdvanced', logStartOffset })
   }
 
-  /** Whether repeating this follower's last fetch would only update its last fetch time. */
+  /** Whether the follower is fully in sync, so that repeating its last fetch would gain nothing. */
   isFollowerIdle(replicaId: number): boolean {
     const follower = this.#followers.get(replicaId)
     return (
@@ -359,9 +359,9 @@ export class PartitionLeader {
 
   #changed(): void {
     this.#assignFollowers()
-    // Advance the high watermark first. A slow replica that was just removed from the ISR may be
-    // exactly at the old high watermark, and so would qualify to rejoin at once. The high watermark
-    // still waits for replicas that are keeping up; see `#isAboutToJoin`.
+    // Advance the high watermark before expanding the ISR. Otherwise a slow replica that was just
+    // removed could rejoin at once, because it may be exactly at the old high watermark. This order
+    // does not shut out healthy replicas, because the high watermark waits for them.
     this.#advanceHighWatermark()
     this.#maybeExpandIsr()
   }
@@ -395,8 +395,8 @@ export class PartitionLeader {
   }
 
   /**
-   * Whether the follower's broker is eligible for the ISR. The follower's last fetch must also have
-   * carried the broker epoch of the broker's current registration (KIP-903).
+   * Whether the follower's broker is eligible for the ISR. The broker must be in `#eligibleBrokers`
+   * with the same broker epoch that the follower sent in its last fetch (KIP-903).
    */
   #isEligible(follower: FollowerProgress): boolean {
     const registered = this.#eligibleBrokers.get(follower.brokerId)
@@ -471,9 +471,9 @@ export class PartitionLeader {
   }
 
   /**
-   * Commits the records that every current or proposed ISR member has flushed, so that any leader
-   * that the controller elects has them. Also waits for a caught-up replica outside the ISR. That
-   * replica must reach the high watermark to join, and might never reach one that keeps moving.
+   * Commits the records that all current and proposed ISR members have flushed, so that any new
+   * leader has them. The high watermark also waits for replicas that are about to join the ISR.
+   * They must reach the high watermark to join, and might never do so if it kept advancing.
    */
   #advanceHighWatermark(): void {
     if (!this.minIsrSatisfied) return

@@ -23,9 +23,11 @@ export function epochEndOnLeader(log: LeaderLog, epoch: number): EpochEnd | unde
   const known = epochs.endOffsetFor(epoch, logEndOffset)
   if (known !== undefined) return known
   // This log has no records from the requested epoch or any later one (KIP-279). Return this log's
-  // last epoch, so that the follower truncates its records from later epochs. If all records were
-  // deleted, the last epoch is unknown, so return the requested epoch. That epoch is older than the
-  // current one, so it cannot end after the log end offset.
+  // last epoch, so that the follower truncates its records from later epochs.
+  //
+  // If all records were deleted, the last epoch is unknown, so return the requested epoch. The log
+  // end offset is still a valid upper bound for that epoch. The requested epoch ended before the
+  // current epoch began, and the current epoch began at or before the log end offset.
   return { leaderEpoch: epochs.latestEpoch ?? epoch, endOffset: logEndOffset }
 }
 
@@ -36,9 +38,9 @@ export function epochEndOnLeader(log: LeaderLog, epoch: number): EpochEnd | unde
  * - The `divergingEpoch` for the Fetch response if the leader's log differs (KIP-595).
  * - `unknown` if the leader has deleted the record, or the record's epoch is above the leader's.
  *
- * An epoch that is older than all epochs in the leader's log must not be assumed to match. The
- * follower's last records may never have been committed, and the follower would serve them to
- * consumers if it became the leader.
+ * When the leader has deleted the record, simply assuming a match would be unsafe. The follower's
+ * last records may never have been committed. The follower would keep those records, and would
+ * serve them to consumers if it became the leader.
  */
 export function divergence(
   log: LeaderLog,
