@@ -11,9 +11,9 @@ import type { MetadataChanges, MetadataImage } from '../metadata/index.ts'
 const maxNames = 10_000
 
 /**
- * Remembers the names of recently deleted topics in `#names`. Other deletions were missed or have
- * been evicted from that set. Every producer that wrote to one of those other topics has a producer
- * id below `#unseenBelow`.
+ * Remembers the names of recently deleted topics. The list can be incomplete, because old names are
+ * evicted and the broker can miss a deletion. To be safe, the class assumes that any producer with
+ * an id below `#unseenBelow` may have written to a deleted topic that is not listed.
  */
 export class DeletedTopics {
   readonly #names = new Set<string>()

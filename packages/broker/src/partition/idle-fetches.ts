@@ -15,9 +15,9 @@ export class IdleFetches implements IdleWatcher {
   readonly #traffic: TopicTraffic
   #followers: Map<IdleFetch, FollowerProgress> | undefined
   /**
-   * The consumer fetch sessions that are waiting for new data in this partition. The topic's fetch
-   * request metric must grow by one for each response that such a session sends. So the map stores
-   * each session's response count as of the last update of that metric.
+   * The consumer fetch sessions that are waiting for new data in this partition. Each value is the
+   * number of responses that the session had sent when the topic's fetch request metric was last
+   * updated. The next update adds the responses sent since then.
    */
   #consumers: Map<IdleFetch, number> | undefined
 
@@ -30,9 +30,8 @@ export class IdleFetches implements IdleWatcher {
    * `PartitionLeader.isFollowerIdle`.
    */
   addFollower(fetch: IdleFetch, follower: FollowerProgress): void {
-    // A follower may have two fetch sessions that both wait for new data in this partition.
-    // `FollowerProgress` can track only one waiting session, and `fetch` is about to become that
-    // one. So if another session is already waiting, make it resume reading the partition.
+    // A follower may have two fetch sessions, but `FollowerProgress` can track only one idle
+    // session. So wake the follower's current idle session, if any, before `fetch` replaces it.
     follower.idleFetch?.wake(false)
     follower.beginIdle(fetch)
     this.#followers ??= new Map()
@@ -53,10 +52,11 @@ export class IdleFetches implements IdleWatcher {
   }
 
   /**
-   * Wakes the fetch session of each follower that is no longer idle, so that the session resumes
-   * reading this partition. An idle follower is in the ISR, is fully caught up and has free disk
-   * space; see `PartitionLeader.isFollowerIdle`. Wakes all followers' sessions if `leader` is
-   * undefined. Call this after every input to the leader state machine.
+   * Wakes the fetch sessions of followers that are no longer idle, so that those sessions read this
+   * partition again. `PartitionLeader.isFollowerIdle` decides which followers are idle. If `leader`
+   * is undefined, no follower is idle.
+   *
+   * Call this after every input to the leader state machine.
    */
   checkFollowers(leader: PartitionLeader | undefined): void {
     if (this.#followers === undefined || this.#followers.size === 0) return
@@ -78,9 +78,9 @@ export class IdleFetches implements IdleWatcher {
   }
 
   /**
-   * Brings the topic's fetch request metric up to date. Kafka counts a fetch request once for every
-   * partition in its fetch session. This broker does not read a partition that has no new data, so
-   * those requests have not been counted yet.
+   * Adds the fetch requests that skipped this partition to the topic's fetch request metric. A
+   * fetch session skips a partition that has no new data. Kafka's metric counts such requests too,
+   * once for every partition in the session.
    */
   countSkipped(): void {
     for (const fetch of this.#consumers?.keys() ?? []) this.#count(fetch)

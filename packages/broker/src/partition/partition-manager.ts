@@ -130,12 +130,12 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     const { brokerId, incarnationId } = this.#options
     this.#deletedTopics.update(latest)
     const me = latest.after.cluster.broker(brokerId)
-    // Ignore metadata in which this broker's id is registered to another process. After a restart,
-    // such metadata may still name this broker as a leader, although the restart may have lost the
-    // end of the log.
+    // Ignore metadata until it contains this process's own registration. After a restart, older
+    // metadata may still name this broker as a leader. But the restart may have lost the end of the
+    // log. Also ignore metadata in which another process has taken over the broker id.
     //
-    // If this broker is unregistered while it runs, keep applying metadata, so that it stops
-    // leading.
+    // If the broker is unregistered while it runs, keep applying metadata. Otherwise the broker
+    // would never stop leading.
     const isMine = me === undefined ? this.#isRegistered : me.incarnationId === incarnationId
     if (!isMine) {
       if (this.#isRegistered) this.#replaced()
@@ -175,10 +175,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     }
   }
 
-  /**
-   * Called when another process has taken this broker's id, so that the metadata no longer refers
-   * to this process.
-   */
+  /** Stops leading and following, because another process has registered with this broker's id. */
   #replaced(): void {
     if (this.#isReplaced) return
     this.#isReplaced = true
@@ -187,9 +184,9 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   }
 
   /**
-   * Returns the changes since the last metadata image that `publish` applied. That is not always
-   * the previous image, because `publish` skips images while this broker's id belongs to another
-   * process.
+   * Returns all changes since the last metadata image that this broker applied. `latest` alone may
+   * not be enough, because `publish` ignores metadata updates while another process is registered
+   * with this broker's id.
    */
   #changesSinceLast(latest: MetadataChanges): MetadataChanges {
     if (this.#image === undefined) return allTopicsAsCreated(latest)
@@ -254,12 +251,12 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   }
 
   /**
-   * Deletes the logs of replicas that are no longer assigned to this broker. Does nothing until the
-   * controller knows of every replica that lost data.
+   * Deletes the logs of replicas that are no longer assigned to this broker. Does nothing until all
+   * data loss has been reported to the controller.
    *
-   * Suppose that the log store lost its last writes in a crash. Recovery can detect that loss only
-   * until the store is written again, and deleting a log is a write. If the broker deleted a log
-   * and then restarted before reporting the loss, the controller would never learn of the loss.
+   * The reason is that deleting a log writes to the log store, and any write erases the evidence
+   * that a crash lost the store's last writes. Suppose that the broker deleted a log first and then
+   * restarted. The controller would never learn of the loss.
    */
   #finishStartupRecovery(): void {
     if (this.#isSettled || !this.#quarantined.areReported) return

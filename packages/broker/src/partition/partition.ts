@@ -67,16 +67,16 @@ export interface BatchRejection {
   readonly recordErrors: readonly RecordError[]
 }
 
-/** Hooks that a schedule topic (which stores delayed jobs) adds to produce and compaction. */
+/** Produce and compaction hooks for a schedule topic, which is a topic of delayed jobs. */
 export interface ScheduleHooks {
   /**
-   * Compaction must stop at this offset. The broker builds an index of the delayed jobs from the
-   * log. The index on disk ends at this offset, and must not miss any later record or tombstone.
+   * The saved index of delayed jobs reflects the log up to this offset. Compaction must stop here,
+   * or it could remove records and tombstones before their effect on the index is saved.
    */
   readonly compactableEndOffset: number
   /**
-   * Returns undefined if the index of delayed jobs has caught up with the log, or if a request
-   * waiting since `sinceMs` should give up. Otherwise returns a promise; await it and call again.
+   * Lets a request wait until the index of delayed jobs has caught up with the log. Await the
+   * result and call again until it is undefined. The wait is limited and starts at `sinceMs`.
    */
   whenReady(sinceMs: number): Promise<unknown> | undefined
   /** Checks a client's batch and rewrites it for the log. Append the result in the same tick. */
@@ -139,8 +139,8 @@ export class Partition {
   }
 
   /**
-   * Call for a producer that this log has no state for. Returns true if the producer may still have
-   * written here before. Writes to a deleted topic of the same name count too.
+   * Whether a producer that is unknown to this log could have written to the partition in the past.
+   * Writes to a deleted topic of the same name count too.
    */
   mayHaveLostProducer(producerId: number): boolean {
     if (this.log.logEndOffset > 0) return true
@@ -236,9 +236,9 @@ export class Partition {
     if (this.#leader !== undefined && this.#leader.leaderEpoch >= leaderEpoch) return false
     this.#leaveRole('NOT_LEADER_OR_FOLLOWER')
     // After an unclean election, followers must truncate committed records that the new leader
-    // lacks. A replica that was down may return after the `recovering` state has ended, and then
-    // cannot tell that such an election took place. So a replica outside the ISR and ELR may always
-    // truncate. That is safe, because the ISR and ELR have every record that is still committed.
+    // lacks. The `recovering` state signals this, but a replica that was down can miss that state.
+    // Such a replica is outside the ISR and ELR, so always let those replicas truncate. This is
+    // safe, because ISR and ELR members have every record that is still committed.
     const isInIsrOrElr = [...isr, ...elr].includes(this.#options.brokerId)
     this.#follower = new PartitionFollower({
       leaderEpoch,
@@ -456,8 +456,8 @@ export class Partition {
     const nowMs = this.#options.clock.monotonicMs()
     if (this.idleFetches.wakeConsumers()) this.#consumedMs = nowMs
     const unreadMs = nowMs - this.#consumedMs
-    // All ISR members have these records, so the cache can drop them unless a consumer is likely to
-    // read them soon. Lagging replicas read them from disk.
+    // Drop the records below the high watermark from the cache, unless a consumer is likely to read
+    // them soon. Followers in the ISR already have them. Other followers read from disk.
     if (!expectsConsumers(this.#consumersWaiting?.size ?? 0, unreadMs))
       this.log.uncache(highWatermark)
     this.#committed.reached(highWatermark)
@@ -482,7 +482,8 @@ export class Partition {
 
   #offsets(): LogOffsets {
     const { logStartOffset, logEndOffset } = this.log
-    // If the log starts in the middle of an unflushed batch, the flushed end is below the start.
+    // The log start offset can point into a batch that is not flushed yet. In that case,
+    // `log.durableEndOffset` is below the log start offset and must be raised.
     const durableEndOffset = Math.max(this.log.durableEndOffset, logStartOffset)
     return { logStartOffset, highWatermark: this.#highWatermark, durableEndOffset, logEndOffset }
   }

@@ -23,8 +23,8 @@ export interface QuarantinedReplicasOptions {
 
 interface QuarantinedReplica extends ReplicaId {
   /**
-   * The leader epoch in which the data loss was found. The controller may have chosen this epoch's
-   * leader and ISR without knowing of the loss, so the replica must wait for a later epoch.
+   * The partition's leader epoch when the data loss was found. The replica must wait for a later
+   * epoch, because the controller may have chosen the leader and ISR without knowing of the loss.
    */
   readonly leaderEpoch: number
   isReported: boolean
@@ -49,7 +49,7 @@ export class QuarantinedReplicas {
     return this.#quarantined.has(logIdOf(replica))
   }
 
-  /** Whether the controller has confirmed, for every quarantined replica, that it lost data. */
+  /** Whether the controller has acknowledged the data loss of every quarantined replica. */
   get areReported(): boolean {
     for (const { isReported } of this.#quarantined.values()) if (!isReported) return false
     return true

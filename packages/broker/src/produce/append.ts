@@ -151,10 +151,13 @@ export function admitBatch(
 }
 
 /**
- * Appends a batch that has passed `admitBatch`. Rejects the batch if its records are invalid, if
- * the leadership has changed since then, or if the leader no longer accepts appends. A client's
- * batch can open a transaction only if `proof` shows that the coordinator has verified the
- * transaction.
+ * Appends a batch that has passed `admitBatch`. Rejects the batch if:
+ * - its records are invalid
+ * - the leadership changed after `admitBatch` ran
+ * - the leader no longer accepts appends
+ *
+ * A client's batch can open a transaction only after the transaction coordinator has confirmed the
+ * transaction. Pass that confirmation as `proof`.
  */
 export function appendAdmitted(
   admitted: Admitted,

@@ -43,9 +43,9 @@ export class ProduceQueue {
   }
 
   /**
-   * Appends or rejects the batch, and calls `done` with the result in the same tick. If the batch
-   * can be handled immediately, returns undefined. Otherwise queues the batch and returns a promise
-   * that resolves when `done` is called.
+   * Appends or rejects the batch, and passes the result to `done`. `done` runs in the same tick as
+   * the append. If the batch has to wait in the queue, returns a promise that resolves when `done`
+   * is called. Otherwise returns undefined.
    *
    * A queued batch is appended even if its connection closes, because a producer with acks=0 does
    * not wait for a response.
@@ -79,11 +79,13 @@ export class ProduceQueue {
     const recompressed = validated?.error === 'NONE' ? validated.recompressed : undefined
     const bytes = records.byteLength + (recompressed?.byteLength ?? 0) + queuedBatchOverheadBytes
     if (this.#queuedBytes + bytes > maxQueuedProduceBytes) {
-      return finish(retryLater('too many batches are waiting for validation or verification'))
+      const reason = 'too many batches are waiting for their records or transaction to be checked'
+      return finish(retryLater(reason))
     }
     this.#queuedBytes += bytes
     const validation = validated ?? this.#work.runLater(() => task as ValidateTask, budget, isBusy)
-    // Verify even if the transaction is already open: it may end while the batch waits.
+    // Verify the transaction of every queued transactional batch. Even a transaction that is open
+    // now could end while the batch waits in the queue.
     const verification = isTransactional ? this.#transactional.verify(admitted) : undefined
     const keys = orderKeys(admitted, budget)
     const whenReady = () => partition.schedule?.whenReady(sinceMs)

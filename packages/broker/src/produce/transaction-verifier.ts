@@ -42,9 +42,10 @@ export type VerificationError = (typeof knownErrors)[number]
 export interface Verified {
   readonly error: VerificationError
   /**
-   * Whether the coordinator's response is still valid. The response becomes invalid if the
-   * partition's leader changes, or if a commit or abort marker is appended for the producer, after
-   * the request was sent (KAFKA-15626). Call this in the same tick as the append.
+   * Whether the coordinator's response is still valid. Call this in the same tick as the append.
+   * The response is invalid if one of these happened after the request was sent (KAFKA-15626):
+   * - The partition's leader changed.
+   * - A commit or abort marker was appended for the producer.
    */
   holds(): boolean
 }
@@ -95,9 +96,9 @@ export class TransactionVerifier {
    */
   async verify(partition: Partition, claim: TransactionClaim): Promise<Verified> {
     const first = await this.#attempt(partition, claim)
-    // Under transaction protocol v2, a producer can start a transaction before the previous one's
-    // commit or abort marker is written. Any marker that arrives during verification makes the
-    // result invalid, so verify once more.
+    // A commit or abort marker that arrives during verification invalidates the coordinator's
+    // response. Under transaction protocol v2, the marker may belong to the producer's previous
+    // transaction, because a producer can start the next one early. So verify once more.
     const isOvertaken = claim.transactionVersion === 2 && first.error === 'NONE' && !first.holds()
     return isOvertaken ? this.#attempt(partition, claim) : first
   }

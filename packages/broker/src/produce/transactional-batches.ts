@@ -1,5 +1,5 @@
-// The rules for a client's transactional batch: whether it needs verification, whether the result
-// allows the append, and which error to return for the client's Produce version.
+// Decides whether a client's transactional batch may be appended, which can require asking the
+// transaction coordinator. For a rejected batch, picks an error that suits the Produce version.
 
 import { present } from '@klamm/base'
 import { maxRejectedSequences } from '../limits.ts'
@@ -45,8 +45,8 @@ export class TransactionalBatches {
     const rejection = rejectionOf(admitted, verified)
     if (rejection === undefined) {
       if (baseSequence === lowest) this.#rejected.delete(key)
-      // Under transaction protocol v2, every transaction has its own producer epoch, whose sequence
-      // numbers start at 0. So only a v1 producer may start at another sequence number.
+      // Only transaction protocol v1 allows a first sequence number other than 0. Under v2, every
+      // transaction gets a new producer epoch, so sequence numbers restart at 0.
       const isV1 = transactionOf(admitted).transactionVersion === 1
       return { error: 'NONE', mayStartAtAnySequence: isV1 && baseSequence === lowest }
     }

@@ -233,10 +233,13 @@ export class Quorum implements MetadataService, AsyncDisposable {
   }
 
   /**
-   * Adds or removes a voter and resolves once the change is committed. Rejects with a KafkaError if
-   * the change is invalid or this node is not the leader (NOT_CONTROLLER). If this node loses
-   * leadership while waiting, rejects with REQUEST_TIMED_OUT, and if `signal` aborts, with its
-   * reason. In those two cases, the change may still take effect.
+   * Adds or removes a voter and resolves once the change is committed. Rejects with:
+   * - a KafkaError if the change is invalid
+   * - NOT_CONTROLLER if this node is not the leader
+   * - REQUEST_TIMED_OUT if this node loses leadership while waiting
+   * - `signal.reason` if `signal` aborts
+   *
+   * In the last two cases, the change may still take effect.
    */
   async changeVoters(change: ConfigChange, signal: AbortSignal): Promise<void> {
     const result = this.#raft.changeVoters(change)

@@ -104,9 +104,11 @@ export class Registration implements AsyncDisposable {
   }
 
   /**
-   * Asks the controller to confirm that this broker is not fenced and has seen every change that
-   * took a partition's leadership from it. Returns false on timeout, because the broker may then
-   * have lost a leadership without knowing.
+   * Asks the controller to confirm two things:
+   * - This broker is not fenced.
+   * - This broker knows of every partition leadership that it has lost.
+   *
+   * Returns false on timeout. The broker may then wrongly believe that it still leads a partition.
    */
   async confirmNotFenced(signal: AbortSignal): Promise<boolean> {
     const { clock } = this.#options

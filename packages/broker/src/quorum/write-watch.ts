@@ -17,9 +17,10 @@ export interface WriteWatchOptions {
 }
 
 /**
- * A stalled write is timed by counting checks, not by reading the clock. Otherwise a process pause
- * or a system sleep would look like a hung disk. A pause of any length counts as one check, and
- * writes that completed during the pause are noticed before the next check.
+ * How often a timer checks whether a write has completed. The length of a stall is measured in
+ * timer ticks and not by the clock. Otherwise a process pause or a system sleep would look like a
+ * hung disk. A pause of any length adds only one tick, and writes that completed during the pause
+ * are noticed before the next tick.
  */
 const checkIntervalMs = 1_000
 

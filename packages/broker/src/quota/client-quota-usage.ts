@@ -57,9 +57,7 @@ export class ClientQuotaUsage {
     return this.#throttleMs(waitMs)
   }
 
-  /**
-   * Counts the partitions that the client created or deleted against its controller mutation quota.
-   */
+  /** Charges the client's controller mutation quota for created or deleted partitions. */
   changed(partitionCount: number, nowMs: number): void {
     this.#options.changed?.take(partitionCount, nowMs)
   }

@@ -1,4 +1,4 @@
-// Charges the partitions that a request creates or deletes to the client's quota (KIP-599).
+// Enforces the quota on how fast a client may create and delete partitions (KIP-599).
 
 import type { ClientQuotaUsage } from './client-quota-usage.ts'
 

@@ -74,9 +74,7 @@ export interface TaskResult<T extends RecordTask> {
    * decompressing `maxCostBytes` bytes would take.
    */
   readonly outcome: TaskOutcome<T> | undefined
-  /**
-   * The CPU time spent, expressed as the number of bytes that could be decompressed in that time.
-   */
+  /** The CPU time that the task used. One unit is the time that it takes to decompress one byte. */
   readonly costBytes: number
   /** The part of `costBytes` that was spent on decompression. */
   readonly decompressedBytes: number
@@ -98,8 +96,9 @@ const cursorCostBytes = 128
 const compressedInputCostBytes = 4
 
 /**
- * Runs the task without modifying `task.batch`. Gives up if the task needs more CPU time than
- * decompressing `maxCostBytes` bytes would take. Only then is the result's `outcome` undefined.
+ * Runs the task without modifying `task.batch`. The task may use as much CPU time as it takes to
+ * decompress `maxCostBytes` bytes. The result's `outcome` is undefined if and only if the task
+ * needs more time.
  */
 export function runRecordTask<T extends RecordTask>(
   task: T,
@@ -124,8 +123,8 @@ function validate(task: ValidateTask, meter: CostMeter): TaskOutcome<ValidateTas
   if (records === undefined) return undefined
   if (meter.javaConsumerError !== undefined)
     throw new RecordsError('INVALID_RECORD', meter.javaConsumerError)
-  // Do not charge `scanRecords` to the task's CPU time limit. Scanning the records is faster than
-  // receiving or decompressing them.
+  // `scanRecords` does not count toward the task's CPU time limit, because the scan takes less time
+  // than receiving or decompressing the records did.
   let maxTimestamp: number | bigint | undefined = scanRecords(records, header, rules)
   if (maxTimestamp === undefined) {
     if (!meter.spend(header.recordCount * cursorCostBytes)) return undefined

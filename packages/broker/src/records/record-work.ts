@@ -43,8 +43,8 @@ export class RecordWork implements AsyncDisposable {
   }
 
   /**
-   * Creates a request's budget. The caller passes `extraBytes` to allow a larger request to
-   * decompress more bytes.
+   * Creates the limits on how much time and decompression one request may use. `extraBytes` raises
+   * the decompression limit, so that the limit can grow with the size of the request.
    */
   budget(connectionId: number, extraBytes: number): RequestBudget {
     return {
@@ -63,9 +63,9 @@ export class RecordWork implements AsyncDisposable {
   }
 
   /**
-   * Record processing has a CPU budget for each event loop iteration. Call this to charge work to
-   * that budget, for example after reading a batch. The charge is the time that it takes to
-   * decompress `costBytes` bytes.
+   * Records CPU time that the caller has used, for example to read a batch. The time counts toward
+   * the limit on record processing in this event loop iteration. One unit of `costBytes` is the
+   * time that it takes to decompress one byte.
    */
   spendInline(costBytes: number): void {
     this.#inlineBytes -= costBytes

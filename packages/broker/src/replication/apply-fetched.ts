@@ -74,8 +74,9 @@ function append(
     log.append(bytes.subarray(at, end), header)
     at = end
   }
-  // `restart` moved the log start offset back to the start of the first batch. Move it forward
-  // again, or records that the leader has deleted would reappear.
+  // `log.restart` above set the log start offset to the first batch's base offset. The leader may
+  // have deleted the first records of that batch. Advance the log start offset, so that those
+  // records do not reappear.
   if (restartAt !== undefined) log.advanceStart(logStartOffset)
   const endOffset = log.logEndOffset
   follower.appended(endOffset)

@@ -55,7 +55,7 @@ const backoffMs = 100
 const diskFullPauseMs = 1_000
 /** How often to check whether the disk has caught up with the pending writes. */
 const writeBacklogPollMs = 20
-/** How long to delay a fetch for partitions that are still processing their last response. */
+/** How long the next fetch waits for a partition that is still processing the last response. */
 const busyWaitMs = 100
 /**
  * The maximum number of partitions that one request adds to the fetch session. This limits how long
@@ -159,9 +159,9 @@ export class Fetcher implements AsyncDisposable {
   }
 
   /**
-   * Sends a Fetch request with no partitions and no session. A Klamm leader takes this as a signal
-   * to respond at once to this follower's other fetch, which is waiting for data. See
-   * `ParkedFetches`.
+   * Interrupts the fetch that is waiting at the leader for data. To do so, sends a second Fetch
+   * request with no partitions and no session. A Klamm leader then responds to the waiting fetch
+   * immediately. See `ParkedFetches`.
    */
   async #release(signal: AbortSignal): Promise<void> {
     const { clock, channel } = this.#options
@@ -171,9 +171,8 @@ export class Fetcher implements AsyncDisposable {
       const body = this.#request(nothing, 0)
       await channel.request(Fetch, fetchVersion, body, deadline.signal)
     } catch (error) {
-      // This empty fetch only asks the leader to respond early to the follower's regular fetch,
-      // which is waiting for data. A failure can be ignored: the regular fetch has then failed too,
-      // or will time out.
+      // Ignore a failure to reach the leader. This request only tried to interrupt a waiting fetch.
+      // That fetch has either failed too or will time out.
       if (!signal.aborted && !isPeerFailure(error)) throw error
     }
   }
@@ -236,9 +235,9 @@ export class Fetcher implements AsyncDisposable {
   #request(request: Omit<SessionFetchRequest, 'hasMore'>, maxWaitMs: number) {
     const { brokerId, brokerEpoch, hasDiskSpace } = this.#options
     const { maxBytes, partitionMaxBytes } = this.#options.fetchLimits
-    // The leader adds a follower to the ISR only if its last fetch carried a broker epoch. A fetch
-    // without one could wait at the leader for `maxWaitMs`, and this replica could not join the ISR
-    // during that time.
+    // Never send a fetch without a broker epoch. Such a fetch could wait at the leader for
+    // `maxWaitMs`. During that time, this replica could not join the ISR, because the leader
+    // requires a broker epoch in the follower's latest fetch.
     assert(brokerEpoch() >= 0, 'cannot fetch from a leader: this broker has no broker epoch')
     const asked = Map.groupBy(request.partitions, ({ topicId }) => topicId)
     const forgotten = Map.groupBy(request.forgotten, ({ topicId }) => topicId)
@@ -352,9 +351,9 @@ export class Fetcher implements AsyncDisposable {
     const { clock } = this.#options
     const nowMs = clock.monotonicMs()
     this.#planner.delayed(partition, nowMs)
-    // When this partition's backoff ends, a fetch without the partition may be waiting at the
-    // leader for data. Set a timer to interrupt that fetch, so that the next one can include the
-    // partition. Partitions that fail in the same millisecond share one timer.
+    // Fetches leave out this partition during its backoff. One of those fetches may still be
+    // waiting at the leader when the backoff ends. So set a timer to interrupt that fetch.
+    // Partitions that fail in the same millisecond share one timer.
     if (nowMs === this.#lastReleaseTimerMs) return
     this.#lastReleaseTimerMs = nowMs
     const timer = clock.setTimer(backoffMs, () => {

@@ -126,10 +126,10 @@ export class IsrProposals implements AsyncDisposable {
         leader.isrProposalFailed(errorNameOf(errorCode), proposal)
       } else {
         const { leaderEpoch, partitionEpoch, isr } = answer
-        // If the controller changed the ISR, wait for the new ISR to arrive through the metadata
-        // log, after all earlier config changes. The controller may have used a newer
-        // min.insync.replicas than this leader knows. With the new ISR and the old minimum, the
-        // leader could commit records that a replica in the ELR lacks (invariant REP-7).
+        // Do not take a changed ISR from this response. Wait for the metadata log to deliver it,
+        // because the log delivers earlier config changes first. Suppose that the controller used a
+        // new min.insync.replicas that this leader has not seen. With the new ISR and the old
+        // minimum, the leader could commit records that an ELR member lacks (invariant REP-7).
         if (partitionEpoch <= leader.partition.partitionEpoch) {
           leader.isrCommitted({ leaderEpoch, partitionEpoch, isr }, proposal)
         }

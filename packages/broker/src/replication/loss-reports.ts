@@ -16,8 +16,8 @@ export interface LossReportsOptions {
   readonly log: Logger
   readonly controller: ControllerChannel
   /**
-   * Resolves to true if this broker's metadata is recent enough to show every partition leadership
-   * that the broker had lost before this call.
+   * Checks that this broker's metadata is up to date. A result of true means that the broker knows
+   * of every partition leadership that it lost before this call.
    */
   readonly isUpToDate: (signal: AbortSignal) => Promise<boolean>
   readonly onFailure: (error: unknown) => void
@@ -51,10 +51,10 @@ export class LossReports implements AsyncDisposable {
       while (!(await this.#tryReport(replicas, signal))) {
         await this.#options.clock.sleep(retryMs, signal)
       }
-      // Wait for this broker's metadata to catch up. Suppose that the controller made this broker
-      // the leader of a partition just before it received the report of the data loss. The
-      // controller then revokes that leadership. If the broker opened the replica after seeing only
-      // the election, it would lead with an empty log, and the followers would truncate their logs.
+      // Wait for this broker's metadata to catch up. Suppose that the controller elects this broker
+      // as a partition's leader, then receives the loss report and revokes the leadership. A broker
+      // that has seen only the election would lead with an empty log. The followers would then
+      // truncate their logs.
       while (!(await this.#options.isUpToDate(signal))) {
         await this.#options.clock.sleep(retryMs, signal)
       }

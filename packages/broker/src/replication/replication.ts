@@ -18,8 +18,8 @@ export interface ReplicationOptions {
   readonly log: Logger
   readonly controller: ControllerChannel
   /**
-   * Resolves to true if this broker's metadata is recent enough to show every partition leadership
-   * that the broker had lost before this call.
+   * Checks that this broker's metadata is up to date. A result of true means that the broker knows
+   * of every partition leadership that it lost before this call.
    */
   readonly isUpToDate: (signal: AbortSignal) => Promise<boolean>
   readonly peers: PeerChannels

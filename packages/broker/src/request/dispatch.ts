@@ -294,8 +294,8 @@ export class Dispatch<Services> {
   }
 
   /**
-   * Encodes the response, and closes the connection if that fails. Unlike a bug in a handler, the
-   * failure need not stop the broker, because encoding cannot leave any state half changed.
+   * Encodes the response. If encoding fails, the connection is closed but the broker keeps running.
+   * That is safe, because encoding cannot leave any state half changed.
    */
   #encode(schema: ApiSchema, context: RequestContext, response: ResponseOf<ApiSchema>) {
     try {

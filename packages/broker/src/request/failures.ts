@@ -25,9 +25,9 @@ export function classify(error: unknown, signal: AbortSignal): Failure {
 }
 
 /**
- * Returns the error to send to the client. If a request to the controller times out, the controller
- * may or may not have applied it. An idempotent request is safe to repeat, so the client then gets
- * NOT_CONTROLLER, which makes it retry, instead of REQUEST_TIMED_OUT.
+ * Replaces REQUEST_TIMED_OUT with NOT_CONTROLLER for an idempotent request to the controller, so
+ * that the client retries. After a timeout, the controller may already have applied the request. So
+ * only an idempotent request is safe to repeat.
  */
 export function clientErrorName(
   { runsOn, isIdempotent }: Handler<never>,

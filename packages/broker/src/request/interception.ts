@@ -8,8 +8,9 @@ export interface Interception {
   /** Delays the response or the disconnect, in ms. */
   readonly delayMs?: number | undefined
   /**
-   * If set, the connection is closed: with `request`, before the request runs; with `answer`, after
-   * the request has run, instead of sending the response.
+   * Closes the connection to simulate a lost message:
+   * - `request`: closes it before the request runs.
+   * - `answer`: runs the request, then closes the connection without sending the response.
    */
   readonly loses?: 'request' | 'answer' | undefined
 }

@@ -70,8 +70,8 @@ const maxReadBytesPerRound = 16 * 1024 * 1024
 const maxOpenMoves = 64
 const maxInFlightBytes = 32 * 1024 * 1024
 /**
- * The next due jobs normally wait until earlier jobs have been written to their target topic. They
- * stop waiting once that write has taken this many ms.
+ * When jobs become due, the broker writes them to their target topic. It waits up to this many ms
+ * for one write to finish before it starts the next write.
  */
 const slowMoveMs = 200
 /**
@@ -99,8 +99,8 @@ export class DueJobs implements AsyncDisposable {
   readonly #options: DueJobsOptions
   readonly #scope: TaskScope
   /**
-   * The groups of due jobs that are being written to their target topic. Each group is saved in one
-   * record of this partition until the write completes. The map is keyed by that record's offset.
+   * The unfinished writes of due jobs to their target topic. Before each write, the leader saves
+   * the jobs in one record of its own log. The map key is the offset of that record.
    */
   readonly #openMoves = new Map<number, OpenMove>()
   /**
@@ -258,9 +258,9 @@ export class DueJobs implements AsyncDisposable {
   }
 
   /**
-   * Makes one attempt to produce a group of due jobs to their target topic. The jobs are saved in a
-   * record of this partition, which `entry` locates. Once the jobs have been produced, this method
-   * deletes that record. Returns false if the caller must try again.
+   * Tries once to write some due jobs to their target topic. `entry` points to the log record in
+   * which the leader saved those jobs. That record is deleted after a successful write. Returns
+   * false if the caller must try again.
    */
   async #attempt(entry: ListedEntry, open: OpenMove, signal: AbortSignal): Promise<boolean> {
     const { partition, inFlight, targets } = this.#options
@@ -276,8 +276,9 @@ export class DueJobs implements AsyncDisposable {
     if (move === undefined) return this.#append([end], 1)
     const { name, partitions } = targets()[move.priority]
     if (partitions.length === 0) return false
-    // The target topic may have been re-created since these jobs were assigned to a partition. It
-    // may now have fewer partitions, or no state for this producer id.
+    // The target topic may have been re-created since `move` was saved. Then the chosen partition
+    // may be gone, or may reject the batch's sequence number. In both cases, the code below saves
+    // the jobs again with a new producer id.
     const isLost = move.partition >= partitions.length
     const error = isLost ? undefined : await this.#produce(name, move, record.value, signal)
     if (error === 'NONE') {
@@ -296,7 +297,7 @@ export class DueJobs implements AsyncDisposable {
       return this.#append([end, again], -1)
     }
     open.isRejected = true
-    this.#warn('the target topic rejected due jobs; retrying', { target: name, error })
+    this.#warn('the target topic rejected delayed jobs; retrying', { target: name, error })
     return false
   }
 

@@ -1,9 +1,9 @@
-// Stores the indexes of delayed jobs on disk. Each partition of a schedule topic has one index. All
-// indexes on a broker share one LMDB environment, which exists only while there is an index.
+// Stores delayed-job indexes on disk, one for each partition that holds delayed jobs. All indexes
+// on a broker share one LMDB environment, which exists only while there is an index.
 //
-// Each index is a numbered table, and its keys start with that number. Table 0 is the catalog. It
-// maps each table number to the id of the partition's log, or to an empty string while the table is
-// being deleted. Every value ends with a checksum.
+// Each index is a table with a number, and every key in the table starts with that number. Table 0
+// is the catalog, which maps each table number to the id of a partition's log. An empty id means
+// that the table is being deleted. Every stored value ends with a checksum.
 
 import { Buffer } from 'node:buffer'
 import { type Environment, type Put, type StorageEngine, StorageError } from '@klamm/base/env'

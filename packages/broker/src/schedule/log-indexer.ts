@@ -13,9 +13,9 @@ import { batchAt, batchesFrom, readCostOf, visitRecords } from './log-reads.ts'
 import { idOf, indexedRecordOf } from './schedule-records.ts'
 
 /**
- * Limits how many changes to the indexes of delayed jobs may be buffered in memory. A job changes
- * two rows of its index. Writing the buffer to disk can take a 4 KiB page of memory per change, and
- * the process never returns that memory to the OS. The limits keep that memory use bounded.
+ * The broker buffers updates to its delayed-job indexes in memory. These limits cap the number of
+ * buffered updates. Each job causes two updates. Writing the buffer to disk can allocate a 4 KiB
+ * page per update, and the process never returns that memory to the OS.
  */
 const maxChanges = { perBroker: 30_000, perPartition: 15_000, reservedPerPartition: 100 }
 /**
@@ -29,11 +29,11 @@ interface Checkpoint {
   /** The offset of the first record that the index does not reflect. */
   readonly nextOffset: number
   /**
-   * The end offset of the last batch that changed the index. It is above `nextOffset` if that batch
-   * is only partly indexed.
+   * The end offset of the last record batch that was applied to the delayed-job index. Indexing can
+   * pause in the middle of a batch, so this offset can be higher than `nextOffset`.
    */
   readonly seenEndOffset: number
-  /** The leader epoch of the last batch that has changed the index. */
+  /** The leader epoch of the last record batch that was applied to the delayed-job index. */
   readonly epoch: number
   readonly counts: ScheduleCounts
 }
@@ -105,9 +105,10 @@ export class LogIndexer {
   allowance(wanted: number): number {
     const { size } = this.#table
     if (size < maxChanges.perPartition && this.#count.total < maxChanges.perBroker) return wanted
-    // A limit has been reached, but every partition is guaranteed a small buffer. A change leaves
-    // memory only after its record is committed. So partitions with a stuck high watermark could
-    // otherwise use up the broker-wide limit and stop the indexing of all other partitions.
+    // A limit has been reached, but each partition may still buffer a few index updates. An update
+    // stays in memory until the log record that caused it is committed. Suppose that the high
+    // watermarks of some partitions are stuck. Their updates could fill the broker-wide buffer.
+    // Without this reserve, all other partitions would then stop indexing.
     return Math.min(wanted, Math.max(0, maxChanges.reservedPerPartition - size))
   }
 
@@ -148,8 +149,8 @@ export class LogIndexer {
   }
 
   stored(): void {
-    // Ignore the completed write if the index was rebuilt in the meantime. The rebuild discarded
-    // `#sealed`, so the written changes belong to the old index.
+    // If the index was rebuilt while the disk write was running, there is nothing to do. That write
+    // saved changes to the old index, which has been discarded.
     if (this.#sealed?.isBeingStored !== true) return
     this.#storedOffset = this.#sealed.nextOffset
     this.#sealed = undefined

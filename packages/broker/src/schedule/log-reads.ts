@@ -27,8 +27,8 @@ const compressionRatio = 8
 
 export interface ReadBudget {
   /**
-   * Bytes that may still be read. Reading a record costs the size of its whole batch. Both
-   * `readBytes` and `recordBytes` may become negative.
+   * How many more bytes may be read from the log. Reading one record uses up the size of its whole
+   * batch. The last read can overshoot, so this field and `recordBytes` can become negative.
    */
   readBytes: number
   /**
@@ -88,11 +88,11 @@ export function readCostOf(header: Pick<BatchHeader, 'attributes' | 'sizeInBytes
 }
 
 /**
- * Reads the record of each given entry in the index of delayed jobs, in order. Once
- * `budget.readBytes` is used up, an entry is skipped if it would require reading another batch.
+ * Reads the log records that `entries` point to, in order. The entries come from the delayed-job
+ * index. Once `budget.readBytes` is used up, skips entries that would need another batch read.
  *
- * Throws if a record does not match its entry. Otherwise a corrupt index could cause a job to be
- * delivered before it is due.
+ * Throws if a record does not match its entry. This check prevents a corrupt index from causing a
+ * job to be delivered early.
  */
 export function readEntries(
   partition: Partition,

@@ -1,10 +1,10 @@
-// Plans one round of moving due jobs from a schedule topic, where delayed jobs wait, to their
-// target topic.
+// Plans how to move the next due jobs to their target topic. Until they are due, delayed jobs wait
+// in a schedule topic.
 //
-// The schedule partition's leader appends the planned records as one record batch. That batch has
-// "move records", which contain copies of the due jobs. The batch also overwrites each original
-// job, usually with a tombstone. A move record stays until its jobs are in the target topic. So an
-// undelivered job is always either still waiting or in a move record.
+// The leader appends the plan to the schedule topic as one record batch. The batch copies the due
+// jobs into "move records" and overwrites each original job, usually with a tombstone. A move
+// record stays until its jobs are in the target topic. So an undelivered job is always either still
+// waiting or in a move record.
 
 import { assert, murmur2, partitionOfHash } from '@klamm/base'
 import { batchHeaderBytes, type NewRecord, parseJobSchedule } from '@klamm/protocol'
@@ -94,8 +94,8 @@ export class MovePlan {
       this.hasSkipped = true
       return true
     }
-    // `batchBytesOf` measures the job as the only record of a batch. Later in a batch, the record's
-    // varint fields can take up to two more bytes.
+    // Add 2 bytes, because a record's varint fields can be longer when other records precede it.
+    // `batchBytesOf` assumes that the job is the only record in its batch.
     const bytes = batchBytesOf(job) - batchHeaderBytes + 2
     const isNew = move.jobs.length === 0
     if (isNew && this.moves.length >= this.#context.maxMoves) return false

@@ -55,12 +55,12 @@ export interface AcceptedBatch {
   readonly error: 'NONE'
   readonly batch: Uint8Array
   /**
-   * The ids of jobs that the producer tried to cancel too late, after they had moved to their
-   * target topic. The producer's tombstones were dropped from `batch`, because that is how the
-   * producer learns that no job was cancelled.
+   * The ids of jobs that the producer tried to cancel after they had moved to their target topic.
+   * The broker still remembers these ids in order to detect duplicates. To make the broker forget
+   * them, the caller must append a tombstone for each id.
    *
-   * The caller must append its own tombstone for each id. Cancelling still frees the id, so that a
-   * new job with that id does not count as a duplicate.
+   * The producer's own tombstones for these ids are not in `batch`. The response lists them as
+   * dropped, which tells the producer that it cancelled nothing.
    */
   readonly endedWindows: readonly Uint8Array[]
 }

@@ -1,11 +1,10 @@
-// The record formats of a schedule topic. Producers write delayed jobs and tombstones. The leader
-// writes three more kinds:
+// A schedule topic holds the producers' delayed jobs and tombstones. The leader adds three kinds:
 // - A move record stores due jobs until they reach their target topic. Its value is the batch to
 //   produce. Its key is `__klamm.move.<priority>.<target partition>.<producer id of that batch>`.
-// - A deduplication record stores the id of a job that has reached its target topic, and an empty
-//   value. New jobs with that id are duplicates until the time in `__klamm.dedup.until`.
-// - A cron record is a copy of a cron schedule with the next run time, written after each run.
-//   While missed runs are being enqueued, the `__klamm.missed` header counts them.
+// - A deduplication record remembers the id of a delivered job. Its value is empty. New jobs with
+//   that id count as duplicates until the time in the `__klamm.dedup.until` header.
+// - A cron record repeats a cron schedule's definition and adds the next run time. It is rewritten
+//   after each run. While missed runs are being enqueued, the `__klamm.missed` header counts them.
 
 import { Buffer } from 'node:buffer'
 import { createHash } from 'node:crypto'
@@ -56,9 +55,10 @@ const missedCountHeader = `${reservedSchedulePrefix}missed`
 const moveKey = /^__klamm\.move\.(high|normal|low)\.(\d{1,9})\.\d{1,16}$/
 
 /**
- * The headers that are removed from a job when it is moved to its target topic. A consumer may
- * later schedule a copy of the job with the same headers. If these headers were kept, the copy
- * would be dropped as a duplicate or would become a cron schedule.
+ * The headers that are removed from a job when it is moved to its target topic. Suppose that a
+ * consumer schedules the job again and copies all of its headers. A leftover deduplication header
+ * would get the new job dropped as a duplicate. A leftover cron header would turn the new job into
+ * a cron schedule.
  */
 const scheduleOnlyHeaders: ReadonlySet<string> = new Set([
   jobHeaders.key,

@@ -110,9 +110,10 @@ export class ScheduleReplica implements ScheduleHooks {
       return { error: 'REQUEST_TIMED_OUT', message: indexIsBehindMessage, recordErrors: [] }
     }
     if (checked.error !== 'NONE') return checked
-    // The producer tried to cancel these jobs after they had moved to their target topic. Append a
-    // tombstone for each id anyway, so that a new job with that id does not count as a duplicate.
-    // Append the tombstones first, so that they are committed by the time the producer's batch is.
+    // The producer cancelled these jobs too late: they have already moved to their target topic.
+    // But the broker still remembers their ids to detect duplicates. Append tombstones, so that the
+    // ids can be used again. The tombstones go before the producer's batch, so that they are
+    // committed by the time the producer gets its response.
     const ended = checked.endedWindows.map(tombstone)
     if (ended.length > 0) appendOwnRecords(this.partition, ended, 1, wallMs)
     return checked.batch
@@ -120,9 +121,9 @@ export class ScheduleReplica implements ScheduleHooks {
 
   /**
    * Returns the positions of the records that the leader dropped from the batch at `baseOffset`.
-   * The leader drops duplicate jobs, and tombstones with no job to cancel. The positions are
-   * computed from the gaps in the stored batch, so a producer that retries gets the same result
-   * from any leader.
+   * The leader drops duplicate jobs, and tombstones that have no job to cancel. Each dropped record
+   * leaves an offset gap in the stored batch, and this method reads those gaps. So a producer that
+   * retries gets the same result from any leader.
    */
   droppedFrom(baseOffset: number): number[] {
     const { partition } = this

@@ -36,15 +36,15 @@ export interface SchedulesOptions extends Omit<MoveServices, 'warnings' | 'inFli
 }
 
 /**
- * Changes to the indexes of delayed jobs are written to disk after this time, or as soon as the
- * number of changes reaches `storeThresholdChanges`.
+ * The broker buffers updates to its delayed-job indexes in memory. It writes them to disk after
+ * this many ms, or as soon as `storeThresholdChanges` updates are buffered.
  */
 const storeIntervalMs = 2_000
 const storeThresholdChanges = 7_000
 /**
- * The short delay that replaces `storeIntervalMs` while many index changes are buffered in memory,
- * or while a deleted index is being removed from disk. Several writes may be needed, because a
- * change cannot be written until the record that caused it is committed.
+ * The pause between disk writes of the delayed-job indexes when the next write is urgent. A write
+ * is urgent while many updates are buffered, or while a deleted index is being removed from disk.
+ * The buffer can stay full after a write, because updates from uncommitted records must wait.
  */
 const storeRetryMs = 10
 /** The wall clock may jump, so it is checked this often (in ms) until the next job is due. */
@@ -60,8 +60,8 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
   /** This broker's replicas of schedule topics (topics of delayed jobs), keyed by log id. */
   readonly #replicas = new Map<string, ScheduleReplica>()
   /**
-   * The topics to which due jobs are moved, according to the current metadata. Cached by queue name
-   * (the schedule topic's `klamm.schedule.target`).
+   * Caches the metadata of the topics that receive due jobs. The map key is the value of a schedule
+   * topic's `klamm.schedule.target` config.
    */
   readonly #targets = new Map<string, Targets>()
   readonly #runnable = new Set<ScheduleReplica>()
@@ -203,8 +203,8 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
         work += 1 + step.work
         this.#afterStep(replica, step.nextMs)
       } catch (error) {
-        // Ignore the error if the replica is closed. A read that finds the log corrupt closes the
-        // replica before it throws.
+        // A read that finds the log corrupt handles the corruption, closes the replica and then
+        // throws. So an error from a closed replica needs no further handling.
         if (this.#isOpen(replica)) this.#handleError(error)
       }
     }
@@ -290,8 +290,8 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
   }
 
   /**
-   * Handles an error from a replica. If an index of delayed jobs is corrupt, all indexes are
-   * rebuilt, because they share one store. Any other error is fatal.
+   * Handles an error from a replica. Any error other than corruption is fatal. If one partition's
+   * delayed-job index is corrupt, rebuilds all the indexes, because they share one store.
    */
   #handleError(error: unknown, opening?: Partition): void {
     if (!isCorruption(error)) {

@@ -168,8 +168,8 @@ function checkCompression(
 }
 
 /**
- * Rejects a client's batch if both the batch and the topic have the timestamp type LogAppendTime. A
- * CreateTime topic accepts such a batch and resets its timestamp type, as Kafka does.
+ * On a LogAppendTime topic, rejects a client's batch that is already marked as LogAppendTime. On a
+ * CreateTime topic, the broker accepts such a batch and marks it as CreateTime, as Kafka does.
  */
 function checkTimestampType(
   header: BatchHeader,
@@ -184,8 +184,8 @@ function recordValidation(
   header: BatchHeader,
   { rules, origin, wallMs }: AppendContext,
 ): RecordValidation | undefined {
-  // Skip validation for a batch that a coordinator wrote. The broker built those records itself, so
-  // they are well formed. Validation never parses a control batch.
+  // A coordinator's batch needs no validation, because the broker built the records itself. This
+  // also keeps control batches away from the validator.
   if (origin === 'coordinator') return undefined
   const isCreateTime = rules.messageTimestampType === 'CreateTime'
   const range = isCreateTime ? timestampRange(rules, wallMs) : anyTimestamp

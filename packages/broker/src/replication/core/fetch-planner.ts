@@ -72,12 +72,12 @@ export class FetchPlanner {
   readonly #session: FetchSessionClient
   readonly #entries = new Map<string, Entry>()
   /**
-   * The partitions that the next fetch request is waiting for. Each was just added, or is still
-   * appending, flushing or truncating. The map holds the time at which the request stops waiting
-   * for the partition, and is ordered by that time.
+   * The next fetch request is held back briefly so that it can include these partitions. Each
+   * partition was just added, or is still appending, flushing or truncating. Each value is the time
+   * at which to stop waiting for that partition. The map is ordered by that time.
    */
   readonly #awaited = new Map<Entry, number>()
-  /** The partitions' fetch delays. A delay that no longer applies is removed only on expiry. */
+  /** When each delayed partition may be fetched again. Obsolete entries stay until they are due. */
   readonly #delays = new Heap<Delay>()
   #isInFlight = false
   #notBeforeMs = Number.NEGATIVE_INFINITY

@@ -36,11 +36,11 @@ export class BatchAdmission {
   }
 
   /**
-   * Applies a tombstone for this job id, and returns what the tombstone cancels:
-   * - `job`: a job that is still waiting or is in an open transaction.
-   * - `window`: only the period in which new jobs with this id count as duplicates. The job itself
-   *   has already been moved to its target topic.
-   * - `nothing`: neither of these exists.
+   * Applies a tombstone for this job id. Returns:
+   * - `job` if the tombstone cancels a job that is waiting or is in an open transaction.
+   * - `window` if the job has already been moved to its target topic, but its id was still
+   *   remembered for deduplication. The id is now forgotten.
+   * - `nothing` otherwise.
    */
   cancel(id: string): 'job' | 'window' | 'nothing' {
     const state = this.#stateOf(id)

@@ -28,8 +28,9 @@ class Layer {
    */
   readonly added = new Set<string>()
   /**
-   * The keys in `changes` that have a value, sorted so that `LayeredTable.range` can scan them. To
-   * save work, only keys that pass `isListKey` are included. Other keys are never scanned.
+   * The sorted keys that `LayeredTable.range` scans. These are the keys in `changes`, except for
+   * deleted keys. To save work, keys for which `isListKey` returns false are also left out, because
+   * they are never scanned.
    */
   readonly listed: string[] = []
 
@@ -49,8 +50,8 @@ class Layer {
 /**
  * A key-value table on disk whose changes are buffered in memory. Reads see the buffered changes.
  *
- * Keys that start with the same character can form a sorted list, which `range` scans. `isListKey`
- * must return true for such keys. Other keys can be read only with `get`, but are cheaper to write.
+ * `range` scans keys that share a first character, in sorted order. It supports only keys for which
+ * `isListKey` returns true. Other keys are cheaper to write, but only `get` can read them.
  */
 export class LayeredTable {
   readonly #stored: StoredTable
@@ -60,9 +61,9 @@ export class LayeredTable {
   /** The changes that `seal` set aside and that have not been written to the store yet. */
   #sealed: Layer | undefined
   /**
-   * Speeds up `range`. A key that was deleted or overwritten in memory is still on disk, and every
-   * scan would have to step over it. So this map remembers where the next disk scan may start. It
-   * has one entry for each group of keys that share a first character.
+   * Maps the first character of a key to the position where `range` can start scanning the disk. A
+   * key that was deleted or overwritten in memory is still on disk. Without this map, every scan
+   * would have to step over those keys again.
    */
   readonly #floors = new Map<string, string>()
 
@@ -147,8 +148,8 @@ export class LayeredTable {
   }
 
   /**
-   * Discards the changes that are buffered in memory. If `keepsSealed` is true, the changes that
-   * `seal` has returned are kept, because the caller is going to write those to disk.
+   * Discards the changes that are buffered in memory. Pass true for `keepsSealed` to keep the
+   * changes that `seal` has already handed out for writing to disk.
    */
   discard(keepsSealed: boolean): void {
     this.#count.total -= this.#active.changes.size

@@ -1,9 +1,9 @@
-// Indexes the delayed jobs in one partition by job id and by due time. For each job id, the
-// committed record with the highest offset wins, so compacting the log does not change the index.
-// The index is a key-value table. The first letter of a key gives the kind of row:
+// Indexes one partition's delayed jobs by id and by due time. For each job id, only the latest
+// committed record counts. Compaction keeps that record, so it does not change the index.
+// The index is a key-value table with these kinds of keys:
 // - `i<job id>` holds the job's `Entry`.
-// - `t<producer id><offset>` holds the entry and job id of a record in an open transaction.
-// - `<letter from listKeys><due time><offset>` holds a job id. These rows sort jobs by due time.
+// - `t<producer id><offset>` holds the `Entry` and job id of a record in an open transaction.
+// - `<letter from listKeys><due time><offset>` holds a job id. These keys sort jobs by due time.
 // - `s` holds the checkpoint of `LogIndexer`.
 
 import type { LayeredTable } from './layered-table.ts'
@@ -14,7 +14,8 @@ import { pack, packedLength, unpack } from './packed.ts'
  * - `job`, `cron`: a job or a cron schedule that is waiting for its due time.
  * - `dedup`: the id of a job that was already moved to its target topic. Until `dueMs`, a new job
  *   with that id counts as a duplicate.
- * - `move`: a copy of some due jobs, kept until they have been written to their target topic.
+ * - `move`: jobs that are due and are being written to their target topic. The record keeps the
+ *   jobs safe until that write succeeds.
  * - `none`: a tombstone or an invalid record.
  */
 const kinds = ['none', 'job', 'cron', 'dedup', 'move'] as const

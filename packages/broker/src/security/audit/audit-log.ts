@@ -44,7 +44,10 @@ export class AuditLog implements AsyncDisposable {
   readonly #waiting: Waiting[] = []
   #waitingCharacters = 0
   #isWriting = false
-  /** Counts each user's requests in the current minute in which every item failed. */
+  /**
+   * The number of failed requests per user in the current minute. A request counts as failed only
+   * if none of its operations succeeded.
+   */
   readonly #failureCounts = new Map<string, number>()
   #minute = 0
 

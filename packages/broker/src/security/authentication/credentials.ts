@@ -8,8 +8,9 @@ import { digestBytes, type ScramMechanism, type ScramVerifier } from '@klamm/pro
 import type { ScramCredential, ScramProfile, UsersImage } from '../../metadata/index.ts'
 
 /**
- * Logins with an unknown user name are checked against fake SCRAM credentials. The fake credentials
- * normally copy a real user's iteration count. This count is used if no users exist.
+ * The iteration count of the fake SCRAM credentials when the cluster has no users. The broker
+ * checks a login with an unknown user name against fake credentials. If users exist, the fake
+ * credentials copy a real user's iteration count instead.
  */
 const defaultIterations = 4_096
 const defaultProfile: ScramProfile = { 'SCRAM-SHA-512': defaultIterations }

@@ -35,7 +35,8 @@ export type CheckToken = (
 ) => Promise<{ readonly user: string; readonly validMs: number } | undefined>
 
 /**
- * The functions that validate login tokens on a listener. A missing function rejects all tokens.
+ * The functions that validate login tokens on a listener. If a function is undefined, the listener
+ * rejects every token of that mechanism.
  */
 export interface TokenChecks {
   /** Validates the bearer tokens of the OAUTHBEARER mechanism. */

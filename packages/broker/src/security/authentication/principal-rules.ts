@@ -9,9 +9,9 @@ interface Rule {
   /** The replacement text, in which `$1` stands for the first capture group. */
   readonly replacement: string
   /**
-   * The same text as `replacement`, but with backslash escapes resolved as Kafka resolves them.
-   * This version is used when the certificate subject is in Kafka's format. `replacement` is used
-   * when the subject is in OpenSSL's format.
+   * `replacement` with its backslash escapes resolved, as in Kafka. Each rule is tried on two
+   * spellings of a certificate subject: Kafka's and OpenSSL's. Kafka's spelling uses this field,
+   * and OpenSSL's spelling uses `replacement`.
    */
   readonly unescaped: string
   readonly letters: string

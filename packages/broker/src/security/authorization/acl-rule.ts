@@ -6,7 +6,7 @@ import type { AclContext, RequiredAcl } from './required-acls.ts'
 /** An array field of a request, such as its topics, whose items are authorized individually. */
 export interface Items {
   readonly requestField: string
-  /** The name of the corresponding list in the response. */
+  /** The response field that holds the results for the elements of `requestField`. */
   readonly responseField: string
   readonly need: RequiredAcl<unknown>
 }
@@ -26,7 +26,7 @@ export interface AccessRow<S extends ApiSchema = ApiSchema> {
     context: AclContext,
     request: RequestOf<S>,
   ): ResponseOf<S>
-  /** Text for the documentation. Lists the ACLs that `filterResponse` or the handler checks. */
+  /** For the documentation only. Describes the ACL checks in `filterResponse` or the handler. */
   readonly additionalChecks?: string
 }
 
@@ -48,7 +48,7 @@ interface Definition<S extends ApiSchema> extends Omit<AccessRow<S>, 'items'> {
 
 /** The schema argument serves only for type inference. */
 export function row<S extends ApiSchema>(_schema: S, definition: Definition<S>): AccessRow {
-  // The cast only erases the element types of the request's arrays. This is safe because
-  // `Definition` has already verified that each permission check accepts the elements of its array.
+  // This cast is safe. `AccessRow` differs from `Definition` only in having less precise types. The
+  // compiler has already checked `definition` against the precise ones.
   return definition as AccessRow
 }
