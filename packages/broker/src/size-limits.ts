@@ -17,8 +17,9 @@ export interface SizeLimits {
 export function sizeLimits(config: ReadonlyMap<string, string>): SizeLimits {
   const number = (name: string): number => numberOf(brokerValue(name, staticLayers(config)) ?? '')
   const bytes = (name: string): number => Math.min(number(name), maxConfiguredFrameBytes)
-  // A follower signals a full disk by requesting only `diskFullFetchBytes`. So a normal fetch must
-  // request more than that, whatever the config says.
+  // A follower tells the leader that its disk is full by setting a fetch's byte limit to
+  // `diskFullFetchBytes`. A normal fetch must not be mistaken for that signal, so its limit must be
+  // higher, even if the configured value is not.
   const replicaBytes = (name: string): number => Math.max(bytes(name), diskFullFetchBytes + 1)
   return {
     requestBytes: bytes('socket.request.max.bytes'),

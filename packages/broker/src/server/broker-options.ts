@@ -62,10 +62,7 @@ export interface BrokerOptions extends StoresOptions {
   readonly slowRequestMs?: number | undefined
   /** Fault injection, for testing how clients handle a misbehaving broker. */
   readonly intercept?: Intercept | undefined
-  /**
-   * Does the CPU work of log compaction, for example in a worker thread. By default that work runs
-   * on the event loop.
-   */
+  /** The broker's static configuration. The keys are Kafka's broker config names. */
   readonly config: ReadonlyMap<string, string>
   /** Compacts batches, for example in a worker thread. Default: on the event loop. */
   readonly cleaner?: Cleaner
@@ -92,8 +89,9 @@ export interface BrokerTimes {
   /** Bytes of metadata changes after which a snapshot is taken and the metadata log is trimmed. */
   readonly snapshotAfterBytes: number
   /**
-   * The period over which quota rates are measured, in seconds. Computed as (`quota.window.num` -
-   * 1) * `quota.window.size.seconds`, because the last of Kafka's samples is incomplete.
+   * The period over which quota rates are measured, in seconds. Kafka measures a rate over
+   * `quota.window.num` time windows of `quota.window.size.seconds` each. The newest window is
+   * incomplete, so this period is one window shorter than their total.
    */
   readonly quotaWindowSeconds: number
   readonly mutationWindowSeconds: number

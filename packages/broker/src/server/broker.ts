@@ -13,9 +13,10 @@ import { startLogTasks } from './log-tasks.ts'
 import { stateReport } from './reporter.ts'
 
 /**
- * During a graceful shutdown, the broker waits for the controller to move its partition
- * leaderships. The broker stops waiting if the cluster has had no controller for this many ms. This
- * happens when all brokers stop one by one, because the last brokers have no quorum.
+ * During a graceful shutdown, a broker waits for the controller to elect other leaders for the
+ * broker's partitions. The broker gives up if the cluster has had no controller for this many ms.
+ * Suppose that all brokers are stopped one by one. The last brokers have no quorum, so they would
+ * wait in vain.
  */
 const leaderlessMs = 3_000
 

@@ -10,10 +10,11 @@ export const maxSharePartitions = 20_000
 export const sharePartitionIdleMs = 60_000
 
 /**
- * Bounds the memory that a broker uses to track in-flight share group records. A record needs up to
- * 200 bytes. A record with a long error text needs more, so it is counted several times.
+ * Limits the number of in-flight share group records that a broker tracks, to bound its memory use.
+ * Tracking one record takes up to 200 bytes. A record with a long error text takes more memory, so
+ * it counts as several records.
  *
- * Above this limit, two restrictions apply:
+ * While the broker is above this limit:
  * - Each share partition may have at most `reducedMaxRecordLocks` records in flight.
  * - Error texts from consumers are truncated to `shortErrorLength`.
  */

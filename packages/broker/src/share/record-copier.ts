@@ -1,7 +1,9 @@
-// Copies records whose delivery failed to another topic. A record that will not be retried goes to
-// the share group's dead letter topic. A record that must wait for a retry can go to the group's
-// back-off topic, which holds the record until the retry is due. The original record stays in
-// flight until the copy has been written, however long that takes. See design decision 45.
+// When a share group fails to process a record, this module can copy the record to another topic:
+// - The group's dead letter topic receives records that will not be retried.
+// - The group's back-off topic holds records until their retry is due.
+//
+// The original record stays in flight until the copy has been written, however long that takes. See
+// design decision 45.
 
 import { Backoff, murmur2, partitionOfHash } from '@klamm/base'
 import { LogThrottle } from '@klamm/base/env'
@@ -187,8 +189,9 @@ export class RecordCopier {
       jobs.push({ record, job })
       byPartition.set(partition, jobs)
     }
-    // If a batch is rejected as too large or invalid, send its records one by one. If a single
-    // record is rejected too, do not copy it. That record will be retried from its own partition.
+    // If the back-off topic rejects a batch as too large or invalid, resend the records one by one.
+    // If a single record is also rejected, give up on moving it. The record then stays in its
+    // original partition and waits there for its retry.
     const batches = [...byPartition]
     for (const [partition, batch] of batches) {
       const copies = batch.map(({ job }) => job)
@@ -223,11 +226,12 @@ export class RecordCopier {
   }
 
   /**
-   * Finds the job priority that routes a retried record back to its original topic.
+   * Returns the priority that a record needs in order to return from the back-off topic `topic` to
+   * its original topic. Returns undefined if no priority leads there.
    *
-   * `topic` holds records until their retry is due and then forwards them by priority. If its
-   * target is `orders`, it forwards to `orders`, `orders.high` or `orders.low`. Returns undefined
-   * if none of those three is the original topic.
+   * When a retry is due, the record's priority selects its destination. For example, if the
+   * back-off topic's target is `orders`, the destination is `orders`, `orders.high` or
+   * `orders.low`.
    */
   #priorityIn(topic: string) {
     const target = this.#configOf(topic)?.scheduleTarget

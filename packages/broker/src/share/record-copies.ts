@@ -62,8 +62,9 @@ const causes = {
 } as const
 
 /**
- * How much of the original record a dead letter contains. With `context`, the dead letter has only
- * headers that describe the failure. That form is for groups that have disabled record copying.
+ * How much of the original record a dead letter contains. `context` means that the dead letter has
+ * only headers that describe the failure. A group uses `context` if its
+ * `errors.deadletterqueue.copy.record.enable` config is false.
  */
 export type DeadLetterContent = 'whole' | 'withoutValue' | 'withoutRecord' | 'context'
 
@@ -91,7 +92,10 @@ export function deadLetter(failed: FailedRecord, form: DeadLetterContent, wallMs
   return { key: isCopied ? content.key : null, value, headers, timestamp: wallMs }
 }
 
-/** Explains why the dead letter lacks content that it should have. Otherwise returns undefined. */
+/**
+ * If the record or its value had to be left out of the dead letter, returns the reason. Returns
+ * undefined if the dead letter contains everything that the group's config asks for.
+ */
 export function omissionOf({ content }: FailedRecord, form: DeadLetterContent): string | undefined {
   if (form === 'context') return undefined
   if (typeof content === 'string') return `the record was not copied: ${content}`
@@ -102,11 +106,12 @@ export function omissionOf({ content }: FailedRecord, form: DeadLetterContent): 
 }
 
 /**
- * Builds a copy of a failed record that is scheduled for delivery after `delayMs`. Returns
- * undefined if the record cannot be scheduled.
+ * Copies a failed record into a delayed job that is due after `delayMs`. Returns undefined if the
+ * record cannot be scheduled.
  *
- * The key of the copy is derived from the original's partition and offset. If a new partition
- * leader makes a second copy, both copies have the same key, and the broker drops the second.
+ * After a leader change, the new leader may copy the same record again. So the job's record key is
+ * derived from the original's partition and offset, and a header turns on deduplication by key. The
+ * broker then drops the second copy.
  */
 export function backoffJob(
   failed: FailedRecord,

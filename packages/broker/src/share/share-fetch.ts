@@ -25,9 +25,10 @@ export interface ShareFetchLimits {
 export interface Member {
   readonly session: ShareSession
   /**
-   * A member may acquire records from a partition only after the broker has checked the partition's
-   * state with the share coordinator. This map tracks that check for each partition. `number` is
-   * the result of calling `store.sync()` on the share partition `of`.
+   * Before a member acquires its first records from a partition, the broker checks its cached
+   * delivery state with the share coordinator. This map holds one such check per partition. The
+   * `of` field is the share partition that is checked. Pass the `number` field to `store.hasSynced`
+   * to find out whether the check has finished.
    */
   readonly syncs: WeakMap<TopicPartition, { readonly of: SharePartition; readonly number: number }>
   /** Counts fetches to rotate the partition order, so that each partition gets to be first. */
@@ -116,8 +117,9 @@ export class ShareFetch {
   readonly cancel = (): void => this.#finish([])
 
   /**
-   * Ends the fetch with an empty result, unless the fetch has already found records and is only
-   * waiting for this leader to renew its `DeliveryLease`. Such a fetch still returns its records.
+   * Ends the fetch with an empty result. There is one exception. The fetch may already have found
+   * records, and be waiting only for this leader to renew its right to deliver them. Such a fetch
+   * continues and returns those records.
    */
   stopWaitingForRecords(): void {
     const nowMs = this.#options.partitions.context.clock.monotonicMs()
@@ -157,11 +159,11 @@ export class ShareFetch {
   }
 
   /**
-   * Starts to renew the expired `DeliveryLease` of every partition that has records to deliver.
-   * Returns the time until which the fetch should wait for the renewals.
+   * A leader may deliver a partition's records only while it holds a lease from the share
+   * coordinator. This method starts to renew the expired leases of partitions that have records to
+   * deliver. Returns the time until which the fetch should wait for the renewals.
    *
-   * The wait keeps the order of partitions fair. Without the wait, the fetch would skip the
-   * partitions with an expired lease and favor those whose lease happens to be valid.
+   * Without the wait, the fetch would unfairly favor partitions whose lease happens to be valid.
    */
   #renewLeases(ready: readonly ReadyPartition[], nowMs: number): number {
     const renewals = ready.flatMap(({ share }) => share.renewLeaseIfNeeded(nowMs) ?? [])
@@ -237,8 +239,9 @@ export class ShareFetch {
         retryMs = Math.min(retryMs, limit.limiter.nextMs(limit.rate.windowMs))
         continue
       }
-      // This partition may have records that must wait until the leader has renewed its lease.
-      // Leave the loop in that case. Otherwise lower-priority records would be delivered first.
+      // Partitions are visited in priority order. Stop if this partition has records, but the
+      // leader must first renew its right to deliver them. If we skipped ahead to the next
+      // partition, lower-priority records would overtake those records.
       if (share.group.priorities !== undefined && share.renewLeaseIfNeeded(nowMs) !== undefined)
         break
       const result = share.acquire(member.session.memberId, {

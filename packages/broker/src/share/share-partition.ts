@@ -59,8 +59,8 @@ export class SharePartition {
   #reloadMs = 0
   #deletionMs = 0
   /**
-   * A ticket from `store.sync()`. Consumed records are deleted from the log only after this sync
-   * has confirmed that the cached start offset is still valid.
+   * Before the broker deletes consumed records, it asks the share coordinator to confirm that the
+   * cached start offset is still valid. This field holds the number of that request.
    */
   #deletionSync: number | undefined
   /** This share partition's contribution to `ShareContext.memory.unfinishedRecords`. */
@@ -153,16 +153,19 @@ export class SharePartition {
     const { plan, acquired } = state.acquire(member, limits, inputs)
     if (plan.isIncomplete) this.#updateAt(inputs.nowMs)
     if (acquired.length > 0) this.#updateAt(inputs.nowMs + inputs.rules.lockDurationMs)
-    // Schedule the write of these changes only if no write is in flight. An in-flight write
-    // schedules an update when it ends. An update before then would retry this fetch endlessly.
+    // `scheduleUpdate` writes the changes to the share coordinator and also retries waiting
+    // fetches. While an earlier write is in flight, the changes cannot be written yet. The retried
+    // fetch would then reach this line again, in an endless loop. So skip the call for now. The
+    // earlier write calls `scheduleUpdate` when it ends.
     if (state.hasChanges && this.store.isIdle) this.scheduleUpdate()
     this.#isExhausted = acquired.length === 0 && limits.atLeastOneBatch
     if (acquired.length === 0) return undefined
     this.#countMemory()
     const chunks = inputs.log.chunks(plan.batches)
-    // If the read found corruption, this share partition is now closed and `chunks` is incomplete.
-    // Do not send the partial data. The client would report the missing records as gaps in the log,
-    // and the broker would never deliver those records again.
+    // If the read found corruption, this share partition is now closed and `chunks` lacks some of
+    // the acquired records. Send nothing in that case. A client that finds no record at an acquired
+    // offset acknowledges the offset as a gap. The broker would then never deliver that record
+    // again.
     if (this.#isClosed) return undefined
     const sizeInBytes = totalBytes(chunks)
     this.partition.consumed('NONE', sizeInBytes, inputs.nowMs)
@@ -170,9 +173,12 @@ export class SharePartition {
   }
 
   /**
-   * Applies the acknowledgements. Returns an error if they are invalid, or undefined if there is no
-   * write to wait for. Otherwise returns a promise for the result of the next write to the share
-   * coordinator. A failed write is still retried after the promise has reported the error.
+   * Applies the acknowledgements. Returns:
+   * - an error, if the acknowledgements are invalid
+   * - undefined, if the caller need not wait for a write to the share coordinator
+   * - a promise for the error code of that write, in all other cases
+   *
+   * The promise reports only the first attempt. A failed write is retried in the background.
    */
   acknowledge(
     member: string,
@@ -298,9 +304,10 @@ export class SharePartition {
     if (!this.isQueue) this.#deletionSync = undefined
     const offset = this.#deletableEnd()
     if (offset === 0) return
-    // Suppose that the group's offsets were rewound before `klamm.queue.group` was set. The cached
-    // start offset would be too high, and we would delete records that the group must read again.
-    // So check the cached state with the share coordinator before the first deletion.
+    // Setting `klamm.queue.group` on a topic makes the broker delete the records that the group has
+    // consumed. Suppose that the group's offsets were rewound before that config was set. The
+    // cached start offset would be too high, and we would delete records that the group must read
+    // again. So check the cached state with the share coordinator before the first deletion.
     this.#deletionSync ??= this.store.sync()
     if (!this.store.hasSynced(this.#deletionSync)) return
     if (nowMs < this.#deletionMs) {

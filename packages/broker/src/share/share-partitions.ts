@@ -1,7 +1,7 @@
-// Manages a broker's share partitions. Each is normally loaded on first use and unloaded when idle.
-// If a topic sets `klamm.queue.group`, that group's share partitions stay loaded on their leader.
-// The broker can then write dead letters, delete consumed records and report metrics with no
-// consumer.
+// Manages a broker's share partitions. A share partition is normally loaded on first use and
+// unloaded when idle. The exception is a group that a topic names in its `klamm.queue.group`
+// config. That group's share partitions stay loaded, so that the leader writes dead letters,
+// deletes consumed records and reports metrics even when no consumer is connected.
 
 import { LogThrottle, TaskScope, type Timer } from '@klamm/base/env'
 import { queueTopicConfigs } from '@klamm/protocol'
@@ -26,7 +26,7 @@ export class SharePartitions implements MetadataPublisher, AsyncDisposable {
   readonly name = 'share partitions'
   readonly context: ShareContext
   readonly #replicaOf: ReplicaOf
-  /** The names of the topics that have `klamm.queue.group`. */
+  /** The names of the topics on which the `klamm.queue.group` config is set. */
   readonly #queueTopics = new Set<string>()
   readonly #groups = new Map<string, GroupEntry>()
   readonly #warnings: LogThrottle

@@ -88,12 +88,12 @@ export class ShareService {
   }
 
   /**
-   * Handles a ShareFetch or ShareAcknowledge request. The session is updated and the
-   * acknowledgements are applied before the first await.
+   * Handles a ShareFetch or ShareAcknowledge request. This method updates the session and applies
+   * the acknowledgements before its first await.
    *
-   * A fetch that carries acknowledgements does not wait for new records, because that would delay
-   * the acknowledgement results. The fetch may still wait for this leader to renew its
-   * `DeliveryLease`.
+   * A fetch that carries acknowledgements does not wait for new records, because waiting would
+   * delay the acknowledgement results. The fetch may still wait while this leader renews its right
+   * to deliver records with the share coordinator.
    */
   async handle(request: ShareRequest): Promise<ShareResult | ShareError> {
     const { groupId, epoch, partitions, fetch, signal } = request
@@ -131,9 +131,9 @@ export class ShareService {
     const share = this.#partitions.open(groupId, led)
     if (share === undefined) return { error: 'COORDINATOR_NOT_AVAILABLE' }
     const { store } = share
-    // The offsets of an idle group may have been reset, which makes the cached state stale. So up
-    // to two syncs are needed. The first sync writes the cached state to the share coordinator,
-    // which rejects the write if there was a reset. The second sync then loads the new state.
+    // The offsets of an idle group may have been reset, so the cached state may be stale. To find
+    // out, `store.sync()` writes the cached state to the share coordinator. If there was a reset,
+    // the coordinator rejects the write. A second call to `store.sync()` then loads the new state.
     let isCurrent = store.state !== undefined && share.isInUse
     for (let attempt = 1; !isCurrent; attempt++) {
       const result = store.nextResult()

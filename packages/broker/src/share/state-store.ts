@@ -15,7 +15,10 @@ export interface StateStoreOptions {
   readonly key: SharePartitionKey
   readonly leaderEpoch: number
   readonly logEndOffset: () => number
-  /** Whether the partition has other replicas, one of which could replace this leader. */
+  /**
+   * Whether this leader needs a time-limited lease to deliver records. The lease is needed if the
+   * partition has other replicas, because one of them could take over as leader.
+   */
   readonly needsLease: () => boolean
   readonly events: ShareEvents
   /** Called after every load and write, successful or not. */
@@ -38,8 +41,9 @@ export class StateStore {
   #renewal: PromiseWithResolvers<void> | undefined
   #storedStartOffset = 0
   /**
-   * Requests to the share coordinator are numbered from 1. The next three fields hold the number of
-   * the last started request, the last completed request, and the last request that is needed.
+   * Requests to the share coordinator are numbered from 1. `#started` and `#completed` are the
+   * numbers of the latest request that has started and completed. The store keeps sending requests
+   * until `#completed` reaches `#requested`.
    */
   #started = 0
   #completed = 0
@@ -106,12 +110,12 @@ export class StateStore {
   }
 
   /**
-   * Starts to check the cached state against the share coordinator. Returns a ticket for
-   * `hasSynced`.
+   * Starts a request that checks the cached state against the share coordinator. Returns the
+   * request's number, which the caller can pass to `hasSynced`.
    *
-   * If nothing is cached, this method loads the state. Otherwise it writes the cached state, even
-   * if nothing has changed. The write is the only way to detect that the group's offsets were
-   * reset, because the coordinator rejects the write in that case.
+   * If nothing is cached, the request loads the state. Otherwise the request writes the cached
+   * state, even if nothing has changed. The coordinator rejects that write if the group's offsets
+   * were reset. The broker has no other way to detect a reset.
    */
   sync(): number {
     const requested = this.#started + 1

@@ -73,8 +73,8 @@ export function isAnyAllowed(
 ): boolean {
   const isOpen = (name: string): boolean =>
     isAllowed(acls, policy, requester, operation, resourceType, name)
-  // To test a prefix ACL, we need a sample resource name that starts with the prefix and that no
-  // literal ACL names. Appending a NUL character to the prefix gives such a name.
+  // To test a prefix ACL, we check a sample resource name that starts with the prefix. Literal ACLs
+  // must not match the sample, so we append a NUL character to the prefix.
   const unnamed = '\0'
   if (isOpen(unnamed)) return true
   return acls.all().some(acl => {

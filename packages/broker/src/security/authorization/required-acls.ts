@@ -211,11 +211,12 @@ const readTopic = topic('read')
 const writeTopic = topic('write')
 
 /**
- * Extends a permission check for configs that make brokers write to a topic, such as a dead letter
- * topic. The client must have the Write permission on every topic that such a config names.
+ * Adds topic permissions to the check that a request to change configs must pass. Some configs make
+ * brokers write to a topic, such as a dead letter topic. A client that sets such a config needs the
+ * Write permission on that topic.
  *
  * Setting `klamm.schedule.target` on topic A makes brokers move records from A to another topic. So
- * that config also requires the Read permission on A.
+ * the client also needs the Read permission on A.
  */
 export function withWrittenTopics<T>(
   configuring: RequiredAcl<T>,

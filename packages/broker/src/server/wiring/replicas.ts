@@ -47,10 +47,10 @@ export function createReplication(
     staticConfigs: options.config,
     hasDiskSpace: () => disk.rejection('follower') === undefined,
     isBehind: () => disk.isBehind,
-    // Ask the controller whether this broker's metadata is recent enough, so that the broker does
-    // not act on a leadership that was already revoked. The check is unnecessary while `mayUnfence`
-    // is false. The broker has then been fenced since startup, so it cannot have been elected
-    // leader.
+    // This broker must not act as the leader of a partition that it no longer leads. So ask the
+    // controller whether this broker's metadata is recent enough. Skip the question if the broker
+    // is not yet ready to be unfenced. Such a broker has been fenced ever since it started, so it
+    // cannot have been elected leader.
     isUpToDate: async signal => !later.partitions.mayUnfence || confirmNotFenced(signal),
     fetchLimits: sizes.replicaFetch,
     throttleWindowSeconds: times.replicationWindowSeconds,

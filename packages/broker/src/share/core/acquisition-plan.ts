@@ -62,8 +62,8 @@ export class AcquisitionPlan {
   readonly #limits: AcquireLimits
   readonly #start: PlanStart
   /**
-   * Key hashes of the in-flight records (not yet acknowledged or archived) seen so far. Used only
-   * if records are ordered per key.
+   * Used only if records must be delivered in order per key. Holds the hash of each key for which
+   * this plan has found a record that is still in flight. Later records with such a key must wait.
    */
   readonly #busyKeys = new Set<number>()
   #freeWindow: number
@@ -94,8 +94,9 @@ export class AcquisitionPlan {
     if (range.state !== 'available' || range.storage !== 'stored' || range.dueMs > nowMs) {
       return !rules.isOrdered || this.#markBusy(range)
     }
-    // Deliver a record alone on its last attempt: a record that crashes its consumers must not use
-    // up the last attempt of other records.
+    // If this is a record's last delivery attempt, deliver the record alone. Otherwise one record
+    // that crashes the consumer would also use up the last attempt of the records delivered with
+    // it.
     const isLast = range.deliveryCount >= Math.max(2, rules.deliveryLimit - 1)
     if (!isLast || range.failure === 'released') return this.#walk(range)
     if (this.recordCount > 0) return false

@@ -1,11 +1,11 @@
-// A partition leader may deliver share group records only while it holds a lease. Otherwise a
-// deposed leader could deliver records that were already acknowledged to the new leader. See
-// invariant SHR-6 and design decision 52.
+// A partition leader may deliver share group records only while it holds a time-limited lease.
+// Without the lease, a deposed leader could deliver records that consumers have already
+// acknowledged to the new leader. See invariant SHR-6 and design decision 52.
 //
-// The leader renews the lease by writing a lease duration to the share coordinator. Once a new
-// leader has loaded the state, the coordinator rejects the old leader's writes. The new leader
-// waits for the stored duration. The old lease is timed from the start of the write, so it ends
-// first.
+// A leader renews its lease by writing a duration to the share coordinator. A new leader loads that
+// duration and waits that long before it delivers. After the load, the coordinator rejects the old
+// leader's renewals. A lease is timed from the start of the write, so the old lease expires before
+// the new leader's wait ends.
 
 /**
  * A leader may deliver share group records only while it holds a lease. The lease duration adapts
@@ -31,9 +31,9 @@ export function leaseWaitMs(leaseMs: number): number {
 }
 
 /**
- * Tracks until when this leader may deliver the records of a share partition. Each write to the
- * share coordinator renews this lease. The class tracks a single write, so writes must not overlap.
- * All times are from the monotonic clock.
+ * A lease is this leader's time-limited right to deliver the records of a share partition. Each
+ * successful write to the share coordinator renews the lease. The caller must finish one write
+ * before it starts the next. All times are from the monotonic clock.
  */
 export class DeliveryLease {
   #durationMs = durationLimitsMs.min
@@ -52,9 +52,9 @@ export class DeliveryLease {
   writeStarted(nowMs: number, isNeeded: boolean): number {
     const leaseMs = isNeeded ? this.#durationMs : 0
     this.#write = { startMs: nowMs, leaseMs }
-    // If this write shortens the lease, apply the shorter lease immediately. Suppose that the share
-    // coordinator stores the shorter duration, but the response is lost. A new leader would wait
-    // only for the shorter duration, while this leader would still deliver records under the old
+    // If this write shortens the lease, shorten it now, without waiting for the response. Suppose
+    // that we waited, and that the write succeeded but its response was lost. A new leader would
+    // start to deliver after the shorter duration, while this leader was still using the longer
     // lease.
     this.#endMs = Math.min(this.#endMs, nowMs + leaseMs)
     return leaseMs

@@ -39,10 +39,10 @@ export function afterFailure(delivery: FailedDelivery, inputs: ShareInputs): Rec
     return recordRange(span, 'deadLettering', { deliveryCount, storage, failure, error })
   }
   const delayMs = failure === 'disconnected' ? 0 : retryDelayMs(rules.backoff, attempts, random)
-  // While a record waits here to be retried, the record occupies one of the `maxRecordLocks` slots.
-  // So if the delay is long or slots are scarce, the record waits in the group's back-off topic
-  // instead. With per-key ordering the record must stay here, to hold back later records with its
-  // key.
+  // A record that waits for its retry in this partition occupies one of the `maxRecordLocks` slots.
+  // So if the delay is long or slots are scarce, move the record to the group's back-off topic,
+  // which holds records until their retry is due. Never move a record if the group orders records
+  // per key, because the record must keep blocking later records with the same key.
   const shouldFreeLock =
     delayMs > longestBackoffInPlaceMs ||
     (delayMs > 0 && 2 * delivery.backingOff >= rules.maxRecordLocks)

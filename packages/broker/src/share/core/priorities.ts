@@ -2,15 +2,16 @@
 // prevent starvation, a topic that was skipped for too long is read first for one fetch.
 
 /**
- * Prevents starvation of a low-priority topic. The topic is read first once higher-priority topics
- * have delivered `maxSkippedFetches * maxRecords` records ahead of it.
+ * Prevents starvation of a low-priority topic. When higher-priority topics have delivered this many
+ * full fetches' worth of records, the next fetch starts with the skipped topic.
  */
 const maxSkippedFetches = 10
 
 export class Priorities {
   /**
-   * One counter per priority level, highest priority first. Each counts the records that higher
-   * levels have delivered since a fetch last tried to read a topic of this level.
+   * Measures how long each priority level has been skipped, highest priority first. A level's
+   * counter grows by one for each record that a higher-priority topic delivers. The counter returns
+   * to 0 when a fetch tries to read a topic of that level.
    */
   readonly #passedOver: number[]
   readonly #topics: readonly string[]

@@ -13,9 +13,10 @@ export interface Rate {
 const resolution = 1 / 200
 
 /**
- * Returns this broker's part of a cluster-wide rate limit. The part is proportional to the
- * partitions that the broker leads. A limit below one record per window is expressed as one record
- * per longer window.
+ * Returns this broker's share of a cluster-wide rate limit. The broker leads `led` of the `total`
+ * partitions, so it gets that fraction of the limit. If the share is less than one record per
+ * window, the window is lengthened. For example, 0.5 records per second becomes 1 record per 2
+ * seconds.
  */
 export function shareOfRate({ max, windowMs }: Rate, led: number, total: number): Rate {
   const exact = (max * led) / total
@@ -25,8 +26,8 @@ export function shareOfRate({ max, windowMs }: Rate, led: number, total: number)
 
 export class RateLimiter {
   /**
-   * How many records were delivered when, within the rate window, oldest first. An entry merges all
-   * deliveries between `firstMs` and `lastMs`. The whole entry expires one window after `lastMs`.
+   * The deliveries that still count against the rate limit, oldest first. Deliveries that are close
+   * in time share one entry. An entry expires `windowMs` after its last delivery.
    */
   readonly #entries: { readonly firstMs: number; lastMs: number; count: number }[] = []
   #count = 0

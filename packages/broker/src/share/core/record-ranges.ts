@@ -28,8 +28,8 @@ export interface RecordRange extends Span {
   /** Monotonic time at which the lock expires or the back-off ends; `never` if there is neither. */
   readonly dueMs: number
   /**
-   * Tracks the write of this range's latest state to the share coordinator. The broker waits for
-   * `stored` before it redelivers the records or copies them to a dead letter or back-off topic.
+   * Whether the share coordinator has stored the latest state of these records. Until the value is
+   * `stored`, the broker does not redeliver the records or copy them to another topic.
    */
   readonly storage: 'stored' | 'changed' | 'writing'
   /**

@@ -28,8 +28,9 @@ export interface ShareCounts {
 }
 
 /**
- * Limits how many batches are scanned to count the undelivered records. Beyond this limit, the
- * count assumes one record per offset, so it includes transaction markers and aborted records.
+ * The maximum number of record batches that are scanned to count the undelivered records. For the
+ * rest of the log, each offset counts as one record. That estimate can be too high, because
+ * transaction markers and aborted records also have offsets.
  */
 const maxScannedBatches = 5_000
 

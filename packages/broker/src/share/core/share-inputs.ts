@@ -29,8 +29,9 @@ export interface ShareLog {
   /** The high watermark, or the last stable offset for a read_committed group. */
   readonly endOffset: number
   /**
-   * Check this flag before calling `keyHash`, because parsing a record batch blocks the event loop.
-   * The flag turns false once too many bytes were parsed. The caller should then yield.
+   * Whether the caller may call `keyHash` now. `keyHash` may parse a record batch, which blocks the
+   * event loop. So the flag turns false when this object has parsed a fixed number of bytes. The
+   * caller should then yield to the event loop.
    */
   readonly mayRead: boolean
   /** Lists the batches that have a record in [from, to). Reads only the batch index. */

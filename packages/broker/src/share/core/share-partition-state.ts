@@ -212,8 +212,8 @@ export class SharePartitionState {
   }
 
   /**
-   * Call after the failed records in `span` were successfully written to the dead letter topic or
-   * the back-off topic. Marks the original records as finished.
+   * Marks the failed records in `span` as finished in this partition. Call this method after the
+   * records have been copied to another topic, either as dead letters or for a later retry.
    */
   markCopied(span: Span): void {
     this.#ranges.update(span, range => {
@@ -225,10 +225,10 @@ export class SharePartitionState {
   }
 
   /**
-   * Gives up copying the failed records in `span` to a back-off or dead letter topic.
-   * - If the target was the back-off topic, the records wait for their retry in this partition.
-   * - If the target was the dead letter topic, the group no longer has such a topic. The records
-   *   are discarded.
+   * Cancels the copying of the failed records in `span` to another topic.
+   * - Records that were to be copied for a later retry will be retried from this partition instead.
+   * - Records that were to become dead letters are discarded. The caller cancels such a copy only
+   *   if the group no longer has a dead letter topic.
    */
   cancelCopy(span: Span): void {
     this.#ranges.update(span, range => {
@@ -276,10 +276,11 @@ export class SharePartitionState {
     if (type === 'renew' && !rules.allowsRenewal) {
       return { error, message: 'lock renewal is disabled by share.renew.acknowledge.enable' }
     }
-    // A record below the start offset is finished. As in Kafka, a late acknowledgement of such a
-    // record normally succeeds and does nothing. But if the group retries records through a
-    // back-off topic, the record may have moved to that topic and may be delivered again. Success
-    // would be misleading, so the member must still hold the lock (invariant QUE-3).
+    // Records below the start offset are finished. As in Kafka, a late acknowledgement of such a
+    // record normally succeeds and does nothing. But suppose that the group moves failed records to
+    // a back-off topic for a later retry. A finished record may then be delivered again, so
+    // reporting success would mislead the member. For such a group, reject the acknowledgement
+    // unless the member still holds the record's lock (invariant QUE-3).
     const needsLock = type === 'renew' || (type !== 'gap' && rules.backoff.topic !== undefined)
     let at = needsLock ? first : Math.max(first, this.startOffset)
     for (const range of this.#ranges.overlapping(acknowledgement)) {
@@ -292,7 +293,7 @@ export class SharePartitionState {
     if (type === 'gap' && first < this.#endOffset) at = Math.max(at, Math.min(end, this.#endOffset))
     if (at >= end) return undefined
     if (at < this.#endOffset || first >= this.#endOffset) return notAcquired(at)
-    const message = `offset ${end - 1} cannot be acknowledged: no offset from ${at} on is acquired`
+    const message = `cannot acknowledge offset ${end - 1}: offsets ${at} and above are not acquired`
     return { error: 'INVALID_REQUEST', message }
   }
 
@@ -302,9 +303,10 @@ export class SharePartitionState {
   }
 
   /**
-   * Returns a callback that computes the new state of records whose delivery has failed. The new
-   * state depends on how many records are already waiting for a retry. The callback computes that
-   * number only once and then updates it, so reuse the callback for consecutive ranges.
+   * Returns a callback that computes the new state of records whose delivery has failed. The
+   * callback needs the number of records that are waiting for a retry. It counts them on its first
+   * call and then keeps a running total. To avoid recounting, use one callback for all records that
+   * fail together.
    */
   #failureHandler(inputs: ShareInputs) {
     const isBackingOff = (range: RecordRange): boolean => {

@@ -50,7 +50,10 @@ export class ShareSessions {
     return this.#sessions.get(keyOf(groupId, memberId))
   }
 
-  /** Opens or continues a session. An error leaves the session unchanged; only `remove` ends it. */
+  /**
+   * Opens or continues a share session. If this method returns an error, an existing session stays
+   * open and unchanged. Call `remove` to end a session.
+   */
   begin(request: SessionRequest, limits: SessionLimits): ShareSession | ShareError {
     const { groupId, memberId, epoch } = request
     const known = this.find(groupId, memberId)

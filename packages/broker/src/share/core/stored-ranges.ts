@@ -62,8 +62,9 @@ export function fromStored(state: ShareState, logEndOffset: number, { nowMs, wal
 }
 
 /**
- * Converts a range of in-flight records to the form that the share coordinator stores. Returns
- * undefined for records without a failed delivery, because such records need no stored state.
+ * Converts a range of unfinished records to the form that the share coordinator stores. Returns
+ * undefined if no delivery of these records has failed yet. After a leader change, such records can
+ * be treated as never delivered.
  */
 function storedRange(range: RecordRange, { nowMs, wallMs }: Moment): StateRange | undefined {
   const { state, dueMs, error } = range

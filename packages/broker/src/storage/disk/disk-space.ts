@@ -12,8 +12,8 @@ const appenders = ['client', 'follower', 'coordinator'] as const
 export type Appender = (typeof appenders)[number]
 
 /**
- * For each kind of writer, the fraction of the reserved disk space that must still be free for its
- * appends to be accepted.
+ * The broker tries to keep a reserve of free disk space. Each kind of writer may append only while
+ * at least this fraction of the reserve is free.
  */
 const reserveFractions: Readonly<Record<Appender, number>> = {
   client: 1,

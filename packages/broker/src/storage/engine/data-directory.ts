@@ -123,7 +123,7 @@ export class DataDirectory {
     return { segment, edge: pages.rightEdge() }
   }
 
-  /** Records the position up to which data is flushed. Resolves when that record is durable. */
+  /** Saves how far the data has been flushed. Resolves when the saved position is durable. */
   recordFlushPoint(flushed: FlushPoint): Promise<void> {
     if (flushed.segment < this.#flushedSegment) return Promise.resolve()
     this.#flushedSegment = flushed.segment
@@ -191,7 +191,8 @@ export class DataDirectory {
 
   /**
    * Flushes the data file of a closed LMDB environment. Also flushes the environment's directory,
-   * so that the marker file from `syncNew` is durable.
+   * because the directory holds the marker file that shows that the environment was completely
+   * created.
    */
   syncData(name: string): void {
     syncFile(this.#dataFile(name))

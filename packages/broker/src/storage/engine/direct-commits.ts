@@ -19,9 +19,9 @@ const maxBytes = 16 * 1024
 const pauseFactor = 4
 
 /**
- * After a slow write, LMDB writes stay off the event loop for a while. The slower the write was,
- * the longer that pause lasts. The pause is capped at this value, because a stalled process can
- * make a normal write look extremely slow.
+ * After a slow LMDB write, later writes run on the thread pool for a while, not on the event loop.
+ * The slower the write, the longer that period. This value caps the period, because a stalled
+ * process can make a normal write look extremely slow.
  */
 const longestPauseMs = 60_000
 
@@ -57,18 +57,17 @@ export class DirectCommits {
     commit()
     const tookMs = this.#clock.monotonicMs() - startMs
     // If this write was slow, the kernel is probably throttling writes, and the next write would
-    // block the event loop too. So use the thread pool for a while. The pause grows quadratically:
-    // a write of 100 ms causes a pause of 10 s.
+    // block the event loop too. So use the thread pool for a period that grows with the square of
+    // the write's duration. For example, a write of 100 ms leads to a period of 10 s.
     this.#pause(tookMs * Math.max(pauseFactor, tookMs))
     return true
   }
 
   /**
-   * Keeps LMDB writes off the event loop until `work` has succeeded. `work` is a write or a flush
-   * that is in flight. If `work` fails, all later writes use the thread pool.
-   *
-   * A write on the event loop could overtake a write that is in flight. During a flush, the write
-   * could also block on the file system's journal.
+   * Sends all LMDB writes to the thread pool until `work` has succeeded. If `work` fails, writes
+   * never return to the event loop. `work` is one of two operations:
+   * - A write on the pool. A later write on the event loop could overtake it.
+   * - A flush. A write during the flush could block the event loop on the file system's journal.
    */
   suspendUntil(work: Promise<unknown>): void {
     const startMs = this.#clock.monotonicMs()

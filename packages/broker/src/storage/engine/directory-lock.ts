@@ -125,9 +125,10 @@ function holdsWithoutKernelLock(owner: Owner, currentBoot: string): boolean {
   if (owner.pidNamespace !== undefined || bootId !== currentBoot) return false
   const running = startTicks(pid, threadId)
   if (running !== undefined) return running === ticks
-  // We found no start time for the owner's thread. Either the thread has exited, or this platform
-  // has no /proc. If the owner has our own pid, treat the lock as stale. Two brokers that run in
-  // one process are expected to use different data directories.
+  // We found no start time for the thread that owns the lock. Either the thread has exited, or this
+  // platform has no /proc. If the owner has our own pid, checking whether that process is alive
+  // would prove nothing. So assume that the lock is stale. This assumption is safe as long as two
+  // brokers in one process never share a data directory.
   if (pid === process.pid) return false
   try {
     process.kill(pid, 0)

@@ -16,12 +16,13 @@ export interface IntactValue {
 }
 
 /**
- * Yields the intact write transactions of a segment file, oldest first. Stops at the first
- * incomplete transaction. A transaction is returned as its key-value entries. The first entry is an
+ * Yields the intact LMDB write transactions of a segment file, oldest first, and stops at the first
+ * incomplete one. Each transaction is an array of key-value entries. The first entry is an
  * `IndexRecord`, and the other entries hold the record batches.
  *
- * `flushedEdge` helps to locate the flushed data. Pass the pages that `LmdbPages.rightEdge`
- * returned at the last flush, or an empty array.
+ * `flushedEdge` holds copies of the B-tree pages from the root to the last leaf, taken at the last
+ * flush. The copies lead to the flushed data even if the file's own root is damaged. Pass an empty
+ * array if there are no copies.
  */
 export function* intactCommits(
   pages: LmdbPages,
@@ -51,8 +52,8 @@ export function* intactCommits(
 }
 
 /**
- * Finds the LMDB values that hold the Kafka batches that an `IndexRecord` lists. Returns undefined
- * if a value is missing, or if a batch does not match the `IndexRecord`.
+ * An `IndexRecord` lists Kafka record batches. This function returns the LMDB values that contain
+ * those batches. Returns undefined if a value is missing or a batch does not match its listing.
  */
 function valuesOf(record: IndexRecord, candidates: Candidates): Uint8Array[] | undefined {
   const values: Uint8Array[] = []
@@ -119,8 +120,8 @@ interface Span {
 }
 
 /**
- * Looks up a key in all B-tree leaf pages that may hold it. Keys must be requested in ascending
- * order.
+ * Finds values in a damaged LMDB file. Several B-tree leaf pages may contain the same key, so each
+ * such page is a candidate. Keys must be looked up in ascending order.
  */
 class Candidates {
   /** The first key of every B-tree leaf page, ascending. */
@@ -147,8 +148,9 @@ class Candidates {
       if (lastFlushed !== undefined) add(lastFlushed, 0)
       lastFlushed = leaf
     }
-    // LMDB may have reused the last flushed leaf page for other data since the flush. So read that
-    // page's entries from the copy in `flushedEdge`, not from the file.
+    // `lastFlushed` was the B-tree's last leaf page at the time of the flush. A later append
+    // replaces that page, and LMDB may then overwrite the old version in the file. So use the
+    // entries from the copy of the page that was saved at the flush.
     if (lastFlushed !== undefined) {
       this.#ahead.push({ ...spanOf(lastFlushed, 0), entries: bySequence(lastFlushed) })
     }
@@ -159,9 +161,9 @@ class Candidates {
   }
 
   /**
-   * Returns the first value for the key `sequence` that `check` accepts. There can be several
-   * candidates, because the file may contain old versions of a leaf page. To reject a value,
-   * `check` returns undefined or throws a `corrupt` error.
+   * Looks up the key `sequence`. The file may contain several values for that key, because old
+   * versions of B-tree pages remain in the file. Returns the first value that passes `check`. To
+   * reject a value, `check` returns undefined or throws a `corrupt` error.
    */
   find<T>(sequence: number, check: (value: Uint8Array) => T | undefined): Found<T> | undefined {
     this.#advanceTo(sequence)

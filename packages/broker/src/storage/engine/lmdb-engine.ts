@@ -179,8 +179,9 @@ class Engine implements StorageEngine {
   }
 
   /**
-   * Called when saving the flushed position has failed. A lack of disk space or file descriptors is
-   * only logged, because the position that was saved earlier is still valid.
+   * After a flush, the engine saves how far the data is flushed, for use by crash recovery. This
+   * method handles a failure to save that position. A lack of disk space or file descriptors is
+   * only logged, because recovery can still use the previously saved position.
    */
   #skipFlushPoint(error: unknown): void {
     if (!['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE'].includes(systemCode(error) ?? '')) throw error

@@ -1,10 +1,9 @@
-// Wraps one LMDB environment. No other file imports lmdb. Rules from measurements and its source:
+// Wraps one LMDB environment. No other file imports lmdb. Measurements and lmdb's source code show:
 // - Set `safeRestore`. Otherwise, after a crash without a reboot, lmdb-js trusts unflushed pages.
 //   If the disk lost its cache in the meantime, acknowledged writes would be lost.
 // - Never use `useWritemap` (a full disk causes SIGBUS), `noMetaSync`, `mapAsync` or `getAsync`.
 // - With `noSync`, a power cut may damage any page written since the last flush. See salvage.ts.
 // - LMDB does not detect corruption. Callers must verify checksums and detect missing keys.
-//
 // An environment occupies one libuv pool thread while it flushes or commits asynchronously. File
 // deletion and DNS need the same pool, so set UV_THREADPOOL_SIZE to 8 or more before starting.
 
@@ -23,9 +22,9 @@ import type { OpenFiles } from './open-files.ts'
 
 type Database = lmdb.RootDatabase<Uint8Array, Uint8Array>
 
-// On macOS a process may hold at most ten System V semaphores with SEM_UNDO, and each running LMDB
-// commit holds one. So a process must have at most ten threads that can commit. Count both libuv's
-// pool threads and the threads that run brokers.
+// On macOS, a process may have at most ten threads that can run LMDB commits, including libuv's
+// pool threads and the threads that run brokers. The reason is that each running commit holds a
+// System V semaphore with SEM_UNDO, and macOS allows a process only ten such semaphores.
 
 const defaultMapBytes = 16 * 1024 * 1024
 
@@ -255,8 +254,8 @@ export class LmdbEnvironment implements Environment {
   #peek(key: Uint8Array): Uint8Array | undefined {
     this.#ensureOpen()
     const found = this.#read(() => this.#use().getBinaryFast(key))
-    // `found` is a buffer shared by all LMDB environments of the thread. Its `length` is that of
-    // the value, but its `byteLength` is not.
+    // lmdb-js reads into one large buffer that the whole thread shares, and overrides `length` with
+    // the size of the value. `byteLength` is not overridden, so return an exact view.
     return found && new Uint8Array(found.buffer, found.byteOffset, found.length)
   }
 
@@ -283,9 +282,9 @@ export class LmdbEnvironment implements Environment {
   }
 
   /**
-   * Reserves disk space, so that the file stays writable when the disk is full. Writes dummy values
-   * and deletes them, which leaves free pages for LMDB to reuse. Each value fits in one page, so it
-   * can use any page that is already free instead of growing the file.
+   * Reserves disk space, so that the file stays writable when the disk is full. The method writes
+   * dummy values and deletes them, which leaves free pages that LMDB can reuse. Each dummy value
+   * fits in one page, so LMDB uses up any existing free pages before it grows the file.
    */
   reserve(bytes: number): void {
     this.#ensureOpen()
@@ -425,7 +424,10 @@ export class LmdbEnvironment implements Environment {
   }
 }
 
-/** A write error is blamed on a full disk if less than this is free. No write needs more. */
+/**
+ * If a write fails while fewer bytes than this are free, we assume that the disk is full. With this
+ * much free space, any single write would fit.
+ */
 const fullBelowBytes = 16 * 1024 * 1024
 
 interface NativeEnvironment {
@@ -456,16 +458,17 @@ interface ReadBufferAllocator {
 
 const addon = Reflect.get(lmdb, 'nativeAddon') as Addon
 /**
- * Keeps the caller's buffer alive while lmdb-js's native code points to it. If `copyWhole` fails to
- * switch the native code to another buffer, the caller's buffer stays in this list.
+ * While `copyWhole` reads, lmdb-js's native code points to the caller's buffer. This list prevents
+ * garbage collection of that buffer. If the pointer cannot be reset, the buffer stays listed.
  */
 const pinnedBuffers: Uint8Array[] = []
 
 /**
  * Reads an LMDB value into `target`. Returns true if the value is exactly as long as `target`. To
- * save a copy, `target` temporarily replaces lmdb-js's global read buffer. The native code never
- * writes past the end of `target`. Afterwards lmdb-js gets its original buffer back, or a new
- * buffer if the read did not return the original. See docs/decisions/0020-checksums-on-read.md.
+ * avoid copying the value twice, `target` temporarily replaces lmdb-js's global read buffer. The
+ * native code never writes past the end of `target`. The read normally returns the original global
+ * buffer, which is then put back. If the read does not, lmdb-js gets a new global buffer. See
+ * docs/decisions/0020-checksums-on-read.md.
  */
 function copyWhole(database: Database, key: Uint8Array, target: Uint8Array): boolean {
   if (target.length > maxDirectBytes) return false

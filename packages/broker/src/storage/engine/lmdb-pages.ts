@@ -53,11 +53,11 @@ export class LmdbPages implements Disposable {
   }
 
   /**
-   * Returns the B-tree pages on the path from the root to the last leaf. The file must be intact,
-   * and must not be written to during the call.
+   * Returns copies of the B-tree pages on the path from the root to the last leaf. The file must be
+   * intact, and must not be written to during the call.
    *
-   * Appending a key replaces the pages on this path, and LMDB may then overwrite the old versions.
-   * No other page of the tree can be overwritten in an append-only file.
+   * These copies are enough to read the current version of the tree later. In an append-only file,
+   * later writes can overwrite only the pages on this path.
    */
   rightEdge(): Buffer[] {
     const pages: Buffer[] = []
@@ -72,8 +72,8 @@ export class LmdbPages implements Disposable {
   }
 
   /**
-   * Yields the readable leaf pages of an earlier version of the B-tree, in key order. `edge` is
-   * what `rightEdge` returned for that version.
+   * Yields the readable leaf pages of an earlier version of the B-tree, in key order. `edge` holds
+   * that version's pages from the root to the last leaf, as returned by `rightEdge`.
    */
   leavesOfSavedTree(edge: readonly Buffer[]): Generator<Leaf> {
     const saved = edge.filter(page => page.length === this.pageBytes)
@@ -82,8 +82,8 @@ export class LmdbPages implements Disposable {
   }
 
   /**
-   * Yields the readable B-tree leaf pages under `root`, in key order. A page in `saved` is used
-   * instead of the file's page with the same number.
+   * Yields the readable B-tree leaf pages under `root`, in key order. `saved` maps page numbers to
+   * copies of pages. If a page has a copy, the copy is read instead of the file.
    */
   *leavesBelow(root: number, saved: ReadonlyMap<number, Buffer> = new Map()): Generator<Leaf> {
     const visited = new Set<number>()

@@ -20,9 +20,9 @@ const copyFile = 'salvaged.mdb'
 const tornFile = 'torn.mdb'
 
 /**
- * If the flushed position is unknown, recovery checks this many of the newest segments. The total
- * covers eight segments that libuv's threads may have been flushing, the active segment, and the
- * next segment.
+ * If recovery does not know how far the data was flushed, it checks this many of the newest
+ * segments. Up to eight segments may have been in the middle of a flush on libuv's thread pool. The
+ * other two are the active segment and the segment prepared to follow it.
  */
 const maxUnflushedSegments = 10
 
@@ -30,18 +30,19 @@ export interface Salvaged {
   readonly name: string
   /**
    * What recovery after a power cut did with this LMDB environment:
-   * - `copied`: Its intact contents were copied to a new file.
-   * - `torn`: No complete version could be recovered. Used for non-segment data such as the Raft
-   *   log.
-   * - `dropped`: This segment was discarded, because its first write or an earlier write was lost.
+   * - `copied`: The intact contents were copied to a new file.
+   * - `torn`: No complete version could be recovered. Applies only to non-segment data, such as the
+   *   Raft log.
+   * - `dropped`: The segment was discarded. Either none of its writes could be recovered, or an
+   *   earlier segment lost writes.
    */
   readonly outcome: 'copied' | 'torn' | 'dropped'
 }
 
 /**
- * Selects the LMDB environments that may have unflushed writes. Each segment file is one
- * environment. The result lists the other environments first, then the segments in their original
- * order.
+ * Returns the names of the LMDB environments that may have unflushed writes. An environment holds
+ * either one log segment or non-segment data such as the Raft log. Non-segment environments come
+ * first in the result. The segments follow in the same order as in `names`.
  */
 export function unflushedAmong(
   names: readonly string[],
@@ -63,8 +64,8 @@ export function salvage(
   flushed: FlushPoint | undefined,
   log: Logger,
 ): void {
-  // This directory is removed on any error, since it may fill the disk. After a crash, the
-  // `.dropped-` prefix makes the next start remove the directory.
+  // The scratch directory could fill the disk, so remove it even if an error occurs. If the process
+  // crashes, the next start removes the directory because of its `.dropped-` prefix.
   const scratch = join(directory, '.dropped-salvage')
   using stack = new DisposableStack()
   stack.defer(() => rmSync(scratch, { recursive: true, force: true }))
@@ -82,8 +83,9 @@ export function salvage(
       syncFile(join(scratch, name, 'data.mdb'))
       renameSync(join(scratch, name, 'data.mdb'), join(path, copyFile))
       syncFile(path)
-      // The `.unsynced` file holds copies of B-tree pages from the damaged data file. Those pages
-      // would be wrong for the recovered file. So erase the copies before swapping in the new file.
+      // We are about to replace the damaged data file with the recovered file. The `.unsynced`
+      // marker file still holds copies of B-tree pages from the damaged file. Those pages do not
+      // match the recovered file, so erase the copies first.
       if (name === flushed?.segment) {
         writeMarkerSync(directory, { bootId: undefined, flushed: { segment: name, edge: [] } })
       }
@@ -132,10 +134,10 @@ export function* copyIntact(
     if (!isAfterGap) {
       const edge = name === flushed?.segment && !hasCopy ? flushed.edge : []
       const keys = copyCommits(intactCommits(pages, id, edge), join(target, name))
-      // Entries are numbered consecutively across segments, so a jump from one segment to the next
-      // reveals lost writes. Compare only segments with adjacent ids. If a segment in between was
-      // deleted, the previous segment lost nothing, because a deletion happens only after all
-      // earlier segments have been flushed.
+      // LMDB keys are consecutive numbers that continue from one segment to the next. So missing
+      // numbers between two segments mean that the first segment lost its last writes. The
+      // exception is when a segment between the two was deleted. A segment is deleted only after
+      // all earlier segments are flushed, so nothing was lost in that case.
       isAfterGap = previous?.id === id - 1 && !follows(keys, previous.keys)
       previous = { id, keys }
       // If nothing was recovered, drop this segment and all later segments. The broker would
@@ -154,9 +156,9 @@ interface KeyRange {
 
 function follows(keys: KeyRange | undefined, before: KeyRange | undefined): boolean {
   if (keys === undefined || before === undefined) return false
-  // A segment normally starts at the key where the previous segment ended. A large jump is valid
-  // too. After a data loss, the broker skips `keysSkippedAfterLoss` keys so that it never reuses
-  // the key of a lost write.
+  // A segment's first LMDB key normally comes right after the previous segment's last key. But
+  // after an earlier data loss, the broker deliberately skipped `keysSkippedAfterLoss` keys to
+  // avoid reusing the keys of lost writes. So a gap of that size does not indicate a new loss.
   return keys.first === before.end || keys.first >= before.first + keysSkippedAfterLoss
 }
 

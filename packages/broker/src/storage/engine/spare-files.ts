@@ -1,5 +1,5 @@
 // Recycles the files of deleted segments as new LMDB environments. A recycled file already has disk
-// blocks and cached pages. Allocating both for a new file would cost more than writing the data.
+// blocks and cached pages. For a new file, allocating those costs more than writing the data.
 //
 //   <directory>/.spare-1/data.mdb    a file to recycle, which still contains the deleted data
 //   <directory>/.spare-1/spare       a marker that means "the data in this directory is invalid"
@@ -25,8 +25,8 @@ import { freeBytes, sync } from '../disk/disk-files.ts'
 /** A file with this name shows that its LMDB environment was completely created and flushed. */
 export const createdMarkerFile = 'born'
 /**
- * A file with this name warns that the data file next to it is recycled. The data file may still
- * contain the data of a deleted LMDB environment.
+ * The name of a marker file. The marker shows that the data file in the same directory was taken
+ * from a deleted LMDB environment, and may still contain that environment's data.
  */
 export const spareFile = 'spare'
 const dataFile = 'data.mdb'
@@ -90,8 +90,9 @@ export class SpareFiles {
     if (!isKnown || isEnough || !this.#hasSpaceToKeep(dropped)) return false
     await promises.rename(join(dropped, createdMarkerFile), join(dropped, spareFile))
     await promises.rm(join(dropped, 'lock.mdb'), { force: true })
-    // Make the `spare` marker durable before the rename below offers this directory for reuse. If a
-    // power cut lost the marker, the deleted data could be mistaken for live data.
+    // The marker file that was just renamed declares the data in this directory invalid. Flush the
+    // marker before the directory becomes available for reuse. Otherwise a power cut could lose the
+    // marker, and the deleted data could be mistaken for live data.
     await sync(dropped)
     this.#count += 1
     const name = `.spare-${this.#count}`
@@ -119,9 +120,9 @@ export class SpareFiles {
   }
 
   /**
-   * Call this method while a new LMDB environment is still empty. The method saves the empty data
-   * file as a template. `take` writes the template over the start of a recycled file, so that LMDB
-   * sees an empty database.
+   * Saves the data file of a new, empty LMDB environment as a template. Call this method before
+   * anything is written to the environment. When `take` reuses the file of a deleted environment,
+   * it writes the template over the start of that file. LMDB then sees an empty database.
    */
   opened(environment: string): void {
     if (this.#empty !== undefined) return

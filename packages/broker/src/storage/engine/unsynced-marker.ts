@@ -8,16 +8,17 @@ import { sync, syncFile } from '../disk/disk-files.ts'
 import { isObject, parse } from './directory-lock.ts'
 
 /**
- * Describes how much of the data directory is flushed. The segment file named `segment` is flushed
- * up to `edge`. All earlier segment files, the meta store and the Raft store are fully flushed.
+ * Describes how much of the data directory is flushed to disk. One segment file, named by
+ * `segment`, may be only partly flushed. All earlier segment files are fully flushed, and so are
+ * the non-segment stores, such as the Raft log.
  */
 export interface FlushPoint {
   /** Empty if there is no segment yet. */
   readonly segment: string
   /**
-   * Marks where the flushed data ends in the segment file, which is an LMDB database. The array
-   * holds copies of the B-tree pages from the root to the last flushed leaf. It is empty if no part
-   * of the file is known to be flushed. See `LmdbPages.rightEdge`.
+   * Shows where the flushed data ends in the segment file. The file is an LMDB B-tree, and this
+   * array holds copies of the pages from the root to the last flushed leaf. The array is empty if
+   * no part of the file is known to be flushed. See `LmdbPages.rightEdge`.
    */
   readonly edge: readonly Buffer[]
 }
@@ -29,8 +30,8 @@ export interface UnsyncedMarker {
    */
   readonly bootId: string | undefined
   /**
-   * How far the segment files were flushed to disk. If undefined (Klamm 0.1.0 did not record this),
-   * any LMDB file in the data directory may have unflushed writes.
+   * How much of the data directory was flushed to disk. Klamm 0.1.0 did not save this field. If it
+   * is undefined, recovery must assume that any data file may have unflushed writes.
    */
   readonly flushed: FlushPoint | undefined
 }
@@ -42,8 +43,9 @@ export function readMarker(directory: string): UnsyncedMarker | undefined {
   if (!existsSync(path)) return undefined
   const value = parse(readFileSync(path, 'utf8'))
   const { bootId, suspects, flushed } = isObject(value) ? value : {}
-  // Only Klamm 0.1.0 wrote the `suspects` field. After a reboot, that version listed the possibly
-  // damaged files there. So a non-empty list proves a reboot, and the stored boot id is ignored.
+  // The stored boot id is used to detect a reboot, and an undefined id means that there was one.
+  // Klamm 0.1.0 wrote a `suspects` list of possibly damaged files after it had detected a reboot.
+  // So if that list is not empty, return an undefined boot id.
   const isEarlier = typeof bootId !== 'string' || (Array.isArray(suspects) && suspects.length > 0)
   return { bootId: isEarlier ? undefined : bootId, flushed: flushPointOf(flushed) }
 }
