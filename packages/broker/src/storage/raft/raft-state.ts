@@ -54,10 +54,10 @@ async function rejoinWithNewIdentity(
   log.error('Raft state is missing or corrupt: rejoining the metadata quorum with a new identity', {
     error,
   })
-  // The first write gives this node a new identity. The second write switches to an empty Raft
-  // store, because the counter is part of the store's name. The order matters. A crash in between
-  // leaves the old Raft state under the new identity. That is safe, because the new identity is not
-  // in the voter set and cannot vote.
+  // Give this node a new identity first. Then increase the loss count, which selects a new, empty
+  // Raft store. A crash between the two writes is safe, because the new identity is not in the
+  // voter set and cannot vote. In the opposite order, a crash would leave this node with its old
+  // identity but no memory of its votes.
   await meta.set(replicaDirectoryIdKey, uuidFrom(random))
   await meta.set(lossCountKey, lossesOf(meta) + 1)
   return await open(options)
@@ -115,8 +115,8 @@ function formattedFlagKey(losses: number): string {
 }
 
 /**
- * The name of the LMDB environment (database) that holds the current Raft state. The name changes
- * each time that state is lost; `facts` provides the stored count of such losses.
+ * Returns the name of the LMDB database that holds the current Raft state. The name includes the
+ * number of times that this node has lost its Raft state, so each loss leads to a new database.
  */
 export function raftEnvironment(facts: Facts): string {
   const losses = lossesOf(facts)

@@ -96,8 +96,8 @@ export class BatchChunk {
   }
 
   /**
-   * Concatenates `chunks` into a new chunk. A batch that is still in memory holds a pointer to its
-   * row, so those pointers are redirected to the new chunk.
+   * Concatenates `chunks` into a new chunk. Each in-memory batch points to the chunk and row that
+   * describe the batch, so this method also updates those pointers.
    */
   static merged(chunks: readonly BatchChunk[]): BatchChunk {
     const merged = new BatchChunk()
@@ -249,7 +249,7 @@ export class BatchChunk {
     return this.#appended?.[row]
   }
 
-  /** Returns the batches in this row and all later rows whose bytes are still in memory. */
+  /** Returns the batches that are still held in memory, from position `row` of this chunk on. */
   appendedFrom(row: number): Appended[] {
     return this.#appended?.slice(row).filter(each => each !== undefined) ?? []
   }
@@ -330,8 +330,8 @@ export class BatchChunk {
   }
 
   /**
-   * The key under which the batch is stored in its segment file; -1 until the batch is added to a
-   * storage commit (an LMDB write transaction).
+   * Returns the LMDB key under which the batch is stored in its segment file. Returns -1 while the
+   * batch is still queued for writing.
    */
   sequence(row: number): number {
     return this.#double(row, rowDouble.sequence)
@@ -422,7 +422,7 @@ export class BatchChunk {
       appended[row] = undefined
       this.#appendedCount -= 1
     }
-    // Drop the array when it is empty: its slots would still take eight bytes per batch.
+    // Free the array once every slot is undefined, because each slot still takes eight bytes.
     if (this.#appendedCount === 0) this.#appended = undefined
   }
 

@@ -1,9 +1,9 @@
-// The index of one log's record batches, in offset order. Each batch has one row, and consecutive
-// rows form a chunk. A chunk can be evicted to disk, but its summary stays in memory. So a query
-// over a range of batches needs to load only the two chunks at the ends of the range.
+// The index of one log's record batches, with one row per batch in offset order. Consecutive rows
+// are grouped into chunks, which can be evicted from memory. A summary of each chunk stays in
+// memory, so a query over a range of batches loads only the first and last chunks of the range.
 //
-// Callers address a batch by a number called its position. Positions become invalid when batches
-// are replaced, when chunks are merged, or when batches are removed from the front.
+// Callers identify a batch by its position in the index. Positions become invalid when batches are
+// replaced, when chunks are merged, or when batches are removed from the front.
 
 import { assert } from '@klamm/base'
 import { BatchChunk, chunkRows } from './batch-chunk.ts'
@@ -15,8 +15,9 @@ import type { BatchInfo, StoredBatchHeader } from './store-api.ts'
 const rowBits = 10
 const rowMask = chunkRows - 1
 /**
- * `mergeIntoPrevious` normally stops at an earlier chunk that is more than twice as large as the
- * new chunk. An earlier chunk with at most this many rows is merged despite that size ratio.
+ * `mergeIntoPrevious` normally merges two chunks of the index only if the older chunk is at most
+ * twice as large as the newer chunk. An older chunk of up to this many rows is exempt from the
+ * rule.
  */
 const smallChunkRows = 32
 
@@ -27,9 +28,9 @@ export class BatchIndex {
   #chunks: BatchChunk[] = []
 
   /**
-   * `pages` saves this index to disk. `pages` is also told about removed batches, so that a segment
-   * file can be deleted once none of its batches is in use. Without `pages`, the index exists only
-   * in memory.
+   * The `IndexPages` object saves this index to disk. It also tracks the removal of batches, so
+   * that unused segment files can be deleted. If `pages` is omitted, the index exists only in
+   * memory.
    */
   constructor(pages?: IndexPages, logNumber = 0) {
     this.#pages = pages
@@ -196,8 +197,8 @@ export class BatchIndex {
   }
 
   /**
-   * The position of the first batch before position `to` that is still queued for writing to disk,
-   * or `to` if there is none.
+   * Searches the positions below `to` for batches that are still queued for writing to disk.
+   * Returns the position of the first such batch, or `to` if there is none.
    */
   firstQueued(to: number): number {
     let n = this.first
@@ -265,8 +266,9 @@ export class BatchIndex {
   /**
    * Replaces the batches at positions [from, to) with the batches of `other`, and empties `other`.
    *
-   * All batches before `from` must already be durable. Their rows may be moved, and a batch that is
-   * not yet durable holds a pointer to its row. Rows at or after `to` never move.
+   * All batches before `from` must already be durable, because this method may move their index
+   * entries. A batch that is not yet durable points to its entry, and a move would break that
+   * pointer. The entries at or after `to` never move.
    */
   replace(from: number, to: number, other: BatchIndex): void {
     this.#release(from, to)
@@ -278,8 +280,9 @@ export class BatchIndex {
     if (first !== undefined && (from & rowMask) > first.first) {
       if (fromAt === toAt) {
         inserted.unshift(this.#copied(first, from & rowMask))
-        // This chunk loses its leading rows to the copy, so mark the chunk as changed. `#release`
-        // does not mark it when recovery inserts batches without removing any.
+        // The previous line copied the rows before `from` into a new chunk. The original chunk
+        // loses those rows below, so it must be saved again. `#release` normally arranges that, but
+        // does nothing if the range [from, to) is empty, as can happen during recovery.
         this.#pages?.changed(first, this)
       } else {
         first.removeFrom(from & rowMask)
@@ -296,9 +299,9 @@ export class BatchIndex {
    * Merges a new, unsaved chunk with the chunks before it, and returns the number of rows copied.
    * Do not call this method while any batch is queued for writing.
    *
-   * The merge proceeds backwards. It stops at a chunk that has more than twice the rows collected
-   * so far. Large chunks are thus rarely rewritten, even if every index checkpoint adds only a few
-   * rows.
+   * The method adds earlier chunks one at a time, newest first. It stops when the next chunk is
+   * more than twice the size of the merged result. This way, large chunks are rarely rewritten,
+   * even if each save of the index adds only a few rows.
    */
   mergeIntoPrevious(chunk: BatchChunk, pages: IndexPages): number {
     const chunks = this.#chunks
@@ -402,8 +405,8 @@ export class BatchIndex {
 
 /**
  * Whether `chunk.summary` can be used instead of reading rows [first, end). The range must cover
- * the whole chunk. The chunk must also have been saved, because only then is it certain that none
- * of its batches is still queued for writing.
+ * the whole chunk. The chunk must also have a copy on disk, which `chunk.page` describes. A chunk
+ * without such a copy may contain batches that are still queued for writing.
  */
 function isSummarized(chunk: BatchChunk, first: number, end: number): boolean {
   return chunk.page !== undefined && end - first === chunk.size

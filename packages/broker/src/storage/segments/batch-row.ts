@@ -16,7 +16,8 @@
 //     56   baseSequence i32     60 producerEpoch i32  64 attributes i32  68 recordCount i32
 //
 // Numbers are in native byte order, like everything in an LMDB file. The crc is copied from the
-// batch. It does not cover the batch's first 21 bytes, so those bytes are compared with the row.
+// batch header, and does not cover the batch's first 21 bytes. To detect corruption in those bytes,
+// a read compares them with the fields of the row.
 
 import { constants, int32At } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
@@ -52,11 +53,11 @@ export const rowWord = constants({
 })
 
 /**
- * Flags for transactional batches. The flags are stored in the upper 16 bits of an index entry's
- * `attributes`. Earlier releases stored no transactional batches, so old entries stay valid.
+ * Flags for transactional batches, stored in the upper 16 bits of an index entry's `attributes`.
+ * Entries from releases without transactions are still valid, because they need none of the flags.
  *
- * A transaction marker has no producer sequence number. Its index entry uses the `baseSequence`
- * field for the coordinator epoch instead.
+ * A transaction marker has no producer sequence number, so the marker's index entry stores the
+ * coordinator epoch in the `baseSequence` field.
  */
 export const rowFlag = constants({
   commitMarker: 1 << 16,

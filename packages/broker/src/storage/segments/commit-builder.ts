@@ -65,8 +65,7 @@ export class CommitBuilder {
     let valueBytes = 0
     for (const value of values) valueBytes += value.length
 
-    // Assign the disk locations first, because the list of changes that `#record` encodes includes
-    // the location of every batch.
+    // Assign each batch its location on disk first, because `#record` encodes those locations.
     for (const item of batches) this.#place(item, segment.id, recordSequence)
     const record = this.#record(queued, isCheckpoint, {
       segmentId: segment.id,
@@ -163,8 +162,9 @@ export class CommitBuilder {
         recorded.highWatermark = Math.min(recorded.highWatermark, offset)
         recorded.cleanEndOffset = Math.min(recorded.cleanEndOffset, offset)
         recorded.fingerprint = subtractFingerprints(recorded.fingerprint, change.removed)
-        // The log on disk may end before `offset`, because a truncation also cancels batches that
-        // are still queued. So store the end offset that the log really has on disk.
+        // Store the end offset that the log really has on disk. It can be lower than the truncation
+        // offset, because the truncation also cancels queued batches. Those batches are never
+        // written, so they do not advance the end offset on disk.
         writer.truncate(number, recorded.endOffset, recorded.fingerprint)
         break
       }
@@ -201,7 +201,7 @@ export class CommitBuilder {
 
   #recorded(number: number): RecordedLog {
     const recorded = this.#table.forUpdate(number)
-    assert(recorded !== undefined, 'cannot write to a log that storage has no record of')
+    assert(recorded !== undefined, 'cannot write to the log: it does not exist in the store')
     return recorded
   }
 }

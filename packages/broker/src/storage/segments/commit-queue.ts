@@ -20,8 +20,8 @@ import { type Segment, type Segments, segmentName } from './segments.ts'
 const maxCommitsInFlight = 2
 
 /**
- * The maximum number of queued writes in one LMDB transaction. This bounds the list of changes that
- * is stored with the transaction. `whenEmpty` lifts the limit in order to drain the queue.
+ * The maximum number of queued writes in one LMDB transaction. Each transaction stores a list of
+ * its writes, and this limit keeps the list small. `whenEmpty` may exceed the limit.
  */
 const maxCommitItems = 16_384
 
@@ -47,7 +47,7 @@ export interface CommitQueueOptions {
   readonly maxQueuedBytes: number
   /** The recovered segment to continue writing to, if any. */
   readonly active: Segment | undefined
-  /** The id of an empty segment that had been opened in advance when the broker last stopped. */
+  /** The id of an empty segment file that the previous run of the broker created but never used. */
   readonly ahead: number | undefined
   readonly nextSegmentId: number
   /** Returns the free disk space in bytes. */
@@ -120,8 +120,8 @@ export class CommitQueue {
   }
 
   /**
-   * The serial number of the most recently queued write. Code that removes a batch from a log
-   * records this number, and keeps the batch on disk until the write with that number is durable.
+   * The serial number of the most recently queued write. If that write removes batches, as a
+   * truncation does, the batches must stay on disk until the write with this number is durable.
    */
   get lastItem(): number {
     return this.#lastItem
@@ -187,10 +187,9 @@ export class CommitQueue {
   }
 
   /**
-   * Calls `capture` as soon as every queued write has been passed to LMDB. `capture` runs in a
-   * microtask, so it never interrupts another operation on the store. Rejects if the queue fails.
-   *
-   * To drain the queue, the next LMDB transaction may exceed its size limits if the disk has room.
+   * Calls `capture` once every queued write has been passed to LMDB. Rejects if the queue fails.
+   * `capture` runs in a microtask, so it never interrupts another operation on the store. If the
+   * disk has room, the next LMDB transaction ignores its size limits and takes the whole queue.
    */
   whenEmpty<T>(capture: () => T): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>()
@@ -264,14 +263,14 @@ export class CommitQueue {
   #commitWaiting(): void {
     const { segmentBytes, commitBytes } = this.#options
     while (this.#failure === undefined && (this.#queue.size > 0 || this.#isSealing)) {
-      // While `whenEmpty` is waiting, allow only one LMDB transaction in flight. When that
-      // transaction completes, the next transaction can start at once and drain the whole queue.
+      // While a `whenEmpty` call is pending, allow only one LMDB transaction in flight. Otherwise
+      // the queue may never be empty just after a transaction completes, when that call checks.
       const isFull = this.#waitingBytes >= commitBytes && this.#onEmpty === undefined
       if (this.#inFlight >= (isFull ? maxCommitsInFlight : 1)) return
       if (this.#mustWait()) return
       const active = this.#active
       if (active === undefined || active.bytes >= segmentBytes || this.#isSealing) {
-        // Writes must become durable in order, so finish those to this segment before rolling.
+        // Writes must become durable in order, so wait for the writes in flight before rolling.
         if (this.#inFlight > 0) return
         this.#roll(active)
         this.#isSealing = false
@@ -337,7 +336,7 @@ export class CommitQueue {
     )
   }
 
-  /** Dequeues the batches and log changes for the next storage commit, up to `commitBytes`. */
+  /** Dequeues the writes for the next LMDB transaction, normally up to `commitBytes` in total. */
   #dequeueForCommit(): Queued[] {
     const taken: Queued[] = []
     let bytes = 0
@@ -393,8 +392,8 @@ export class CommitQueue {
     const [segmentId, item] = [this.#checkpointed, this.#durableItem]
     if (this.#flusher === undefined) segments.dropReleased(segmentId, item)
     else {
-      // Flush without delay if a segment file is waiting to be removed, or after a segment roll.
-      // `isCheckpoint` indicates a roll, because only the first write to a new file sets it.
+      // Flush at once if an unused segment file is waiting for this flush before it can be removed.
+      // Also flush at once after the first write to a new segment file, which `isCheckpoint` marks.
       const isUrgent = isCheckpoint || segments.hasReleased(segmentId, item)
       this.#flusher.committed(segments.environment(id), { segmentId, item }, isUrgent)
     }
@@ -447,9 +446,10 @@ function newDone(): PromiseWithResolvers<void> {
 }
 
 /**
- * Returns the serial number of the last queued write that must be committed with `item`, or 0.
- * Suppose that `item` moves the log start offset past queued batches, and deleting the log then
- * cancels those batches. Committed alone, `item` would refer to data that was never written.
+ * Returns the serial number of the last queued write that must share an LMDB transaction with
+ * `item`, or 0. Suppose that `item` moves the log start offset past queued batches. Then the log is
+ * deleted, so those batches are never written. If `item` reached the disk without the deletion,
+ * `item` would refer to missing data.
  */
 function undoneBy(item: Queued): number {
   if (item.kind === 'batch' || item.kind === 'create' || item.kind === 'delete') return 0

@@ -21,8 +21,8 @@ import type { LogSnapshot, SegmentStoreOptions } from './store-api.ts'
 /** An index checkpoint is due after this many bytes of batches, however few batches that is. */
 const checkpointBytes = 256 * 1024 * 1024
 /**
- * A small batch index is not worth saving when the store closes. If the index has never been saved,
- * it needs at least this fraction of the number of entries that normally triggers a save.
+ * A small batch index is not worth saving. On close, the store saves an index for the first time
+ * only if the index has at least this fraction of the entries that normally trigger a save.
  */
 const minRowsFractionAtClose = 1 / 16
 /**
@@ -50,13 +50,11 @@ export class IndexCheckpointer implements PagesListener {
    */
   readonly #hasLoss: boolean
   #lastRecord: Uint8Array | undefined
-  /**
-   * The number of batch index rows written since the last index checkpoint. Over the same period,
-   * `#bytes` counts the bytes written to segment files, and `#snapshotRows` counts the batches
-   * covered by new snapshots of producer state.
-   */
+  /** The number of batch index entries that were written since the index was last saved. */
   #rows: number
+  /** The number of bytes written to segment files since the index was last saved. */
   #bytes = 0
+  /** How many batches a restart could skip if the unsaved producer state snapshots were saved. */
   #snapshotRows = 0
   #isForced: boolean
   #wasSkipped = false
@@ -82,8 +80,9 @@ export class IndexCheckpointer implements PagesListener {
     this.#lastRecord = record
     this.#rows += record.length / rowBytes
     this.#bytes += bytes
-    // A saved index refers to the last write that it includes. After a segment roll, the file that
-    // holds that write may be removed, which would make the saved index unusable. So save again.
+    // The saved index points to the last write that it includes. After a segment roll, the file
+    // with that write may be removed, and the saved index would then be unusable. So force a new
+    // save of the index after each roll.
     this.#isForced ||= isCheckpoint && this.#store.file.isInUse
     this.#startIfDue()
   }
@@ -174,8 +173,9 @@ export class IndexCheckpointer implements PagesListener {
     if (this.#isClosed) return
     void this.#unlessFailed(() => {
       pages.releaseDiscarded(stepPages)
-      // Add to `#rows` so that the index is saved sooner. If the broker restarts before that save,
-      // it has to read the index pages of the deleted batches all over again.
+      // The step above read index pages to find out which segment files held the deleted batches. A
+      // restart would repeat those reads unless the index is saved first. A save starts when
+      // `#rows` reaches a threshold, so increase `#rows` to bring that save forward.
       this.#rows += pages.pageRows
       this.#options.queue.dropReleased()
       if (pages.hasDiscarded) this.onDiscarded()
@@ -200,9 +200,11 @@ export class IndexCheckpointer implements PagesListener {
   }
 
   /**
-   * Returns the database writes that save the current state of the batch indexes. Returns undefined
-   * if the disk is too full. Also returns undefined while the per-segment batch counts still
-   * include deleted batches, because those counts are saved too.
+   * Returns the database writes that save the current batch indexes. Returns undefined if the
+   * indexes cannot be saved now, for one of two reasons:
+   * - The disk is too full.
+   * - The batch counts of the segment files still include deleted batches. A save would store those
+   *   stale counts.
    */
   #capture(): Captured | undefined {
     const { pages, recovered, file } = this.#store

@@ -7,7 +7,7 @@
 // Each database key consists of a type and a number:
 //
 //   type    number        value
-//   header  0             the position of the last segment write that the checkpoint includes, and
+//   header  0             which write to the segment files was the last one before the save, and
 //                         how many batches in each segment file are still in use
 //   log     numeric id    the log's offsets, headers of deleted batches, and producer snapshot
 //   page    page id       the page's rows, in their in-memory layout: see batch-row.ts
@@ -111,8 +111,9 @@ export class IndexFile {
   }
 
   /**
-   * Reads the rows of a batch index page. If the page is corrupt, this throws a StorageError with
-   * the code `io` rather than `corrupt`, because `corrupt` would take the replica offline.
+   * Reads the rows of a batch index page. Throws a StorageError if the page is corrupt. The error
+   * code is `io`, because the index can be rebuilt and no records are lost. The code `corrupt`
+   * would needlessly take the replica offline.
    */
   readPage({ id, rowCount, crc }: Page): Float64Array {
     const rows = new Float64Array(rowCount * rowDoubles)

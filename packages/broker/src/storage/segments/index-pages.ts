@@ -1,8 +1,10 @@
 // Saves the batch indexes of all logs to disk, and caches a bounded part of them in memory.
 //
-// A batch index has one row per record batch. A chunk is a group of consecutive rows, and a page is
-// the copy of a chunk on disk. When rows are removed, this module also updates each segment file's
-// count of batches in use.
+// A batch index has one row per record batch. Consecutive rows form a chunk, and each chunk is
+// saved to disk as one page.
+//
+// Each segment file has a count of the batches that are still in use. This module lowers that count
+// when batches are removed from an index.
 
 import { present } from '@klamm/base'
 import type { Put } from '@klamm/base/env'
@@ -32,14 +34,14 @@ export interface PagesListener {
    */
   lastItem(): number
   /**
-   * Called when batches were removed from a log, but their index entries are not in memory. Only
-   * those entries show which segment files hold the batches. The listener must therefore call
-   * `releaseDiscarded` later, which loads the entries and updates the files' batch counts.
+   * Asks the store to call `releaseDiscarded` later. This is needed when a log deletes batches
+   * whose index entries are only on disk. `releaseDiscarded` reads those entries to find the
+   * segment file of each batch, and lowers that file's count of batches in use.
    */
   onDiscarded(): void
   /**
-   * Called when `rowCount` entries of a batch index were modified or copied. These entries stay in
-   * memory until the index is next saved to disk.
+   * Reports that `rowCount` entries of a batch index were modified or copied. The entries cannot be
+   * evicted from memory until the index is saved again.
    */
   onRewritten(rowCount: number): void
   onUnreadable(error: unknown): void
@@ -55,11 +57,9 @@ const duringRecovery: PagesListener = {
 export class IndexPages implements PageSource {
   readonly pageRows: number
   listener = duringRecovery
-  /**
-   * The batch indexes are saved to disk in pages. These are the next unused page id and the number
-   * of saved pages. Each checkpoint of the indexes records both.
-   */
+  /** The id for the next index page that is saved to disk. Stored with each index checkpoint. */
   nextId = 1
+  /** The number of index pages on disk. Stored with each index checkpoint. */
   count = 0
   readonly #file: IndexFile
   readonly #segments: Segments
@@ -77,8 +77,9 @@ export class IndexPages implements PageSource {
    */
   readonly #changed = new Map<BatchChunk, BatchIndex>()
   /**
-   * Removed parts of batch indexes that `releaseDiscarded` has yet to read from disk. Until then,
-   * the segment files count the batches in these parts as still in use.
+   * Chunks of index entries whose batches were deleted while the entries were only on disk. The
+   * batches still count as in use, because only the entries show which segment files hold the
+   * batches. `releaseDiscarded` reads the entries later and corrects the counts.
    */
   readonly #discarded = new Fifo<BatchChunk>()
   #freedIds: number[] = []
@@ -136,8 +137,8 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Subtracts removed batches from their segment files' counts of batches in use. The batches are
-   * given by their index entries, at positions [first, end) of `chunk`.
+   * Marks the batches at positions [first, end) of `chunk` as no longer in use. For each batch,
+   * this lowers the batch count of the segment file that holds the batch.
    */
   release(chunk: BatchChunk, first: number, end: number): void {
     const change = this.listener.lastItem()
@@ -164,9 +165,9 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Finishes the work that `discard` postponed. Reads up to `maxPages` removed index pages from
-   * disk, and subtracts the batches on each page from their segment files' counts of batches in
-   * use.
+   * Finishes the work that `discard` postponed, for up to `maxPages` chunks of index entries. Each
+   * chunk describes deleted batches. This method reads the chunk from disk to find the segment file
+   * of each batch, and lowers that file's count of batches in use.
    */
   releaseDiscarded(maxPages = Number.POSITIVE_INFINITY): void {
     for (let i = 0; i < maxPages; i++) {
@@ -204,8 +205,8 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Appends to `puts` the database writes that save all changes to the batch indexes. Must not be
-   * called while any batch is still queued for writing to disk.
+   * Builds the database writes that save all changes to the batch indexes, and adds the writes to
+   * `puts`. Do not call this method while any batch is still queued for writing to disk.
    *
    * Returns a function that lets the cache evict the saved entries. Call that function after `puts`
    * has been written to the database, and before the next `save`.

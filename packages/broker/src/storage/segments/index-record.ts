@@ -26,7 +26,7 @@
 //
 // `sum` is the sum of the log's batch fingerprints (hashes of offset and CRC) after the change.
 // A segment's first index record starts with a checkpoint: a `log` and a `state` row for every log,
-// and a `retainedHeader` row for each deleted batch whose header is kept to rebuild producer state.
+// plus `retainedHeader` rows. These hold the headers of deleted batches that producer state needs.
 // A segment therefore needs no earlier segment, and whole segments can be removed in any order.
 
 import { constants } from '@klamm/base'
@@ -93,9 +93,9 @@ export const maxLogIdBytes = 39
 const idAt = 32
 
 /**
- * A change to a log, such as a truncation, is stored as an array of 64-bit floats. This lists the
- * array elements that hold the change's numeric fields. Element 3 is not available, because it
- * holds the log's numeric id and the kind of change.
+ * A change to a log, such as a truncation, is stored as an array of 64-bit floats. Field `i` of the
+ * change is at array position `numberAt[i]`. Position 3 is skipped, because it already holds the
+ * log's numeric id and the kind of change.
  */
 const numberAt = [0, 1, 2, 4, 5, 6] as const
 

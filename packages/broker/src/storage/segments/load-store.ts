@@ -23,13 +23,13 @@ import type { SegmentStoreOptions, StoreSizes } from './store-api.ts'
  */
 const minCheckpointRows = 65_536
 /**
- * Saving the batch indexes costs more when more logs have changed. To spread that cost, a store
- * with many logs waits for an average of this many new index entries per log between saves.
+ * A save of the batch indexes takes longer when more logs have changed. So a store with many logs
+ * saves less often. It waits until the logs have gained this many index entries each, on average.
  */
 const checkpointRowsPerLog = 16
 /**
- * A rebuild of the batch index at startup saves its progress to disk, to limit memory use. It
- * collects this many times more entries between saves than a running broker does.
+ * When startup rebuilds the batch index, it saves the index from time to time to limit memory use.
+ * The number of entries between two saves is the number for a running broker times this factor.
  */
 const spillFactor = 4
 /** The disk space that a write of the batch index must leave free for the logs. */

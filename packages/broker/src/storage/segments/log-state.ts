@@ -102,7 +102,7 @@ export class LogState {
     return this.#cleanEndOffset
   }
 
-  /** The position in the batch index of the log's first batch. */
+  /** The position at which `index` holds the first batch of this log. */
   get first(): number {
     return this.index.findPosition(this.#startOffset)
   }
@@ -165,9 +165,7 @@ export class LogState {
     this.#rejectWaiters(endOffset)
   }
 
-  /**
-   * Drops the snapshot of state derived from the log if it covers records at or after `endOffset`.
-   */
+  /** Drops the producer state snapshot if the snapshot covers records at or after `endOffset`. */
   dropSnapshotAfter(endOffset: number): void {
     if (this.snapshot !== undefined && this.snapshot.offset > endOffset) this.snapshot = undefined
   }
@@ -246,9 +244,9 @@ export class LogState {
       n = index.previous(n)
     ) {
       const appended = index.appended(n)
-      // Stop at the first batch that is no longer in memory. The loop goes from newest to oldest,
-      // and older batches are normally evicted first. Compaction can leave an older batch in
-      // memory, but the cache evicts such a batch when it reaches its size limit.
+      // The loop goes from newest to oldest, and batches are normally evicted oldest first. So stop
+      // at the first batch that is already evicted. After compaction, an even older batch may still
+      // be in memory. The cache will evict that batch later, as new batches arrive.
       if (appended === undefined) return
       if (appended.isDurable) appended.evict()
     }

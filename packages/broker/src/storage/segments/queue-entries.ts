@@ -59,9 +59,9 @@ export class Appended {
   /**
    * Evicts the batch from memory, so that later reads go to disk.
    *
-   * `bytes` is cleared because this object may stay alive for a long time. When a queue's array
-   * grows, the old backing array still refers to this object, and V8 keeps that array until a full
-   * GC.
+   * This method clears `bytes`, because this object itself may not be garbage collected for a long
+   * time. Queues hold these objects in arrays. When such an array grows, V8 keeps its old backing
+   * store until a full GC, and the old backing store still refers to this object.
    */
   evict(): void {
     this.chunk.detachBatch(this.row, this)
@@ -96,14 +96,14 @@ export interface Change {
    */
   readonly offset: number
   /**
-   * The amount to subtract from the log's checksum, which is the sum of the hashes of its batches.
-   * Used by the kinds that remove batches, `truncate` and `start`. For a truncation, the amount
-   * excludes batches that were still queued, because those were never added to the checksum.
+   * The sum of the hashes of the batches that this change removes. The store subtracts this sum
+   * from the log's checksum. Used only if `kind` is `truncate` or `start`. A truncation leaves out
+   * batches that were still queued, because their hashes were never added to the checksum.
    */
   readonly removed: number
   /**
-   * If `kind` is `watermark`: the offset up to which the log is compacted, which is saved together
-   * with the high watermark.
+   * The offset up to which the log is compacted. Used only if `kind` is `watermark`, because the
+   * store saves this offset together with the high watermark.
    */
   readonly cleanEndOffset: number
   /**

@@ -31,13 +31,13 @@ const minSampleMs = 1_000
 const stepPauseMs = 10
 
 /**
- * The range for the share of free space that a broker may use to reclaim space on a full disk.
- * Reclaiming needs space, because the batches still in use are copied out of a segment file before
- * the file is removed.
+ * On a full disk, a broker may use only a fraction of the remaining space to copy batches out of an
+ * old segment file. The broker picks the fraction at random between these bounds each time.
  *
- * Brokers may share a disk. The share is below half, so two brokers always have enough room. Three
- * brokers with a fixed share would start copying together, and all run out of room before
- * finishing. So the share is chosen at random each time, which lets some brokers go first.
+ * Several brokers may use the same disk. The fraction is below half, so two brokers always have
+ * enough room. With a fixed fraction, three brokers could start copying together and all run out of
+ * room. With a random fraction, a broker that draws too little for its copy waits, and the other
+ * brokers can finish first.
  */
 const usableFraction = { least: 0.25, most: 0.45 }
 

@@ -10,13 +10,14 @@ import type { BatchInfo } from './store-api.ts'
 import type { StoredLog } from './stored-log.ts'
 
 /**
- * A segment file is emptied in steps, so that it can be removed. Each step moves this many bytes of
- * batches to the newest segment, and reads them from disk synchronously.
+ * The number of bytes that one call of `Reclaimer.step` copies from an old segment file to the
+ * newest segment file. The step reads these bytes from disk synchronously.
  */
 const stepBytes = 1024 * 1024
 /**
- * Limits how much of a segment file one call of `Reclaimer.step` searches for batches to move. The
- * unit is LMDB write transactions. Searching this many blocks the event loop for a few ms.
+ * A segment file stores one list of batches for each LMDB transaction that wrote to the file. One
+ * call of `Reclaimer.step` reads at most this number of lists while it looks for batches to move.
+ * The reads are synchronous, and take a few milliseconds at this limit.
  */
 const stepRecords = 1_000
 /**
@@ -58,8 +59,8 @@ const wastefulBytes = 4 * 1024 * 1024
 const wastefulShare = 0.1
 
 /**
- * While little is being appended, a segment is worth emptying if it consists mostly of deleted
- * batches and they total at least this many bytes.
+ * When write traffic is low, the store empties any segment that consists mostly of deleted batches,
+ * provided that the deleted batches total at least this many bytes.
  */
 const mostlyDeadBytes = 8 * 1024 * 1024
 
@@ -67,12 +68,12 @@ const mostlyDeadBytes = 8 * 1024 * 1024
  * Returns the segment with the smallest share of batches still in use, if moving those batches out
  * is worthwhile. Moving is worthwhile when the total size of the deleted batches in all segments
  * exceeds both of these:
- * - The total size of the batches in use. More space is then freed than copied.
+ * - The total size of the batches in use. The move then frees more bytes than it copies.
  * - The size of one segment. Retention normally leaves up to one segment of deleted batches, and
  *   soon frees that space without any copying.
  *
- * `availableBytes` is set when the disk is full. The batches to move must then fit into that space,
- * but less deleted data is enough to justify the move. See `isWasteful`.
+ * `availableBytes` is set when the disk is full. The batches to move must then fit into that space.
+ * On a full disk, a move is also worthwhile if the segment passes the weaker test `isWasteful`.
  */
 export function worstSegment(
   segments: readonly Segment[],
@@ -183,8 +184,8 @@ export class Reclaimer {
 }
 
 /**
- * Returns the next batches to move out of the segment: at most one range of consecutive batches per
- * log. Returns undefined at the end of the segment.
+ * Returns the next batches to move out of the segment, or undefined at the end of the segment. A
+ * segment holds batches of many logs. For each log, the result has at most one range of batches.
  */
 function findMoves(victim: Victim, options: ReclaimerOptions): Moves | undefined {
   const { id } = victim.segment
@@ -206,10 +207,9 @@ function findMoves(victim: Victim, options: ReclaimerOptions): Moves | undefined
 }
 
 /**
- * Finds the batches that one LMDB transaction wrote and that are still in use, and adds them to
- * `moves`. `record` is the transaction's list of changes, and the search starts at position
- * `firstRow` in that list. Returns the position at which to continue, because the search may stop
- * early to limit the work per call.
+ * Searches the batches that one LMDB transaction wrote, and adds those still in use to `moves`.
+ * `record` lists the transaction's changes, and the search starts at position `firstRow` of the
+ * list. The search may stop early to limit its work. Returns the position at which to continue.
  */
 function addMoves(
   moves: Moves,

@@ -41,7 +41,7 @@ export interface Recovered {
    * The newest non-empty segment, or undefined if the last writes to it are corrupt or missing.
    */
   readonly active: Segment | undefined
-  /** The id of the newest segment file, if it was created ahead of a roll and is still empty. */
+  /** The id of the newest segment file, if that file was created in advance and is still empty. */
   readonly ahead: number | undefined
   /**
    * The position of the last valid index record, and the total size of the replayed index records.
@@ -54,24 +54,23 @@ export interface Recovered {
 }
 
 /**
- * LMDB keys and LMDB transactions both get serial numbers, which must never be reused. When the
- * newest writes are lost, recovery cannot know which numbers they used. So it skips this many
- * numbers, which is more than a whole segment file can use.
+ * The store numbers its LMDB keys and its LMDB transactions, and must never reuse a number. If the
+ * newest writes are lost, recovery cannot know which numbers those writes used. So recovery
+ * advances both counters by this amount, which is more than a whole segment file can use.
  */
 export const keysSkippedAfterLoss = 2 ** 32
 
 /**
- * Returns an error if the store has lost data. Loss of the most recent writes is reported first;
- * otherwise the result is the error of the first corrupt log, if any.
+ * Returns an error if the store has lost data. If the most recent writes are missing, the error
+ * reports that loss. Otherwise the error is that of the first corrupt log.
  */
 export function lossOf({ lostTail, logs }: Recovered): StorageError | undefined {
   return lostTail ?? logs.find(({ error }) => error !== undefined)?.error
 }
 
 /**
- * The state of the logs, as loaded from the saved batch index. It includes all writes up to
- * `position`. The caller must already have registered the segment files of those writes in
- * `Segments`.
+ * The state of the logs, as loaded from the saved batch index. This state reflects all writes up to
+ * `position`. Before recovery, the caller must add the files that hold those writes to `Segments`.
  */
 export interface RestoredLogs {
   readonly position: RecordPosition
@@ -84,14 +83,13 @@ export interface RecoveryOptions {
   readonly segments: Segments
   readonly pages: IndexPages
   /**
-   * Detects the loss of the newest writes. LMDB keys are serial numbers, and the store is known to
-   * have used every key below this one. If the segment files end at an earlier key, writes were
-   * lost.
+   * The store uses increasing numbers as LMDB keys, and is known to have used every number below
+   * `minEndSequence`. If the keys in the segment files end earlier, the newest writes were lost.
    */
   readonly minEndSequence: number
   /**
-   * The state of the logs as loaded from the saved index, if there is one. Recovery then replays
-   * only the writes that were made after the save, and treats a gap in those writes as corruption.
+   * The state of the logs at the last save of the batch index. If this is set, recovery replays
+   * only the writes that followed the save. A missing write among those is treated as corruption.
    */
   readonly restored?: RestoredLogs | undefined
   /**
@@ -161,12 +159,12 @@ class Recovery {
     }
     const segment = this.#segments.add(id, first ?? 0)
     const mayJump = first !== this.#nextSequence
-    // Suppose that recovery started from the saved index, and some later writes are missing. One of
-    // them could have been a truncation, which would invalidate the producer snapshot that was
-    // saved for that log. So a gap is an error in this case.
+    // If recovery started from the saved batch index, no later write may be missing. Suppose that a
+    // missing write had truncated a log. The producer state that was saved with the index could
+    // then still describe the truncated records, and recovery would not notice.
     const isGap = mayJump && this.#options.restored !== undefined
     if (first === undefined || first < this.#nextSequence || isGap) {
-      throw corruptSegmentError(id, `does not start at the expected key ${this.#nextSequence}`)
+      throw corruptSegmentError(id, `does not start at the expected LMDB key ${this.#nextSequence}`)
     }
     this.#nextSequence = first
     await this.#readRecords(segment, mayJump)
@@ -330,9 +328,9 @@ class Recovery {
   /**
    * Returns the log that `row` describes, if recovery has already seen that log.
    *
-   * A log has a numeric id and a string id, and both must match. If the write that created a log
-   * was lost, the broker may have given the same numeric id to a new log. In that case this method
-   * deletes the old log and returns undefined.
+   * A log has a numeric id and a string id, and both must match. Suppose that an earlier startup
+   * could not read the write that created a log. The broker may then have reused the numeric id for
+   * a new log. So if the string ids differ, this method deletes the old log and returns undefined.
    */
   #findKnownLog(record: IndexRecord, row: number): RecordedLog | undefined {
     const number = record.logNumber(row)
@@ -365,13 +363,14 @@ class Recovery {
 }
 
 /**
- * Replays one change to a log, such as an append or a truncation. `record` is a stored list of
- * changes, and `row` is the position of the change in that list.
+ * Replays one change to a log, such as an append or a truncation. The change is entry number `row`
+ * in `record`, which lists the changes of one LMDB transaction.
  *
  * Segment files can be removed in any order. Suppose that the file that held a truncation is gone,
  * but an older file still holds the truncated batches. Replay then adds those batches to the index
- * again. This is harmless, because later changes override older batches at the same offsets. The
- * same holds for batches that compaction replaced. At the end, recovery verifies each log's batches
+ * again. The next segment file starts with the log's true end offset, and later writes override
+ * older batches at the same offsets, so the stale batches are dropped again. Later writes also
+ * override batches that compaction replaced. At the end, recovery verifies each log's batches
  * against the log's stored checksum.
  */
 function applyRow(
@@ -403,7 +402,8 @@ function applyRow(
     case rowKind.state:
       Object.assign(recorded, record.state(row))
       recorded.retainedHeaders = new BatchIndex()
-      // Batches that an earlier recovery discarded must not reappear if they become readable.
+      // Drop any batches beyond the stored end offset. An earlier startup may have failed to read
+      // those batches and continued without them. They must not reappear if they are now readable.
       index.removeFrom(index.findPosition(recorded.endOffset))
       break
     case rowKind.truncate:
@@ -435,9 +435,10 @@ function applyRow(
 }
 
 /**
- * Replays a replacement of batches, as done by compaction. `record` is a stored list of changes.
- * The row at position `row` gives the offset range to remove, and each row after it describes one
- * new batch. Returns the position of the first row that is not part of the replacement.
+ * Replays a replacement of batches, as done by compaction. `record` lists the changes of one LMDB
+ * transaction as a sequence of rows. The row at position `row` gives the offset range to remove.
+ * Each of the following rows describes one new batch. Returns the position of the first row after
+ * the replacement.
  */
 function replace(
   record: IndexRecord,

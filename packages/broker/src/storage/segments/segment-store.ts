@@ -37,8 +37,9 @@ export {
 const mebibyte = 1024 * 1024
 const defaultSegmentBytes = 256 * mebibyte
 /**
- * The default size of the cache of recently appended batches, chosen to exceed a follower's normal
- * lag. Evicted batches that are not yet garbage collected can take up to twice this much memory.
+ * The default size of the cache of recently appended batches. The size is chosen so that a follower
+ * with normal lag reads from the cache. Evicted batches can occupy up to twice this much memory
+ * until they are garbage collected.
  */
 const defaultCacheBytes = 16 * mebibyte
 const defaultMaxQueuedBytes = 512 * mebibyte

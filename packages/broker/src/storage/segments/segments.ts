@@ -54,7 +54,10 @@ export function sequenceOfKey(key: Uint8Array): number {
 
 export interface Segment {
   readonly id: number
-  /** The first LMDB key in this segment file. LMDB keys are serial numbers. */
+  /**
+   * A segment file is an LMDB database whose keys are increasing numbers. This is the lowest key in
+   * the file.
+   */
   readonly firstSequence: number
   /** The total size of the data stored in the segment: record batches and their index entries. */
   bytes: number
@@ -65,8 +68,8 @@ export interface Segment {
   liveCount: number
   liveBytes: number
   /**
-   * The write queue's serial number for the last operation that deleted a batch of this segment,
-   * such as a truncation. The segment file must be kept until that operation is durable.
+   * Identifies the latest write that deleted a batch from this segment, such as a truncation. The
+   * value is the write's serial number. The segment file must be kept until that write is durable.
    */
   releasedBy: number
 }
@@ -143,9 +146,8 @@ export class Segments {
   }
 
   /**
-   * Records that a batch of this segment is no longer part of its log. The store numbers all log
-   * changes in write order; `change` is the number of the change (such as a truncation) that
-   * deleted the batch.
+   * Marks one batch in segment `id` as deleted. `change` is the serial number of the write that
+   * deleted the batch, such as a truncation.
    */
   release(id: number, sizeInBytes: number, change: number): void {
     const segment = this.get(id)
@@ -162,8 +164,8 @@ export class Segments {
   }
 
   /**
-   * Removes an unneeded, unreadable segment in the background. Does nothing if the segment was
-   * passed to `add`.
+   * Removes an unreadable segment file in the background, when the store no longer needs the file.
+   * Does nothing if recovery could read enough of the file to register it with `add`.
    */
   dropUnreadable(id: number): void {
     if (this.#segments.has(id)) return
@@ -189,11 +191,11 @@ export class Segments {
   }
 
   /**
-   * Starts to remove the segment files whose batches are no longer used by any log. A file is kept
-   * for now in two cases:
-   * - Its id is `beforeId` or higher.
-   * - The operation that deleted its last batch is not durable yet. `durableChange` is the write
-   *   queue's serial number for the last durable operation.
+   * Starts to remove the segment files that hold only deleted batches. A file is kept for now in
+   * two cases:
+   * - The file's id is `beforeId` or higher. The store may still write to such a file.
+   * - A write that deleted batches from the file is not durable yet. Writes have serial numbers,
+   *   and all writes up to the number `durableChange` are durable.
    */
   dropReleased(beforeId: number, durableChange: number): void {
     if (this.#released.size === 0) return

@@ -254,8 +254,9 @@ export interface PartitionLog {
    * if the log start offset is already that high. Readers see the change immediately, and the
    * promise resolves when the change is durable. Disk space is freed only in whole segment files.
    *
-   * `remember` lists the base offsets of the deleted batches whose headers `retainedHeaders` should
-   * return. Each batch must be deleted by this call, or have been remembered by the previous call.
+   * The log can keep the headers of some deleted batches, and returns them from `retainedHeaders`.
+   * `remember` lists the base offsets of the batches whose headers to keep. It may list only
+   * batches that this call deletes, and batches that the previous call also listed.
    */
   setLogStartOffset(offset: number, remember?: readonly number[]): Promise<void>
   /**
@@ -268,11 +269,13 @@ export interface PartitionLog {
    * or to false if the log no longer contains `replaced`. Calls on the same log run one at a time.
    *
    * `replaced` must be consecutive durable batches, as returned by `batches()`. The new batches
-   * must lie within the same offset range, and must end at the same offset. They are written to the
-   * newest segment file, so passing identical copies moves the data there.
+   * must lie within the offset range of the old batches, and must end where the old batches end.
    *
-   * A new transactional batch inherits its transaction fields, `marker` and `isAborted`, from the
-   * old batch that contained its base offset.
+   * The new batches are written to the newest segment file. A caller can therefore move batches to
+   * that file by replacing them with identical copies.
+   *
+   * A new transactional batch inherits `marker` and `isAborted` from the old batch that contained
+   * the new batch's base offset.
    */
   replace(replaced: readonly BatchInfo[], batches: readonly StoredBatch[]): Promise<boolean>
   /**
@@ -286,9 +289,9 @@ export interface PartitionLog {
    */
   compactedTo(cleanEndOffset: number): void
   /**
-   * Stores a snapshot the next time the batch index is saved to disk. The snapshot's offset must
-   * not exceed `durableEndOffset`. `batchCount` is the number of batches that a restart need not
-   * replay because of the snapshot.
+   * Stores a snapshot of state that is derived from the log, such as producer state. The snapshot
+   * is written with the next save of the batch index. The snapshot's offset must not exceed
+   * `durableEndOffset`. `batchCount` is the number of batches that the snapshot lets startup skip.
    */
   saveSnapshot(snapshot: LogSnapshot, batchCount: number): void
   /**

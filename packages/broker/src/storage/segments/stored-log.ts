@@ -58,8 +58,8 @@ export class StoredLog implements PartitionLog {
   }
 
   /**
-   * The number that identifies this incarnation of the log on disk. Unlike `id`, it changes when
-   * the log is fully truncated by `restart`.
+   * The numeric id of this log on disk. The `restart` method replaces the log with an empty log,
+   * which keeps the string `id` but gets a new numeric id.
    */
   get number(): number {
     return this.#state.number
@@ -156,8 +156,9 @@ export class StoredLog implements PartitionLog {
     if (toOffset < state.startOffset) return this.restart(toOffset)
     const { index } = state
     const n = index.findPosition(toOffset)
-    // The log start offset can lie inside a batch. Removing that batch would put the log end offset
-    // below the log start offset. So start an empty log at the batch's base offset instead.
+    // Suppose that the log start offset lies inside the first batch to remove. Removing that batch
+    // would put the log end offset below the log start offset. So in this case, replace the log
+    // with an empty log that starts at the batch's base offset.
     const removesLogStart = n < index.end && index.baseOffset(n) < state.startOffset
     if (removesLogStart) return this.restart(index.baseOffset(n))
     const before = index.previous(n)
@@ -420,7 +421,7 @@ function headersOf(
     })
     assert(
       source !== undefined,
-      'cannot retain the header of a batch: the log has no batch with this base offset',
+      'cannot keep a batch header for producer state: no batch in the log has this base offset',
       () => `${offset}`,
     )
     headers.appendCopy(source, source.findPosition(offset))
