@@ -76,8 +76,9 @@ function aliasOption(command: Command, target: string, aliases: readonly Alias[]
 }
 
 /**
- * Adds flags that stand for positional arguments. Commander would validate the arguments before
- * these flags could supply them, so the arguments are filled in and parsed here instead.
+ * Lets the user pass a positional argument as a flag instead. Commander validates positional
+ * arguments too early to see the values of these flags. So this function turns that validation off,
+ * and parses the arguments itself just before the command runs.
  */
 function aliasArguments(command: Command, aliases: readonly Alias[]): void {
   const flagged = new Map<string, string[]>()

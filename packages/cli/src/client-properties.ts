@@ -20,8 +20,9 @@ const providers: ReadonlyMap<string, Provider> = new Map<string, Provider>([
 const reference = /\$\{([^}:$]*):(?:([^}:$]*):)?([^}$]*)\}/g
 
 /**
- * The properties whose values are not trimmed, so that a user name or password can start or end
- * with a space. Kafka's trimming does not apply, because only Klamm and librdkafka have these two.
+ * The values of these properties are not trimmed, so that a user name or password can start or end
+ * with a space. Kafka's Java client trims property values, but it has no properties with these
+ * names. Only Klamm and librdkafka use them.
  */
 const verbatimKeys = ['sasl.username', 'sasl.password']
 

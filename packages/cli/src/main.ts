@@ -6,12 +6,16 @@ import { openCompileCache } from '@klamm/base/compile-cache'
 // Open the compile cache before any other module is loaded. The cache makes startup from source
 // three times faster.
 openCompileCache()
-// Enlarge libuv's thread pool, because it is shared by LMDB's disk flushes, file deletion and
-// compression. libuv reads the size when the pool is first used. On macOS the default size is kept,
-// because a process there can have only ten LMDB commits in progress; see lmdb-environment.ts.
+// Enlarge libuv's thread pool, which LMDB's disk flushes, file deletion and compression all share.
+// The size must be set before the pool is first used. Keep the default size on macOS. Any pool
+// thread can run an LMDB commit, and macOS allows a process only ten LMDB commits at a time. See
+// lmdb-environment.ts.
 if (process.platform !== 'darwin') process.env.UV_THREADPOOL_SIZE ??= '16'
 
-/** A second error listener on standard output means that `consume` handles the errors itself. */
+/**
+ * Whether `klamm consume` handles errors on standard output itself. This file adds one error
+ * listener below, so any further listener must come from that command.
+ */
 const isOutputManaged = (): boolean => process.stdout.listenerCount('error') > 1
 
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {

@@ -27,9 +27,9 @@ const comment = /^(?:#|;|\/\/)/
 const header = /^"?(?:name|user|user ?name|login)"?\s*:\s*"?(?:password|pass|passwd|pwd?)"?$/i
 
 /**
- * Matches a line for an account named `user`, which is common in test setups. The line
- * `user:password` also looks like a column header. The parser skips the line as a header only if it
- * is the first of several entries.
+ * Matches a line whose user name is `user`. The line `user:password` could be a column header, but
+ * it is also a common account in test setups. So the parser treats that line as a header only if it
+ * comes first and other entries follow it.
  */
 const testAccount = /^user:/
 
@@ -104,9 +104,10 @@ function passwordWarning(written: string): string | undefined {
 }
 
 /**
- * Returns warnings about differences between the users file and the users stored in the cluster.
- * There are two kinds of difference:
- * - A user is only in the file. The file is applied only to a cluster that has no users yet.
+ * Compares the users file with the users that are stored in the cluster. Returns warnings for two
+ * cases:
+ * - The file lists a user that the cluster lacks. This can happen because Klamm imports the file
+ *   only into a cluster that has no users yet.
  * - A stored user name looks like a comment. An earlier release of Klamm mistook comment lines in
  *   the file for users.
  */
@@ -117,8 +118,8 @@ export function differences(users: readonly User[], stored: readonly string[]): 
     .filter(name => comment.test(name.trim()))
     .map(
       name =>
-        `the cluster has a user '${name}', probably created from a comment in the users file; ` +
-        "remove it with 'klamm user delete'",
+        `the cluster has a user '${name}', probably created from a comment line in the users ` +
+        "file; remove it with 'klamm user delete'",
     )
   if (missing.length > 0) {
     const listed = missing.slice(0, 5).join(', ') + (missing.length > 5 ? ', …' : '')

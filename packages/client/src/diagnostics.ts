@@ -20,8 +20,9 @@ export interface SendEvent {
   /** Number of messages in the send. */
   readonly messages: number
   /**
-   * Initially empty. Headers that a subscriber of the `start` event sets here, such as a trace
-   * context, are added to every record that has no header of the same name.
+   * A subscriber of the `start` event can put headers, such as a trace context, into this initially
+   * empty object. The producer adds each header to every record, unless the record already has a
+   * header of that name.
    */
   readonly headers: Record<string, string>
 }

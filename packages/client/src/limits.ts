@@ -16,9 +16,9 @@ export const nextCandidateMs = 1_000
 export const shareForOneBroker = 1 / 3
 
 /**
- * A broker is considered unresponsive after this many ms without a response. For a long-polling
- * request, the request's maximum wait is added to this limit. The client then refreshes metadata to
- * detect a failover, instead of waiting for the request to time out.
+ * If a broker sends no response for this many ms, the client refreshes its metadata to detect a
+ * failover. The client does not wait for the request to time out first. A long-polling request gets
+ * its maximum wait time in addition to this limit.
  */
 export const silentMs = 2_000
 

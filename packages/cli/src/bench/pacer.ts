@@ -34,9 +34,9 @@ const earlyMs = 1
 /** Limits for one `send` call. Larger calls would not reduce the time per record any further. */
 const maxSend = { records: 1_000, bytes: 256 * 1_024 }
 /**
- * Limits the work of computing latencies for many records at once. The records are split into at
- * most this many groups, and each group gets one latency. This matters at the end of a run, when a
- * huge number of records may be overdue and each one's waiting time counts as a latency.
+ * The maximum number of latencies to compute at once. If there are more records than this,
+ * consecutive records are grouped and share one latency. The limit matters at the end of a run,
+ * when a huge number of overdue records may each need a latency.
  */
 const maxGroups = 10_000
 
@@ -47,8 +47,8 @@ export class Pacer {
   readonly #sink: Sink
   readonly #nextTurn: NextTurn
   /**
-   * The `send` calls that are not complete yet, keyed by their first sequence number. If latency is
-   * measured end to end, there is one entry per record instead.
+   * The unfinished `send` calls. Each call is stored under the sequence number of its first record.
+   * When latency is measured end to end, the map has one entry per record instead of one per call.
    */
   readonly #pending = new Map<number, Pending>()
   #inFlight = 0

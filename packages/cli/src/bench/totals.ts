@@ -40,7 +40,10 @@ export class Totals {
   readonly #latencies = newHistogram()
   readonly #errors = new Map<string, ErrorCount>()
   readonly #timeline: TimelinePoint[] = []
-  /** Measurements of time intervals that not all threads have reported yet, keyed by end time. */
+  /**
+   * Holds the measurements of a time interval until every thread has reported that interval. The
+   * map key is the interval's end time.
+   */
   readonly #incomplete = new Map<number, Interval[]>()
   /** Sums over all threads. */
   readonly #measured = { ms: 0, records: 0, bytes: 0, unsent: 0 }

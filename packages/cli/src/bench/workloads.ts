@@ -1,5 +1,5 @@
-// The four benchmark workloads. Each connects its clients, checks with one record that they work,
-// and returns an object with which the run starts and stops the load.
+// The four benchmark workloads. Each workload connects its clients and tests them with a single
+// record. It then returns an object that starts and stops the load.
 
 import type { Buffer } from 'node:buffer'
 import { type Clock, Deadline, TimeoutError } from '@klamm/base/env'

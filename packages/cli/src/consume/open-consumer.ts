@@ -68,9 +68,10 @@ function noticeWaiting(consumer: Consumer, { topic, groupId, start = 'latest' }:
     start === 'latest' && groupId === undefined
       ? `waiting for new records in ${topic} (--from start reads the earlier ones; Ctrl-C stops)`
       : `waiting for records in ${topic} (Ctrl-C stops)`
-  // Joining a group can take a while, so print the "waiting" message before the join. When reading
-  // only new records without a group, print the message after the start offsets are known. A record
-  // that the user produces after seeing the message is then sure to be consumed.
+  // A user may produce a record as soon as the "waiting" message appears, and expects to see that
+  // record. So a consumer that has no group and reads only new records prints the message after it
+  // knows its start offsets. A group member prints the message at once, because joining can take a
+  // while.
   if (groupId !== undefined) printStatus(`joining group ${groupId} and ${waiting}`)
   else if (start !== 'latest') printStatus(waiting)
   else consumer.joined().then(() => printStatus(waiting), ignore)

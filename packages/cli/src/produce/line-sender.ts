@@ -1,8 +1,9 @@
-// Sends the lines of `klamm produce` in order, and tracks which of them were stored.
+// Sends the lines of `klamm produce` in order, and tracks which lines were stored.
 //
-// Records are pipelined, so those sent after a rejected record would still be stored. A record that
-// the broker is likely to reject is therefore sent alone, after all earlier ones are acknowledged:
-// this applies to the first record, and to any record that may exceed the topic's size limit.
+// Normally many records are in flight at once. If the broker rejects one, it may still store the
+// later ones. So a record that risks rejection is sent alone, with no other record in flight. The
+// first record is sent alone because nothing has been accepted yet. So is any record that may
+// exceed the topic's size limit.
 
 import type { KafkaError, Producer, SingleRecord } from '@klamm/client'
 import { counted } from '../output.ts'
@@ -11,9 +12,8 @@ export interface SenderOptions {
   /** Records up to this size are known to be within the topic's size limit. */
   readonly safeBytes: number
   /**
-   * The upper limit for the record size that the sender can learn to be safe. After a record is
-   * acknowledged, the sender treats records of the same size as safe, meaning within the topic's
-   * size limit.
+   * Once the broker accepts a record, the sender assumes that other records of that size also fit
+   * the topic's size limit. The sender makes this assumption only for sizes up to `maxSafeBytes`.
    */
   readonly maxSafeBytes: number
   /** Records up to this size are probably within the topic's size limit; see `maxSoloSends`. */
@@ -31,12 +31,12 @@ const maxPendingRecords = 10_000
 const maxPendingBytes = 8 * 1024 * 1024
 
 /**
- * The number of records that are sent alone before the sender starts to guess which sizes are safe.
+ * How many records the sender sends one at a time before it starts to guess which sizes will fit.
  *
- * A record that is larger than all earlier records may exceed the topic's size limit, so the record
- * is sent alone instead of pipelined. This is rare if line lengths are random, but slow if the
- * lines keep getting longer. So the sender eventually guesses that twice the largest acknowledged
- * size is safe too. The guess never exceeds `presumedBytes`.
+ * A record that is larger than all earlier records may exceed the topic's size limit, so the sender
+ * waits for its result before sending more. If the lines keep getting longer, this happens for
+ * every line, which is slow. So the sender eventually assumes that records up to twice the largest
+ * accepted size will fit too. The option `presumedBytes` caps the assumed size.
  */
 const maxSoloSends = 32
 

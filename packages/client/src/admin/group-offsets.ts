@@ -23,8 +23,8 @@ import {
 import { listOffsets, type OffsetSpec } from './topic-offsets.ts'
 
 /**
- * The last request version that identifies topics by name. Later versions use topic ids, but a
- * group's offsets may outlive a topic id.
+ * The newest request version that identifies topics by name instead of by id. Names are needed
+ * because a group's committed offsets may still exist when the topic's id is no longer valid.
  */
 const lastVersionByName = 9
 

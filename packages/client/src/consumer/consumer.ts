@@ -204,10 +204,12 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Returns the identity with which a transactional producer commits this consumer's offsets
-   * (KIP-447). Waits while the member is rejoining the group. A message handler can await this
-   * method without deadlock: a partition revocation waits for running handlers, but this method
-   * does not wait for the revocation.
+   * Returns the group metadata that a transactional producer needs to commit this consumer's
+   * offsets (KIP-447). If the consumer is rejoining its group, this method waits for the join.
+   *
+   * A message handler can safely await this method during a rebalance. Revoking a partition waits
+   * for running handlers, but this method does not wait for the revocation, so there is no
+   * deadlock.
    */
   async groupMetadata({ of, signal }: GroupMetadataOptions = {}): Promise<ConsumerGroupMetadata> {
     // This method must work while the consumer is closing, because handlers that are still running
@@ -271,8 +273,9 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Resolves when all messages that were in the assigned partitions at the time of the call have
-   * been processed. Does not start consuming: use `run` or an iterator. Rejects like `joined`.
+   * Resolves when the consumer has processed every message that its assigned partitions held at the
+   * time of this call. This method does not start consuming, so also use `run` or an iterator.
+   * Rejects with the consumer's fatal error, or with ERR_ABORTED.
    */
   async caughtUp({ signal }: SignalOptions = {}): Promise<void> {
     await caughtUp(this.#start(), signal)
@@ -322,9 +325,10 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Closes the consumer and resolves only when it is fully closed. If a message handler calls this
-   * method, the consumer does not wait for that handler and does not commit the offset of its
-   * message. By contrast, `close` would resolve early and finish after the handler returns.
+   * Works like `close`, except when a message handler calls it. In that case `close` resolves
+   * early, and the consumer finishes closing after the handler returns. This method instead closes
+   * the consumer fully without waiting for the handler. The offset of the handler's message is not
+   * committed.
    */
   async [closeWithoutCaller](timeoutMs: number): Promise<void> {
     this.#isClosed = true
@@ -347,8 +351,9 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the consumer has stopped. If the caller is a message handler, and the consumer
-   * cannot finish stopping until that handler returns, resolves earlier to avoid a deadlock.
+   * Stops the consumer, and normally resolves when it has stopped. Suppose that a message handler
+   * awaits this method while the consumer is waiting for that handler to return. Neither could
+   * finish, so in that case the promise resolves before the consumer has fully stopped.
    */
   async #stopFor(
     timeoutMs: number,

@@ -47,6 +47,9 @@ export type PendingSeek = SeekTarget & { readonly topicId?: Uuid | undefined }
 
 export interface PartitionOverrides {
   readonly pauses: Pauses
-  /** Seeks to apply when a partition is assigned, by `topic-partition`. Each is applied once. */
+  /**
+   * Pending seeks, keyed by `topic-partition`. Each seek is applied once, when its partition is
+   * assigned.
+   */
   readonly seeks: Map<string, PendingSeek>
 }

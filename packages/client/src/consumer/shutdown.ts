@@ -167,11 +167,12 @@ function commitIfAllowed<K, V>(
 }
 
 /**
- * Waits until every handler that called `stop` has returned or is blocked in `await stop()`, but no
- * longer than `limitMs`.
+ * Waits until every handler that called `stop` has returned or is blocked in `await stop()`. Gives
+ * up after `limitMs`.
  *
- * Await the returned promise in only one place. This function looks for blocked handlers in V8's
- * async stack trace, and that trace ends at any promise that is awaited in several places.
+ * Await the returned promise in only one place. To find a blocked handler, this function uses V8's
+ * async stack trace to follow the chain of awaits from itself, through `stop`, to the handler. V8
+ * cannot follow the chain past a promise that is awaited in several places.
  */
 async function whenReturnedOrAwaiting(
   callers: readonly Caller[],

@@ -58,8 +58,9 @@ export interface Mechanism {
 }
 
 /**
- * Converts KafkaJS's SASL options to Klamm's. KafkaJS passes a host and port to a custom mechanism.
- * Here they always come from the `broker` argument, whichever broker the connection is to.
+ * Converts KafkaJS's SASL options to Klamm's. A custom SASL mechanism expects a broker's host and
+ * port. The mechanism always receives the address in the `broker` parameter, even when it
+ * authenticates a connection to a different broker.
  */
 export function ourSasl(
   given: SASLOptions | Mechanism,

@@ -45,10 +45,10 @@ export class Coordinators {
   }
 
   /**
-   * Brokers that the next FindCoordinator request must avoid, because each was named as a
-   * coordinator but turned out not to be one. A broker that is cut off from the cluster may keep
-   * giving an outdated answer, so the request goes to a random other broker. Undefined unless the
-   * last lookup failed or proved wrong.
+   * Former coordinators that were unreachable or returned NOT_COORDINATOR. The next FindCoordinator
+   * request goes to a random broker that is not in this set. The broker is chosen at random because
+   * a broker that is cut off from the cluster may keep naming the wrong coordinator. Undefined
+   * unless the last lookup failed or its result proved wrong.
    */
   #staleBrokers: Set<number> | undefined
 

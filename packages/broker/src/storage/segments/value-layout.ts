@@ -12,9 +12,10 @@ import type { Appended } from './queue-entries.ts'
  */
 const standaloneBatchBytes = 16 * 1024
 /**
- * A log gets LMDB values of its own if it writes at least this many bytes of small batches in one
- * LMDB transaction. Below this size, its batches share values with other logs. The threshold is low
- * enough that one full batch at Kafka's default batch.size of 16 KiB exceeds it.
+ * Small batches from several logs are normally packed into the same LMDB value. But if one log's
+ * small batches add up to this size in one LMDB transaction, they are packed separately from the
+ * batches of other logs. One full batch at Kafka's default batch.size of 16 KiB is enough to reach
+ * this size.
  */
 const unsharedValueBytes = 14 * 1024
 /**

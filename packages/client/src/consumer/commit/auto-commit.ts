@@ -53,9 +53,9 @@ export class AutoCommit {
     )
     const offsets = [...due.values()].map(({ topic, partition, fetch }) => {
       const { topicId, position: offset, positionEpoch } = fetch
-      // An empty partition has no leader epoch yet, so `positionEpoch` is -1. Use 0 instead.
-      // `NewPartitions.infer` detects newly added partitions from a topic's committed offsets, but
-      // it ignores those offsets if none of them has a leader epoch.
+      // At offset 0, commit leader epoch 0 in place of -1, the value for an empty partition. The
+      // group later uses its committed offsets to detect newly added partitions. That detection, in
+      // `NewPartitions.infer`, works only if at least one of the topic's offsets has an epoch.
       const leaderEpoch = offset === 0 ? Math.max(0, positionEpoch) : positionEpoch
       return { topic, topicId, partition, offset, leaderEpoch }
     })

@@ -1,6 +1,8 @@
-// Handles all offset commits of a consumer with a `groupId`: explicit commits, periodic commits,
-// commits of the initial position in a partition that has no committed offset, and commits before
-// partitions are revoked.
+// Commits offsets for a consumer that has a `groupId`. A commit happens:
+// - when the application requests one
+// - periodically
+// - when the consumer starts reading a partition that has no committed offset
+// - before partitions are revoked
 
 import { zeroUuid } from '@klamm/base'
 import type { ClientCore } from '../../core.ts'

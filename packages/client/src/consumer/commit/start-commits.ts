@@ -39,9 +39,10 @@ export class StartCommits {
   }
 
   /**
-   * Commits the start offsets of all waiting partitions together, once every offset is known. With
-   * separate commits, only some partitions of a topic might have a committed offset.
-   * `NewPartitions.infer` would then mistake the other partitions for newly added ones.
+   * Commits the start offsets of the partitions passed to `add`, but only when all of these offsets
+   * are known. They must be committed together. Otherwise some partitions of a topic could have a
+   * committed offset while others have none, and `NewPartitions.infer` would mistake the partitions
+   * without an offset for newly added ones.
    */
   check(): void {
     if (this.#waiting.size === 0) return

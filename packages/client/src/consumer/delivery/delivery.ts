@@ -1,7 +1,7 @@
-// Decides, round robin, which partition's messages are delivered next. A partition that has
-// messages ready is queued at most once, and returns to the back of the queue when its reader (a
-// handler or an iterator) releases it. A partition has only one reader at a time, to preserve the
-// order of its messages.
+// Decides which partition's messages are delivered next. Partitions with messages take turns in a
+// queue, and each partition appears in the queue at most once. A handler or an iterator takes the
+// partition at the front, and later puts it back at the end. Only one handler or iterator reads a
+// partition at a time, so that its messages stay in order.
 
 import type { Clock } from '@klamm/base/env'
 import type { OwnedPartition } from '../owned-partition.ts'

@@ -23,8 +23,8 @@ export class EventLoopYielder {
   }
 
   /**
-   * Whether the last `isDue` call read the clock. `isDue` reads the clock about once per ms, so it
-   * reads the clock every time if it is called less often than that.
+   * Whether the last `isDue` call read the clock. When `isDue` is called rapidly, this is true
+   * about once per millisecond. When the calls are further apart, it is true after every call.
    */
   get hasReadClock(): boolean {
     return this.#steps === 0

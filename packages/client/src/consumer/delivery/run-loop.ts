@@ -161,11 +161,11 @@ export class RunLoop<K, V> {
       }
       if (fetch.version === version) fetch.done(message.offset + 1, message.leaderEpoch)
       if (yielder.isDue()) await yielder.yieldNow()
-      // Start a new async context for the following messages. `stop` checks the async context to
-      // see whether the running handler called it. Suppose that an earlier handler set a timer that
-      // calls `stop`. If both handlers shared a context, the call would seem to come from the
-      // running handler. A new context for every message would reduce throughput, so start one only
-      // when `hasReadClock` is true, which is about once per millisecond.
+      // Give the following messages a new async context. `stop` uses the context to tell whether
+      // the running handler called it. Suppose that the handler of an earlier message set a timer,
+      // and the timer calls `stop`. With a shared context, `stop` would blame the running handler
+      // for that call. A new context per message would reduce throughput, so create one only when
+      // `hasReadClock` is true, about once per millisecond.
       if (yielder.hasReadClock) task.enter()
     }
   }

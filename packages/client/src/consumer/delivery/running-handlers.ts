@@ -18,16 +18,18 @@ export interface Handler {
   /** The partition whose message this handler is processing. */
   partition(): HandledPartition | undefined
   /**
-   * Whether the application is expected to finish processing the current message. False if the
-   * application calls an iterator's `next` by hand. The consumer may then never learn that the last
-   * message was processed, because the application need not call the iterator again.
+   * Whether the consumer can expect to learn when the current message has been processed. False if
+   * the application calls an iterator's `next` directly instead of using `for await`. Only another
+   * call to the iterator marks the message as processed, and that call may never come.
    */
   willReturn(): boolean
   /**
-   * Whether the consumer can find this handler in V8's async stack trace. `stop` searches the trace
-   * to learn whether the handler is awaiting `stop`, in which case waiting for the handler would
-   * deadlock. False for the body of a `for await` loop. The application runs that code itself, so
-   * the consumer cannot wrap it in a recognizable stack frame.
+   * Whether this handler can be recognized in V8's async stack trace. `stop` normally waits for
+   * running handlers, so it must detect a handler that is itself awaiting `stop`. It uses the trace
+   * for that purpose.
+   *
+   * False for the body of a `for await` loop. The consumer does not call that code, so it cannot
+   * add a stack frame that identifies the loop.
    */
   readonly isTraceable: boolean
 }
@@ -37,9 +39,10 @@ export interface Caller {
   readonly partition: HandledPartition
   readonly willReturn: boolean
   /**
-   * Whether the handler is currently awaiting `Consumer.stop`. The answer comes from V8's async
-   * stack trace, so it is valid only in code that `stop` itself awaits. The body of a `for await`
-   * loop cannot be identified in the trace, and is always assumed to be awaiting `stop`.
+   * Whether the handler is currently awaiting `Consumer.stop`. This method looks for the handler in
+   * V8's async stack trace, which lists the functions that are awaiting the current code. So call
+   * it only from code that `stop` awaits. Always true for the body of a `for await` loop, which
+   * cannot be recognized in the trace.
    */
   isAwaiting(): boolean
 }
@@ -87,8 +90,8 @@ export class RunningHandlers {
   }
 
   /**
-   * Returns the handlers that made the current `stop` call, and marks them as having called `stop`.
-   * There can be several, because handlers can be nested, as in nested `for await` loops.
+   * Finds the handlers from which `stop` is being called, records that they called `stop`, and
+   * returns them. With nested `for await` loops, one call can come from inside several handlers.
    */
   noteStopCallers(): Caller[] {
     const callers: Caller[] = []

@@ -85,10 +85,11 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
       )
     }
     this.#source.finish()
-    // Start a new async context for the application's `for await` loop. `Consumer.stop` checks the
-    // async context to see whether the current iteration called it, because waiting for that
-    // iteration would deadlock. If all iterations shared a context, a `stop` call from a timer that
-    // an earlier iteration set would seem to come from the current iteration.
+    // Give the next iteration of the application's `for await` loop a new async context.
+    // `Consumer.stop` waits for the running iteration, unless the context shows that this iteration
+    // called `stop`, where waiting would deadlock. Suppose that an earlier iteration set a timer,
+    // and the timer calls `stop`. With a shared context, that call would seem to come from the
+    // running iteration.
     if (this.#yielder.hasReadClock) this.#enterAgain()
     if (!this.#abort.signal.aborted && !this.#isEnded && !this.#yielder.isDue()) {
       try {
@@ -125,12 +126,12 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
   }
 
   /**
-   * Returns an iterator result that sets an async context when the application's `for await` loop
-   * reads `value`. `Consumer.stop` uses the context to recognize a call from the loop body. Waiting
-   * for the body to finish would then deadlock.
+   * Returns an iterator result whose `value` getter sets an async context for the application's
+   * `for await` loop. `Consumer.stop` normally waits for the loop body to finish, which would
+   * deadlock if the body is awaiting `stop`. The context lets `stop` detect that case.
    *
-   * The first `next` call cannot set the context itself. That call runs before the loop's first
-   * await, so the code that started the loop would get the context too.
+   * The first `next` call cannot set the context, because it runs before the loop's first await.
+   * The context would then leak to the code that started the loop.
    */
   #trackedResult(value: T): IteratorYieldResult<T> {
     const read = (): T => {

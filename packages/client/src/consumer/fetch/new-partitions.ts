@@ -23,8 +23,8 @@ export class NewPartitions {
   /** The topics that existed when this consumer subscribed to them, by name. */
   readonly #initial = new Map<string, Topic>()
   /**
-   * Maps a topic id to the first partition that was created after the group subscribed. A member
-   * learns this partition from the group leader, or infers it from the group's committed offsets.
+   * For each topic id, the lowest partition number that was added after the group subscribed. A
+   * member gets this number from the group leader, or infers it from the group's committed offsets.
    */
   #firstNewInGroup = new Map<Uuid, number>()
 
@@ -35,9 +35,9 @@ export class NewPartitions {
       const isAdded = matches(wanted, topic.name) && !matches(this.#subscribed, topic.name)
       if (!isAdded) continue
       this.#initial.set(topic.name, topic)
-      // A partition counts as new, and is read from the beginning, only if it was created after the
-      // subscription. The subscription to this topic starts now, so forget any partitions that
-      // counted as new under an earlier subscription.
+      // The subscription to this topic starts now, so none of its existing partitions is new.
+      // Forget which partitions were new under an earlier subscription. Otherwise the consumer
+      // would read those partitions from the beginning.
       this.#firstNewInGroup.delete(topic.topicId)
     }
     this.#subscribed = wanted
@@ -74,11 +74,11 @@ export class NewPartitions {
 
   /**
    * Encodes the list of newly created partitions, or returns null if there are none. The group
-   * leader sends the result to every member as the user data of its assignment.
+   * leader sends this list to every member, in the user data field of the assignment.
    *
-   * The data uses the sticky assignor's format for compatibility with the Go client sarama. A
-   * sarama member sends the data back when it rejoins, and a sticky assignor must then be able to
-   * parse it.
+   * The list is encoded like the sticky assignor's user data, for the sake of the Go client sarama.
+   * When a sarama member rejoins, it sends back the user data that it received. A sticky assignor
+   * then has to parse those bytes.
    */
   encode(topics: readonly Topic[]): Uint8Array | null {
     const firsts = new Map<string, number[]>()
@@ -90,10 +90,11 @@ export class NewPartitions {
   }
 
   /**
-   * Reads the list of newly created partitions that the group leader put in this member's
-   * assignment; see `encode`. A leader that uses another client library may send unrelated user
-   * data. That data is harmless, because lookups are by topic id and the data contains no topic
-   * ids.
+   * Reads the list of newly created partitions from the user data of this member's assignment. The
+   * group leader wrote the list with `encode`.
+   *
+   * A leader that uses another client library may put something else in the user data. Any entries
+   * decoded from such data are stored but never used, because their map keys are not topic ids.
    */
   adopt(userData: Uint8Array | null): void {
     const firsts = userData === null ? undefined : decodeStickyUserData(userData)?.owned

@@ -21,10 +21,10 @@ export class PartitionHistory {
   readonly #options: Options
   readonly #newPartitions: NewPartitions
   /**
-   * The ids of the topics that `compare` has already checked for newly added partitions. Each topic
-   * is checked only once, because the check assumes that a partition without a committed offset is
-   * new. Suppose that the check ran again when only some members had committed for the first time.
-   * The partitions of the other members would then be mistaken for new ones.
+   * The ids of the topics that `compare` has already checked for newly added partitions. The check
+   * treats a partition without a committed offset as new, so it must not be repeated. After
+   * partitions are assigned, some members make their first commit sooner than others. A check at
+   * that moment would mistake the slower members' partitions for new ones.
    */
   #compared: ReadonlySet<Uuid> = new Set()
 
@@ -35,8 +35,9 @@ export class PartitionHistory {
   }
 
   /**
-   * Detects partitions that were added after the group subscribed, by looking for partitions that
-   * have no committed offset. The result is stored in `NewPartitions`. A failure is only logged.
+   * Finds the partitions that were added after the group subscribed, and records them in
+   * `NewPartitions`. Such partitions have no committed offset, while the topic's older partitions
+   * do. If the offsets cannot be fetched, this method only logs a warning.
    */
   async compare(topics: readonly TopicInfo[], signal: AbortSignal): Promise<void> {
     const { groupId, autoCommit, resetPolicy } = this.#options
@@ -52,19 +53,19 @@ export class PartitionHistory {
       if (!KafkaError.is(error)) throw error
       if (signal.aborted) return
       const message =
-        'fetching committed offsets failed: newly added partitions may be read from their end, ' +
-        'skipping earlier records'
+        'fetching committed offsets failed, so newly added partitions cannot be detected: ' +
+        'the consumer may start at their end and skip earlier records'
       this.#core.env.log.warn(message, { groupId, error })
     }
   }
 
   /**
-   * Returns the topics whose newly added partitions the group leader must announce to the members.
-   * A partition needs no announcement once it has a committed offset. If the offsets cannot be
-   * fetched, all topics are returned.
+   * Returns the topics that have a newly added partition without a committed offset. The group
+   * leader must tell the members about such partitions, so that the members read them from the
+   * beginning. If the offsets cannot be fetched, this method returns all topics.
    *
-   * Announcements travel in the user data of assignments, which should be empty whenever possible.
-   * A coordinator cannot convert a classic group to the KIP-848 protocol while there is user data.
+   * The leader omits the other topics to keep the user data of assignments empty when possible.
+   * User data prevents the coordinator from converting a classic group to the KIP-848 protocol.
    */
   async withUncommitted(topics: readonly TopicInfo[], signal: AbortSignal): Promise<TopicInfo[]> {
     const { groupId } = this.#options

@@ -44,9 +44,9 @@ interface StartOffsetsOptions {
   /** Undefined when the partition is no longer assigned. */
   readonly ownedOf: (partition: FetchPartition) => StartingPartition | undefined
   /**
-   * Called for a partition that has no committed offset, unless the reset policy is `earliest`. The
-   * callback should commit the start offset. Otherwise the partition's next owner might start at a
-   * later offset.
+   * Called when a partition has no committed offset and the reset policy is not `earliest`. The
+   * callback should commit the offset at which this consumer starts. Without that commit, the
+   * partition's next owner could start at a later offset and skip records.
    */
   readonly onUncommitted: (partition: StartingPartition) => void
   readonly onProgress: (partition: FetchPartition) => void
@@ -149,8 +149,8 @@ export class StartOffsets {
       const owned = ownedOf(fetch)
       if (owned !== undefined) owned.committed = offset
       if (fetch.version !== version) return
-      // If the topic was re-created, ignore an offset that was looked up by topic name instead of
-      // topic id. That offset may have been committed for the old topic.
+      // An offset that was looked up by topic name may belong to a deleted topic of the same name.
+      // So if the topic was re-created, use the offset only if it was looked up by topic id.
       if (offset < 0 || (fetch.isRecreated && !isByTopicId)) this.#startWithoutCommit(fetch)
       else fetcher.positions.committed(fetch, version, offset, leaderEpoch)
     } else if (action === 'fail') {

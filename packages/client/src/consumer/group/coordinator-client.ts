@@ -28,8 +28,9 @@ export class CoordinatorClient {
   }
 
   /**
-   * The last client-side error that had to be reported as a generic `GroupError` code. If the
-   * membership fails with such a code, this error shows the real cause.
+   * The last non-retriable error that arose in the client rather than at a broker. `send` returns
+   * only a generic error code for such an error. If that code ends the consumer's group membership,
+   * this error explains what really happened.
    */
   get cause(): unknown {
     return this.#cause
@@ -57,9 +58,9 @@ export class CoordinatorClient {
       if (error.errno !== undefined) return error.code as GroupFailure
       if (error.retriable) return 'LOST'
       this.#cause = error
-      // Translate the error into a code that the member handles suitably. A malformed response may
-      // have been corrupted in transit, and the member retries UNKNOWN_SERVER_ERROR. Any other
-      // error is permanent, and the member treats UNSUPPORTED_VERSION as fatal.
+      // Choose the error code by how the group member should react. A malformed response may just
+      // have been corrupted in transit, so return UNKNOWN_SERVER_ERROR, which makes the member
+      // retry. Any other error is permanent, so return UNSUPPORTED_VERSION, which is fatal.
       return error.code === 'ERR_PROTOCOL' ? 'UNKNOWN_SERVER_ERROR' : 'UNSUPPORTED_VERSION'
     }
   }

@@ -67,8 +67,8 @@ export class ActiveBatch {
 
   /**
    * Yields to the event loop so that heartbeats can be sent in the background. As in KafkaJS, the
-   * call rejects if the group is rebalancing. The rejection ends a long batch early, so that the
-   * other members need not wait for it.
+   * call rejects if the group is rebalancing. The rejection makes the handler abandon a long batch,
+   * which would otherwise delay the rebalance for all members.
    */
   readonly heartbeat = async (): Promise<void> => {
     if (this.#yielder.isDue()) await this.#yielder.yieldNow()

@@ -148,10 +148,10 @@ export class Consumer {
     if (config.eachMessage === undefined && config.eachBatch === undefined) {
       throw new KafkaJSNonRetriableError('run requires an eachMessage or eachBatch handler')
     }
-    // Suppose that a message handler calls `stop` and then awaits `run`. The old session would stay
-    // in the group until the handler returns. But the handler is waiting for the new session to
-    // join, and the old session blocks that rebalance. So stop the old session without waiting for
-    // the handler.
+    // Suppose that a message handler calls `stop` and then awaits `run`. The stopped consumer stays
+    // in the group until the handler returns. Meanwhile `run` waits for a new consumer to join the
+    // group, and the stopped consumer blocks that rebalance. To avoid this deadlock, close the
+    // stopped consumer without waiting for the handler.
     this.#stopped?.stopWithoutCaller(foreverMs).catch(() => {})
     // Avoid any unnecessary await: applications call `seek` right after calling `run`, and `seek`
     // throws if the `Session` has not been created yet.

@@ -29,9 +29,8 @@ export class Progress {
   }
 
   /**
-   * Called when a new batch starts. Normally the batch starts at or after the offset up to which
-   * the partition was processed. If the batch starts earlier, the remembered offset belongs to a
-   * deleted topic of the same name, and is discarded.
+   * Called when a new batch starts. Forgets the partition's processed offset if that offset is
+   * greater than `firstOffset`. Such an offset must belong to a deleted topic of the same name.
    */
   batchStarted(topic: string, partition: number, firstOffset: number): void {
     const key = `${topic}-${partition}`

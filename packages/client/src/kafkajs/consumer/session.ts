@@ -81,9 +81,10 @@ export class Session {
   async stop(): Promise<void> {
     this.#isStopped = true
     const closed = this.consumer.close({ timeoutMs: foreverMs })
-    // As in KafkaJS, handlers may take as long as they need. Once they finish, call `close` again
-    // to put the default timeout on the rest of the shutdown. A failure of this second call can be
-    // ignored, because `closed` rejects too.
+    // The `close` call above has no timeout, because KafkaJS lets handlers take as long as they
+    // need. The rest of the shutdown should have a timeout. So when the handlers have finished,
+    // call `close` again with its default timeout. The earlier of the two deadlines applies. Ignore
+    // an error from the second call, because the first call rejects too.
     this.#idle.then(() => this.consumer.close()).catch(() => {})
     await closed
     if (this.#hasReportedStop) return

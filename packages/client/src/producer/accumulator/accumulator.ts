@@ -375,8 +375,9 @@ export class Accumulator<S extends RecordSink, T> {
   }
 
   /**
-   * Replaces a batch with smaller batches, one for each list in `indexes`. `isComplete` is true if
-   * together they hold all records of the original batch.
+   * Replaces a batch with smaller batches. Each list in `indexes` holds the positions of the
+   * records that go into one new batch. `isComplete` is true if the new batches together hold every
+   * record of the original batch.
    */
   #replace(
     queue: PartitionQueue<S, T>,

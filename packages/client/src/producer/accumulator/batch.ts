@@ -42,13 +42,14 @@ export interface ProducerIdentity {
 export type BatchState = 'open' | 'closed' | 'inFlight' | 'waiting' | 'settled'
 
 /**
- * A sequence error normally proves that the broker has not stored the batch. These are the cases in
- * which an earlier attempt to send the batch may be stored anyway:
- * - `timeout`, `failure`: The producer gave up on another batch of the partition without learning
- *   its outcome. That batch may still arrive on an old connection and close the gap in the sequence
- *   numbers. The broker would then accept a delayed attempt of this batch too.
- * - `split`: This batch was split off a larger batch that may already be stored. The broker would
- *   not recognize this part as a duplicate, because it compares only whole batches.
+ * The reason why a batch may be in the log even though the broker returned a sequence error for it.
+ * Normally that error proves that the batch was not stored.
+ * - `timeout`: Another batch of the partition timed out, and the producer gave up on it. That batch
+ *   may still arrive on an old connection and fill the gap in the sequence numbers. The broker
+ *   would then also accept a delayed copy of this batch.
+ * - `failure`: The same, except that the other batch failed for a reason other than a timeout.
+ * - `split`: This batch was split off a larger batch that may already be stored. The broker
+ *   compares only whole batches, so it would not recognize this part as a duplicate.
  */
 export type Ambiguity = 'timeout' | 'failure' | 'split'
 
@@ -96,7 +97,10 @@ export class Batch<S extends RecordSink, T> {
    * broker may have stored the batch, or may still store it later.
    */
   mayBeStored = false
-  /** Set if this batch may be in the log even when the broker returns a sequence error. */
+  /**
+   * Normally a sequence error from the broker proves that this batch was not stored. If this field
+   * is set, the batch may be stored despite such an error, and the value gives the reason.
+   */
   ambiguity: Ambiguity | undefined = undefined
   /** True if the last attempt was rejected because of its producer id, epoch or sequence number. */
   isOutOfSequence = false
@@ -105,8 +109,8 @@ export class Batch<S extends RecordSink, T> {
   /** True if a later batch was acknowledged in a way that proves that this batch is stored too. */
   isStored = false
   /**
-   * True if an earlier batch was dropped, so that this batch's sequence number may not be the one
-   * that the broker expects.
+   * True if an earlier batch was dropped. The broker may then expect a different sequence number
+   * from the one that this batch has.
    */
   followsGap = false
   /**

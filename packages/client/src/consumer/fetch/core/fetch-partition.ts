@@ -19,8 +19,9 @@ export const latestTimestamp = -1
 export const earliestTimestamp = -2
 
 /**
- * Invariants: position <= takenOffset <= fetchOffset; `bufferedBytes` counts both buffered batches
- * and batches being processed.
+ * The consumer's fetch state for one partition. Two invariants hold:
+ * - `position <= takenOffset <= fetchOffset`
+ * - `bufferedBytes` includes the batches that are being processed, not only those still buffered.
  */
 export class FetchPartition {
   readonly topic: string
@@ -67,9 +68,9 @@ export class FetchPartition {
   /** The id of the in-flight fetch that includes this partition, if any. */
   inFlightFetchId: number | undefined
   /**
-   * The id of the long-polling fetch during which this partition was found to have no new records.
-   * While a long poll is in flight, the consumer reads the broker's other partitions with extra
-   * fetches that return at once. Those fetches skip this partition until that long poll completes.
+   * The id of the long-polling fetch that was in flight when this partition ran out of new records.
+   * During a long poll, the consumer sends the same broker extra fetches that return immediately.
+   * The extra fetches leave out this partition until the long poll with this id completes.
    */
   caughtUpDuring: number | undefined
   /** The size of the next batch, if it did not fit in the last fetch. */
@@ -211,8 +212,8 @@ export class FetchPartition {
   /** Marks all offsets before `offset` as processed. */
   done(offset: number, leaderEpoch: number): void {
     if (!this.hasPosition || offset < this.position) return
-    // Suppose that `rewind` moved the position back to redeliver a message, and the application
-    // then commits that message. The message no longer needs redelivery, so skip ahead to `offset`.
+    // The application may commit a message after `rewind` has moved the position back to redeliver
+    // that message. Redelivery is then unnecessary, so skip ahead to `offset`.
     if (offset > this.takenOffset) this.#goTo(offset, leaderEpoch)
     this.position = offset
     this.positionEpoch = leaderEpoch
@@ -230,8 +231,9 @@ export class FetchPartition {
     this.fetchOffset = offset
     this.fetchEpoch = leaderEpoch
     if (leaderEpoch >= 0 || this.phase !== 'validating') return
-    // Skip the check for log truncation, because it needs a leader epoch. Given none, the leader
-    // would report an unknown epoch, and the consumer would reset its offset.
+    // The check for log truncation needs a leader epoch, and none is known, so skip the check. If
+    // the consumer ran the check anyway, the leader would report an unknown epoch, and the consumer
+    // would reset its offset.
     this.phase = 'fetching'
     this.isLookupInFlight = false
   }

@@ -384,9 +384,9 @@ export class Fetcher {
   }
 
   /**
-   * Switches the partition back to fetching from the leader, and returns whether the request had
-   * gone to a read replica. If so, no read replica is used for a while, since the leader would
-   * probably name the same replica again.
+   * Makes the partition fetch from the leader again. Returns true if the request was sent to a read
+   * replica. In that case the partition also avoids all read replicas for a while, because the
+   * leader would probably redirect the consumer to the same replica again.
    */
   #fallBackToLeader({ brokerId }: FetchPlan, partition: FetchPartition, nowMs: number): boolean {
     const isFromReplica = partition.readReplicaId === brokerId

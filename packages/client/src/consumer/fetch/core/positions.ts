@@ -14,10 +14,10 @@ import { fetchActionFor } from './error-actions.ts'
 import { earliestTimestamp, type FetchPartition, latestTimestamp } from './fetch-partition.ts'
 
 /**
- * How many times to refresh metadata that seems stale. Metadata seems stale if its leader epoch is
- * lower than the leader epoch of the consumer's position. But the position may instead come from a
- * deleted topic of the same name, whose epochs were higher. Refreshing would never help then, so
- * the consumer eventually accepts the metadata.
+ * How many times the consumer refreshes metadata that has a lower leader epoch than the consumer's
+ * position. Such metadata is usually stale. But the topic may have been deleted and re-created, so
+ * that the position still has an epoch of the old topic. No refresh can fix that, so the consumer
+ * accepts the metadata after this many attempts.
  */
 const maxStaleLeaderRetries = 10
 
@@ -208,9 +208,10 @@ export class Positions {
   ): void {
     const { key, fetchOffset, position } = partition
     if (end !== undefined && end.endOffset >= position && partition.positionEpoch >= 0) {
-      // Drop the buffered records, because the truncation may have removed or replaced them. So
-      // far, only the leader epoch of the last fetched record was checked. The last processed
-      // record may have an earlier epoch that was truncated too, so check that epoch next.
+      // The truncation may have removed or replaced buffered records, so drop the buffer. Then
+      // check for truncation again. The first check used the leader epoch of the last fetched
+      // record. The last processed record may belong to an older epoch, and the log may have lost
+      // records of that older epoch too.
       partition.rewind()
       this.#validate(partition)
       return

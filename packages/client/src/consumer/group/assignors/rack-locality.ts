@@ -7,8 +7,8 @@ import { compareText, type TopicPartition } from './partitions.ts'
 export type IsSameRack = (member: GroupMember, topic: string, partition: number) => boolean
 
 /**
- * Returns a function that checks whether a partition has a replica in a member's rack, or undefined
- * if racks make no difference to the assignment.
+ * Returns a function that checks whether a partition has a replica in a member's rack. If racks
+ * make no difference to the assignment, `rackMatcher` returns undefined instead of a function.
  */
 export function rackMatcher({ members, partitionRacks }: AssignorInput): IsSameRack | undefined {
   const places = new Set(members.flatMap(({ rackId }) => rackId ?? []))

@@ -41,8 +41,9 @@ function withUserData(member: GroupMember): GroupMember {
 }
 
 /**
- * A partition that moves stays unassigned in this rebalance. Its old owner revokes it and rejoins,
- * and the new owner gets it in that second rebalance.
+ * Moving a partition to another member takes two rebalances. The first leaves the partition
+ * unassigned, so the old owner revokes it and rejoins. The rejoin starts a second rebalance, which
+ * assigns the partition to the new owner.
  */
 function assignCooperatively(input: AssignorInput): GroupAssignment {
   const members = input.members.map(withGeneration)

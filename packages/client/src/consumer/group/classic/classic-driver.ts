@@ -177,10 +177,10 @@ export class ClassicDriver extends GroupDriver<ClassicEffect> {
   }
 
   /**
-   * Forces the second round of a cooperative rebalance if that round does not start on its own. It
-   * normally starts when members have revoked their partitions. A static member that crashes
-   * between the rounds and returns has nothing to revoke, so its old partitions would stay
-   * unassigned forever (KIP-345 and KIP-429 do not cover this case).
+   * Starts the second round of a cooperative rebalance if no other member starts it. Normally a
+   * member starts that round by rejoining after it has revoked partitions. Suppose that a static
+   * member crashes and restarts between the rounds. It then has nothing to revoke, so its old
+   * partitions would stay unassigned forever. KIP-345 and KIP-429 do not cover this case.
    */
   async #ensureSecondRound(signal: AbortSignal, isComplete = async () => false): Promise<void> {
     const { generationId } = this.membership

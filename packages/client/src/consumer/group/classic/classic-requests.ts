@@ -53,8 +53,9 @@ export class ClassicRequests {
   }
 
   /**
-   * The last client-side error that had to be reported as a generic `GroupError` code. If the
-   * membership fails with such a code, this error shows the real cause.
+   * The last non-retriable error that arose in the client rather than at a broker. Requests return
+   * only a generic error code for such an error. If that code ends the consumer's group membership,
+   * this error explains what really happened.
    */
   get cause(): unknown {
     return this.#coordinator.cause

@@ -174,8 +174,9 @@ export interface Ownership {
 }
 
 /**
- * Encodes a member's JoinGroup subscription for one assignor. `now` holds the partitions that the
- * member still owns. `last` is the member's last assignment, which an eager sticky assignor needs.
+ * Encodes the subscription that a member sends in JoinGroup for one assignor. The parameter `now`
+ * describes the partitions that the member still owns. Under the eager protocol the member has
+ * already revoked all of them, so a sticky assignor needs the previous assignment, `last`.
  */
 export function subscriptionFor(
   assignor: PatientAssignor,

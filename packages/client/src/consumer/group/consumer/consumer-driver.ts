@@ -28,9 +28,9 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
   /** The consumer's topics; undefined before `start`. */
   #topics: ReadonlySet<string> | undefined
   /**
-   * The topics that `#compareWithOffsets` has checked for newly added partitions. The member
-   * subscribes only to these topics, because the check is unreliable once the partitions are
-   * assigned.
+   * The topics that `#compareWithOffsets` has checked for newly added partitions. The member delays
+   * subscribing to a topic until the topic is in this set. The check has to come first, because it
+   * is unreliable once the topic's partitions are assigned.
    */
   #compared: ReadonlySet<string> = new Set()
   #isComparing = false
@@ -173,12 +173,13 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
   }
 
   /**
-   * Detects newly added partitions by looking for partitions that have no committed offset. In a
-   * classic group, the group leader makes this check.
+   * Finds the partitions that were added after the group subscribed. Such partitions have no
+   * committed offset, while the topic's older partitions do. Each member runs this check itself,
+   * because a KIP-848 group has no leader to run it.
    *
-   * The check must run before this member subscribes. Suppose that it ran after the partitions were
-   * assigned, and only some members had committed offsets so far. The partitions of the other
-   * members would then be mistaken for new ones.
+   * The check must run before this member subscribes. After partitions are assigned, some members
+   * make their first commit sooner than others. A check at that moment would mistake the slower
+   * members' partitions for new ones.
    */
   #compareWithOffsets(topics: ReadonlySet<string>): void {
     const { scope, metadata } = this.core

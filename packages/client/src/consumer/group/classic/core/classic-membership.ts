@@ -27,7 +27,10 @@ const maxUnansweredLeaveRequests = 2
  */
 const maxUnknownErrors = 5
 
-/** Invariant: at most one request whose response can change the member's state is in flight. */
+/**
+ * The state machine of a member of a classic consumer group. The member never has more than one
+ * request in flight whose response could change its state.
+ */
 export class ClassicMembership {
   readonly #options: ClassicOptions
   readonly #backoff: Backoff
@@ -167,8 +170,9 @@ export class ClassicMembership {
     this.#generationId = result.generationId
     this.#protocolName = result.protocolName
     this.#leaderId = result.leader
-    // The JoinGroup may have taken a long time. A member that owns no partitions can safely count
-    // its session timeout from now rather than from when the request was sent.
+    // The member normally measures its session timeout from the time when it sent the request. But
+    // a JoinGroup can take a long time. If the member owns no partitions, it is safe to measure
+    // from now instead.
     this.#heartbeats.acknowledged(this.#partitions.isEmpty ? nowMs : sentAtMs, nowMs)
     this.#resumeIfSuspended()
     const { protocolName, members } = result
@@ -256,7 +260,8 @@ export class ClassicMembership {
   onCommitFailed(identity: MemberIdentity, error: GroupError, nowMs: number): void {
     const isCurrent =
       identity.memberId === this.#memberId && identity.generationId === this.#generationId
-    // Ignore the failure while joining: a response with the next generation may be on its way.
+    // Ignore a failed commit while the member is joining. The commit's generation may be out of
+    // date only because the JoinGroup response with the next generation has not arrived yet.
     if (!isCurrent || !isInGroup(this.#state) || this.#state === 'joining') return
     const action = actionFor('commit', error)
     // Of the fatal errors, only fencing ends the membership; the others fail just the commit.
@@ -271,8 +276,8 @@ export class ClassicMembership {
    */
   leave(): void {
     if (this.#state === 'left' || this.#state === 'leaving') return
-    // After a failure, only a static member returns here. A dynamic member still sends LeaveGroup,
-    // so that the group need not wait for the member's session to time out.
+    // A static member that has failed has nothing more to do. A dynamic member that has failed
+    // still sends LeaveGroup, so that the group does not wait for its session to time out.
     if (this.#state === 'failed' && this.#options.groupInstanceId !== undefined) return
     this.#joinAtMs = undefined
     this.#token += 1

@@ -67,7 +67,10 @@ export type ClassicEffect =
       readonly protocolName: string
       readonly members: readonly JoinedMember[]
     }
-  /** This member is the leader and the assignment is unchanged: watch the topics for changes. */
+  /**
+   * Watch the group's topics for changes. A member gets this effect when it is the group leader but
+   * does not need to compute a new assignment.
+   */
   | { readonly kind: 'watchTopics'; readonly members: readonly JoinedMember[] }
   /** Send SyncGroup, and pass the result to `synced`. */
   | {

@@ -66,10 +66,10 @@ export class MemberPartitions {
   }
 
   /**
-   * Stores the assignment from the group leader, ignoring topics that this member does not
-   * subscribe to. The member does not rejoin to get such an assignment corrected. The leader might
-   * repeat the mistake in every rebalance, so rejoining could loop forever. If the cause is a
-   * recent subscription change, that change already triggers a rejoin.
+   * Stores the assignment from the group leader, except for topics that this member does not
+   * subscribe to. The member does not rejoin because of such topics. The leader might assign them
+   * again in every rebalance, so rejoining could loop forever. If the member has just unsubscribed
+   * from them, the subscription change triggers a rejoin anyway.
    */
   assign(partitions: Partitions): void {
     this.#unsubscribed = [...partitions.keys()].filter(topic => !this.#topics.has(topic))

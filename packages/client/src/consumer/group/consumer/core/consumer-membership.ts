@@ -17,7 +17,7 @@ import type {
 } from './effects.ts'
 import { Reconciliation } from './reconciliation.ts'
 
-/** `left` is final, and a member that has `failed` can only leave. */
+/** The state `left` is final. A member in the state `failed` can do nothing but leave the group. */
 export type ConsumerMemberState =
   | 'idle'
   | 'joining'
@@ -220,8 +220,9 @@ export class ConsumerMembership {
     }
     const targets = group.members.flatMap(member => member.targetAssignment.topicPartitions)
     const assignedIds = new Set(targets.map(({ topicId }) => topicId))
-    // If a subscribed topic is not assigned to any member, either the coordinator does not know
-    // that topic yet, or the topic was deleted and the client has not noticed.
+    // Look for a subscribed topic that is assigned to no member. There are two possible causes. The
+    // coordinator may not know the topic yet, or this client may not know that the topic was
+    // deleted.
     const lacksTopic = [...this.#partitions.topics.values()].some(topicId => {
       return topicId !== undefined && !assignedIds.has(topicId)
     })
@@ -247,7 +248,10 @@ export class ConsumerMembership {
     this.#effects.push({ kind: 'leave', request })
   }
 
-  /** Returns true if leaving is finished; otherwise the driver may retry while time remains. */
+  /**
+   * Handles the response to a leave request. Returns true if the member has finished leaving.
+   * Returns false if the caller should resend the request, provided that there is time left.
+   */
   onLeaveResponse(error: GroupError): boolean {
     if (error === 'LOST') this.#unansweredLeaveRequests += 1
     const action =
@@ -301,9 +305,10 @@ export class ConsumerMembership {
       this.#effects.push({ kind: 'revoke', token: this.#revokeToken, partitions: toRevoke })
     }
     if (this.#revoking === undefined) {
-      // Take on new partitions only if the last heartbeat succeeded and no other is in flight. An
-      // unanswered heartbeat does not list the new partitions as owned, so the coordinator may be
-      // giving them to another member.
+      // Start owning new partitions only if the last heartbeat succeeded and none is in flight.
+      // Suppose that a heartbeat is still unanswered. That heartbeat told the coordinator that this
+      // member does not own the new partitions. The coordinator may therefore have moved them to
+      // another member already, without waiting for this member to revoke them.
       const mayAdd = this.#isInSync && toAdd.size > 0
       if (mayAdd || (this.#isRebalancing && toAdd.size === 0)) this.#acquire(toAdd)
       const isSubscribed = !this.#due.topics && !this.#isSubscribing

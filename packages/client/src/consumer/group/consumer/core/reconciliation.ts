@@ -54,12 +54,12 @@ export class Reconciliation {
   }
 
   /**
-   * Sets the subscribed topics. If a topic has a new id, the topic was re-created. This member then
-   * gives up its partitions of that topic, because they may be assigned to other members. Returns
-   * the partitions that were given up.
+   * Sets the subscribed topics, and returns the partitions that this member loses as a result. The
+   * member loses its partitions of any topic whose id has changed. A new id means that the topic
+   * was re-created, and the new topic's partitions may belong to other members.
    *
-   * If a topic is missing from the metadata, its last known id stays in use. A broker with stale
-   * metadata may report an existing topic as unknown.
+   * A topic that is missing from the metadata keeps its last known id. The topic may still exist,
+   * because a broker with stale metadata can wrongly report a topic as unknown.
    */
   subscribe(topics: SubscribedTopics): Partitions {
     this.#topics = topics
