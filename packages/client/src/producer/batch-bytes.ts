@@ -61,8 +61,8 @@ export class BatchBytes implements RecordSink {
   }
 
   /**
-   * Returns the bytes to send. If the batch has a new sequence number, the bytes are copied before
-   * the number is written into them, because a socket may still be writing the old bytes.
+   * Returns the encoded batch. When a retry needs a new sequence number, this method changes a copy
+   * of the bytes, because a socket may still be sending the original.
    */
   finish({ settings, identity, baseSequence, numbering }: Batch<BatchBytes, unknown>): Uint8Array {
     if (this.#finished === undefined) {

@@ -281,7 +281,8 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     call: SendCall,
     signal: AbortSignal | undefined,
   ): Promise<RecordMetadata[]> {
-    // `sendBatch()` submits several calls. A failure of an earlier call may have rejected this one.
+    // `sendBatch()` creates one `SendCall` per topic entry. If the buffer was full when the first
+    // entry was submitted, the promises of all entries have already been rejected.
     if (call.isOver) return call.promise
     call.generation = this.#flushes.begun()
     if (signal !== undefined) this.#listen(call, signal)

@@ -1,9 +1,9 @@
-// Lists dead letters, removes them, or redrives them, which means adding them to the queue again.
+// Functions to list, remove and redrive dead letters. A redrive adds the job to the queue again.
 //
-// A single record cannot be deleted from a log. So each removal or redrive writes a list of handled
-// dead letter offsets to the queue's control topic. Every list repeats the lists that its writer
-// had read. A reader therefore needs only the last list, plus any lists written concurrently with
-// it.
+// A log cannot delete a single record. So a removal or redrive marks dead letters as handled, by
+// writing their offsets to the queue's control topic. Each control record also repeats the offsets
+// from all control records that its writer had read. So a reader needs only the last control
+// record, plus any control records that were written concurrently.
 
 import { Buffer } from 'node:buffer'
 import type { StoredRecord } from '@klamm/protocol'
@@ -24,9 +24,9 @@ import type { DeadLetter, ListOptions } from './types.ts'
 export type DeadLetterSelection = { readonly ids: readonly string[] } | { readonly all: true }
 
 /**
- * The name of a header that lets readers skip old records in the queue's `.job-control` topic. A
- * record there lists the dead letters that were redriven or removed. If its header has the value N,
- * the record also repeats the lists of all records before offset N.
+ * The name of a record header in the queue's `.job-control` topic. That topic stores which dead
+ * letters were redriven or removed. A record with the header value N includes the contents of all
+ * records below offset N, so a reader can skip those records.
  */
 const includesHeader = 'klamm.includes'
 
@@ -184,14 +184,16 @@ async function readState(context: QueueContext): Promise<DeadLetterState> {
     offsetRange(core, at),
   ])
   const { topicId } = await core.metadata.topic(topics.dead)
-  // Retention has deleted the dead letters before the log start offset. Treat them as handled, so
-  // that a single range replaces all the small ranges before that offset.
+  // Start with every offset below the log start offset, because retention has deleted those dead
+  // letters. Stored ranges below the log start offset then merge into this one range, which keeps
+  // the list short.
   let handled: OffsetRange[] = [{ start: 0, end: all.start }]
   /**
-   * Reads the queue's `.job-control` topic from offset `from` to `until`, and adds the offset
-   * ranges in each record to `handled`. Resolves with the `klamm.includes` header of the last
-   * record. The records before that offset need not be read, because the last record repeats their
-   * ranges.
+   * Reads the `.job-control` records between the offsets `from` and `until`, and adds the dead
+   * letter offsets that they contain to `handled`.
+   *
+   * Resolves with an offset N, taken from the `klamm.includes` header of the last record read. That
+   * record includes the contents of all records below N, so the caller can skip those.
    */
   const merge = async (from: number, until: number): Promise<number> => {
     let includes = 0

@@ -19,7 +19,7 @@ export class JobCanceller {
    * offset are older than every waiting job, so workers no longer need them.
    */
   #firstNeeded = 0
-  /** The offset after the last cancellation that this object knows of. */
+  /** The last known end offset of the partition that stores job cancellations. */
   #end: number | undefined
   /** The number of cancellations that have been sent but not acknowledged yet. */
   #unwritten = 0
@@ -50,12 +50,11 @@ export class JobCanceller {
   }
 
   /**
-   * Writes a job cancellation to the queue's `.job-control` topic. Rejects if there are too many
-   * cancellations.
+   * Writes a job cancellation to the queue's `.job-control` topic.
    *
-   * Workers cache a limited number of cancellations, and need every cancellation that is newer than
-   * the oldest waiting job. If those did not fit, a worker would have to reread the topic before
-   * starting each job.
+   * Rejects if the new cancellation would overflow the workers' cache of cancellations. A worker
+   * must know every cancellation that is newer than the oldest waiting job. With an overflowing
+   * cache, the worker would have to reread the topic before starting each job.
    */
   async #request(event: NewEvent): Promise<void> {
     const { name, topics } = this.#context
@@ -67,11 +66,11 @@ export class JobCanceller {
     }
     if (this.#isFull) {
       const problem =
-        `at most ${rememberedJobs} jobs can be cancelled while a job that was added before ` +
-        'those cancellations is still waiting'
+        `the limit of ${rememberedJobs} cancellations since the oldest waiting job was added ` +
+        'has been reached'
       const message =
         `cannot cancel more jobs of queue ${name}: ${problem}; ` +
-        'run a worker so that the cancelled jobs are removed'
+        'run a worker to process the waiting jobs and discard the cancelled jobs'
       throw new KafkaError('ERR_BUFFER_FULL', message)
     }
     this.#unwritten += 1
@@ -94,9 +93,9 @@ export class JobCanceller {
     const end = await offsetAt(core, at, 'latest')
     this.#end = Math.max(this.#end ?? 0, end)
     if (!this.#isFull) return
-    // Only cancellations that are newer than the oldest waiting job count toward the limit. Finding
-    // that job with `countDueJobs` is expensive and needs more permissions than cancelling does. So
-    // do it only when the limit seems to be reached.
+    // The queue seems to have reached its maximum number of cancellations. But cancellations that
+    // are older than the oldest waiting job do not count, so look for that job now. The search is
+    // left until this point because it is expensive and needs more permissions than cancelling.
     const { oldestWaitingAt } = await countDueJobs(this.#context)
     const first = oldestWaitingAt === undefined ? -1 : await offsetAt(core, at, oldestWaitingAt)
     this.#firstNeeded = first === -1 ? this.#end : first

@@ -34,9 +34,9 @@ export const defaultDeadLetterRetentionMs = 14 * dayMs
 export const defaultDedupMs = dayMs
 
 /**
- * When a dead letter is added back to its queue, the brokers drop repeats of that operation for
- * this long. The period only has to cover concurrent or interrupted attempts. A completed attempt
- * is noted in the queue's `.job-control` topic, so later calls skip that dead letter.
+ * The deduplication period for a redrive, which adds a dead letter back to its queue. The period
+ * only has to cover calls that run concurrently or that repeat an interrupted call. A finished
+ * redrive is saved in the queue's `.job-control` topic, so later calls skip that dead letter.
  */
 export const redriveDedupMs = 7 * dayMs
 

@@ -29,8 +29,8 @@ const fetchBytes = 1024 * 1024
 const maxPageBytes = 16 * 1024 * 1024
 
 /**
- * Limits the result of one fetch, counting each record and each header as one object. A record that
- * alone has more headers than this is skipped as unreadable.
+ * The maximum number of records plus record headers to decode from one fetch. If a single record
+ * has more headers than this maximum, the reader skips the record.
  */
 const maxPageObjects = 200_000
 
@@ -168,9 +168,9 @@ export function pageOf({ batches }: ReturnType<typeof fetchedRecords>, from: num
       }
     } catch (error) {
       if (!(error instanceof RecordsError)) throw error
-      // Stop here, as if the byte limit had been reached. Before the error, the unreadable batch
-      // may have been decompressed up to the size limit. Reading on could repeat that cost for
-      // every batch.
+      // This batch is unreadable, but the attempt may already have decompressed a lot of data. Each
+      // of the next batches could waste as much work. So end the page here, as if the page were
+      // full.
       pageBytes = maxPageBytes
     }
     if (pageBytes >= maxPageBytes) return { records, nextOffset }

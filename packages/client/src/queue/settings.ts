@@ -112,8 +112,8 @@ export function topicConfigs(
 }
 
 /**
- * The control topic records which dead letters were redriven, so it must retain its records longer
- * than the dead letter topic does.
+ * Returns the retention time of a queue's control topic. That topic stores which dead letters were
+ * redriven, so its records must outlive the dead letters.
  */
 export function controlRetentionFor(deadLetterRetentionMs: number): number {
   return Math.max(controlRetentionMs, 2 * deadLetterRetentionMs)

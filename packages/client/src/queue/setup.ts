@@ -2,9 +2,9 @@
 // so several processes can open a new queue at once, or finish an interrupted setup.
 //
 // The order of the steps matters:
-// - The dead letter topic is created first. It shows other processes that the name is a queue's.
-// - The group configs are written before the job topics are created. Otherwise a broker could see a
-//   job topic before it sees that the share group must start at the earliest offset.
+// - The dead letter topic comes first. Other processes recognize a queue by this topic.
+// - The share group's configs come before the topics that hold the jobs. Otherwise a broker could
+//   see such a topic before it knows that the group must start at the earliest offset.
 
 import { queueTopicConfigs } from '@klamm/protocol'
 import { alterConfigs, type ConfigEntry, type ConfigsToAlter } from '../admin/configs.ts'
@@ -155,9 +155,9 @@ function checkOwnership({ name, topics, isKlamm }: QueueContext, stored: Stored)
     low: isKlamm && lacks('low', queueGroup, name),
     later: isKlamm && lacks('later', scheduleTarget, name),
   }
-  // Above, a job topic without a dead letter topic counts as an ordinary topic. But on Klamm, a job
-  // topic has a config that names its queue. If that config matches, the dead letter topic was
-  // merely deleted, and will be created again.
+  // A missing dead letter topic normally means that the topic `name` is not part of a queue. But on
+  // Klamm, a queue's topic has the queue name in its `queueGroup` config. If that config equals
+  // `name`, the topic is this queue's. The dead letter topic was deleted and will be created again.
   if (isKlamm && stored.configs.normal?.get(queueGroup)?.value === name) isForeign.normal = false
   const role = (Object.keys(isForeign) as TopicRole[]).find(each => isForeign[each])
   if (role === undefined) return
@@ -170,9 +170,9 @@ async function checkGroupIsFree({ core, name }: QueueContext, signal?: AbortSign
   const { value, error } = result ?? {}
   if (error !== undefined && !hasCode(error, 'GROUP_ID_NOT_FOUND') && !isDenied(error)) throw error
   const [share] = await describeShareGroups(core, [name], { signal, failures: 'return' })
-  // The group id is taken if a share group with this id consumes other topics. Members that
-  // subscribe to the queue's own topic are allowed. They are workers of this queue, which another
-  // process may have created a moment ago.
+  // A share group with the queue's name is a conflict only if some member does not subscribe to the
+  // queue's topic. Another process may have just created this queue and started workers, and those
+  // workers must not count as a conflict.
   const isShared = share?.value?.members.some(({ topics }) => !topics.includes(name)) === true
   if (!isShared && (value === undefined || value.state === 'Dead')) return
   const kind = isShared ? 'share group that consumes other topics' : 'consumer group'
@@ -226,8 +226,8 @@ async function growPartitions(
   if (small.length === 0) return
   const offsets = ordered ? await fetchTopicOffsets(core, name, { signal }) : []
   if (offsets.some(({ low, high }) => low < high)) {
-    const problem = 'it is ordered and not empty, so jobs with the same key could run out of order'
-    throw invalid(`queue ${name} cannot grow to ${count} partitions now: ${problem}`)
+    const problem = 'the queue has ordered: true and still holds jobs, which could run out of order'
+    throw invalid(`cannot increase the partitions of queue ${name} to ${count}: ${problem}`)
   }
   const topicPartitions = small.map(role => ({ topic: topics[role], count }))
   const results = await createPartitions(core, { topicPartitions }, { signal, failures: 'return' })

@@ -84,8 +84,9 @@ export interface JobOptions {
    */
   readonly jobId?: string | undefined
   /**
-   * For how long further jobs with the same `jobId` are dropped as duplicates. With 0 there is no
-   * deduplication, and the job replaces a delayed job with the same id. Default: 24 hours.
+   * The deduplication period. Another job with the same `jobId` is dropped if it is added within
+   * this period. 0 turns deduplication off, and a new job then replaces a delayed job that has the
+   * same id. Default: 24 hours.
    */
   readonly dedupFor?: number | undefined
 }

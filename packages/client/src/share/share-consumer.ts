@@ -180,8 +180,8 @@ export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   readonly #close = once(async () => {
-    // Defer the work, because the caller may be a listener or a handler that `ShareEngine` is
-    // currently calling.
+    // An event listener or a message handler may call `close()` while `ShareEngine` is in the
+    // middle of an operation. Let that operation return before stopping the engine.
     await Promise.resolve()
     try {
       await this.#engine.stop()

@@ -110,9 +110,9 @@ export class ShareMessage<K = Buffer, V = Buffer> {
   }
 
   /**
-   * Settles the promise that `accept`, `release` or `reject` returned. Called when the broker has
-   * confirmed the acknowledgement, or when the lock on this message was lost. In the second case,
-   * also returns the error.
+   * Resolves or rejects the promise that `accept`, `release` or `reject` returned. The promise
+   * resolves if the broker confirmed the acknowledgement. If the lock on this message was lost, the
+   * promise rejects, and this method returns the same error.
    */
   [settle](): KafkaError | undefined {
     if (this.#lock.loss === undefined) {

@@ -22,9 +22,9 @@ export function consumerCommitter<K, V>(
   }
   const owners = partitions.map(({ topic, partition }) => {
     const owned = assignment.get(topic, partition)
-    // Suppose that the partition was revoked and assigned again while a handler was running. No new
-    // handler starts until that old handler has finished. So as long as it runs, only the old
-    // handler can be the caller. Its offsets are outdated and must not be committed.
+    // Reject offsets from a message handler that started before the partition was revoked and then
+    // assigned again, because those offsets are outdated. While such an old handler is running, no
+    // new handler starts. So any offsets sent during that time must come from the old handler.
     if (owned !== undefined && !assignment.hasUnfinishedHandler(owned)) return owned
     throw notAssignedError({ topic, partition })
   })
@@ -33,8 +33,8 @@ export function consumerCommitter<K, V>(
     isLive: true,
     async member(wasRejected, signal) {
       const member = await consumer.groupMetadata({ signal })
-      // If the coordinator rejected the offset commit and the partition is being revoked, give up.
-      // The rebalance is waiting for the running handler, so a retry would delay the whole group.
+      // Do not retry a rejected offset commit for a partition that is being revoked. The rebalance
+      // cannot finish until the message handler returns, so retries would delay the whole group.
       const lost = owners.find(({ state, fetch }) => {
         return state === 'removed' || (wasRejected && state === 'revoking') || fetch.isRecreated
       })

@@ -106,8 +106,8 @@ export class TransactionDriver {
   }
 
   /**
-   * Begins a transaction. Calls `open` synchronously when the transaction begins; the listener that
-   * `open` returns is later notified of how the transaction ended.
+   * Begins a transaction. `open` is called synchronously at the moment when the transaction begins.
+   * It must return a listener, which is told later how the transaction ended.
    */
   async begin(
     timeoutMs: number,
@@ -132,8 +132,9 @@ export class TransactionDriver {
   }
 
   /**
-   * Whether a batch may be sent to the partition now. After a series of these calls, call
-   * `sendPendingRequests` to send the request that adds any new partitions to the transaction.
+   * Whether a batch may be sent to the partition now. If the partition is not in the transaction
+   * yet, this call only queues the partition to be added. Call `sendPendingRequests` afterwards to
+   * add all queued partitions in one request.
    */
   readonly admits = (partition: Partition): boolean => this.#machine.admitPartition(partition)
 

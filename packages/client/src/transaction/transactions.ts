@@ -50,7 +50,10 @@ export class Transactions<K, V> {
     return result
   }
 
-  /** Aborts an open transaction, or waits for a requested commit. Rejects when `signal` aborts. */
+  /**
+   * Aborts the open transaction. If its commit has already started, waits for the commit instead.
+   * Rejects when `signal` aborts.
+   */
   async close(closed: KafkaError, signal: AbortSignal): Promise<void> {
     this.#closed = closed
     if (this.#latest === undefined) return

@@ -31,8 +31,9 @@ export class OpenClients implements ClientOwner {
    * Closes the consumers first, then all other clients. Each of the two steps may take `timeoutMs`.
    * Never rejects.
    *
-   * The consumers' `close` methods are called before the first `await`. This lets a consumer detect
-   * that one of its own handlers is closing it.
+   * Do not add an `await` before the consumers are closed. A message handler may be the caller, and
+   * its consumer must not wait for that handler. After an `await`, the consumer may no longer be
+   * able to tell that the call came from the handler.
    */
   async close(timeoutMs: number): Promise<void> {
     const consumers = [...this.#clients].filter(({ isConsumer }) => isConsumer)

@@ -69,7 +69,7 @@ function unknownTopicConfig(name: string): string {
   const names = topicConfigNames()
   const own = names.find(each => brokerSynonymOf(each) === name)
   if (own === undefined) return unknownName(name, names)
-  return `'${name}' is a broker config; did you mean '${own}'?`
+  return `'${name}' is a broker config, not a topic config; did you mean '${own}'?`
 }
 
 /** The maximum number of valid names that an error message lists. */

@@ -65,9 +65,9 @@ export class TemporaryDirectory implements AsyncDisposable {
   /**
    * Releases the lock on the directory, so that another process can take the directory over.
    *
-   * The marker file is deleted first, because the cleanup deletes any directory that has a marker
-   * but no lock. The other process cannot be relied on to lock the directory again, because it may
-   * run a Klamm version that does not use the lock.
+   * Klamm treats a temporary directory as abandoned and deletes it if it has a marker file but no
+   * lock. So this method deletes the marker file before it releases the lock. The new owner may
+   * never lock the directory, because it may run a Klamm version that does not use the lock.
    */
   async disown(): Promise<void> {
     await rm(join(this.path, markerFileName), recursiveRemoval)

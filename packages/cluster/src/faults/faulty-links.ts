@@ -81,8 +81,8 @@ class DelayQueue {
   readonly #fault: () => LinkFault
   #delayedWrites: DelayedWrite[] = []
   /**
-   * Increases by the packet loss rate for each chunk of data. Each time the sum reaches 1, that
-   * chunk is treated as lost.
+   * A running total that decides which chunks of data count as lost. Each chunk adds the packet
+   * loss rate. When the total reaches 1, that chunk is lost and 1 is subtracted.
    */
   #lostShare = 0
   #timer: Timer | undefined

@@ -1,7 +1,7 @@
-// A clock that runs at normal speed, but that the application can also move forward. It is used by
-// brokers that run on the application's thread. Moving the clock looks to them as if their machine
-// had been suspended. Clients do not use this clock, so afterwards a consumer's heartbeat can seem
-// late to the broker even though it was sent on time.
+// A clock that runs at normal speed, but that the application can also move forward. Brokers that
+// run on the application's thread use this clock. To a broker, a jump forward looks as if the
+// machine had been suspended. Clients keep using real time. So after a jump, a broker may consider
+// a consumer's heartbeat overdue although the consumer is on schedule.
 
 import { assert, durationMs } from '@klamm/base'
 import { type Clock, ConfigError, sleepOn, type Timer } from '@klamm/base/env'

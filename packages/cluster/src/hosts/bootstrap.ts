@@ -31,10 +31,10 @@ export type Step = 'ask' | 'note' | 'start' | 'join'
  * Decides the next bootstrap step. `others` holds the last state that each other voter reported, or
  * undefined if that voter has not responded.
  *
- * Outdated reports do no harm. Suppose that this voter lost its disk and restarted. Reports are
- * kept only in memory, so all of them were made after the loss. A peer that reported `empty` or
- * `waiting` had not started Raft by then. So that peer cannot be relying on a vote or an
- * acknowledgement that this voter has forgotten.
+ * The states in `others` may be outdated, but that is safe even if this voter has lost its disk.
+ * This voter keeps the states only in memory, so it received all of them after the loss. A peer
+ * that reported `empty` or `waiting` therefore had not started Raft before the loss. So that peer
+ * cannot hold a vote or an acknowledgement that this voter has forgotten.
  */
 export function nextStep(
   own: Exclude<BootstrapState, 'started'>,
@@ -60,7 +60,7 @@ export interface BootstrapOptions {
    * voters connect to this voter to ask for its `BootstrapState`.
    */
   readonly network: Pick<PeerHosts, 'standing' | 'onIncomingPeer' | 'fetchBootstrapState'>
-  /** Writes to disk that this voter has reached the `BootstrapState` 'waiting'. */
+  /** Saves this voter's `BootstrapState` on disk as 'waiting'. */
   readonly persistWaiting: () => Promise<void>
   readonly clock: Pick<Clock, 'setTimer'>
   readonly log: Logger
@@ -125,8 +125,9 @@ async function pollAll(
       const before = seen.get(id)
       try {
         const standing = await network.fetchBootstrapState(id, signal)
-        // The response may be outdated. Voter `id` may have polled this broker in the meantime and
-        // reported a later state. In that case, do not let an `empty` response overwrite it.
+        // Voter `id` also reports its state when it connects to this broker. If that changed `seen`
+        // during the `await`, this response may be the older of the two reports. So do not set the
+        // voter's state back to `empty`.
         if (seen.get(id) === before || standing !== 'empty') seen.set(id, standing)
         return []
       } catch (error) {

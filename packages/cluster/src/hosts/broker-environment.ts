@@ -65,8 +65,9 @@ export function readEnvironment(variables: Variables): BrokerEnvironment {
       throw new ConfigError(`${excerpt(name)}: ${error.message}`, { cause: error })
     }
   }
-  // Ignore a HOSTNAME that is an IP address. Some images, such as Next.js's, set HOSTNAME=0.0.0.0,
-  // so with `id: hostname` every instance would get broker id 0.
+  // Ignore HOSTNAME if it is an IP address. The setting `id: hostname` takes the broker id from a
+  // number in the host name. Some container images, such as Next.js's, set HOSTNAME=0.0.0.0, which
+  // would give every broker the id 0.
   const { HOSTNAME: name = '' } = variables
   return { values, hostname: name === '' || isIP(name) !== 0 ? undefined : name }
 }

@@ -81,8 +81,9 @@ export function brokerSettings(sources: BrokerSources): BrokerSettings {
         'Listen on 127.0.0.1, set metricsToken, or set allowUnauthenticated: metrics',
     )
   }
-  // Choose the defaults for an embedded broker if the broker was started with `startBroker`. Do the
-  // same if it has no client listener, because then only clients from `startBroker` can use it.
+  // A broker that an application embeds with `startBroker` gets different defaults. A broker
+  // without a client listener gets those defaults too, because only applications that call
+  // `startBroker` can connect to it.
   const isOfService = sources.options !== undefined || listeners.length === 0
   const defaults = isOfService
     ? serviceDefaults(voters.size, config)

@@ -77,7 +77,8 @@ function ordinalOf(name: string): number {
   const digits = /^[^.]*?(\d+)(?:\.|$)/.exec(name)?.[1]
   if (digits !== undefined) return Number(digits)
   throw new ConfigError(
-    `id is 'hostname', so the host name must end in a number, such as orders-2, got '${excerpt(name)}'`,
+    "with 'id: hostname', the host name must end in a number, such as orders-2, " +
+      `got '${excerpt(name)}'`,
   )
 }
 

@@ -1,9 +1,9 @@
-// Connects brokers that run on different hosts. Given a broker id, it opens a TCP connection to
-// that broker's inter-broker port.
+// Opens and accepts the TCP connections between brokers that run on different hosts.
 //
 // Every connection starts with a handshake. The handshake gives each broker the other's address,
-// which may be missing from the configuration. It also exposes a broker of another cluster. An
-// application that embeds a broker with `startBroker` connects its clients to the same port.
+// which may be missing from the configuration. The handshake also lets a broker detect and reject a
+// broker from another cluster. If an application embeds a broker with `startBroker`, the
+// application's clients use the inter-broker port too.
 
 import {
   type Address,
@@ -64,7 +64,7 @@ const maxLearned = 10_000
  */
 const starting = { forMs: 200, pauseMs: 5 }
 
-const usesTls = 'that broker uses peers.secret or peers.tls, and this one uses neither'
+const usesTls = 'the remote broker uses peers.secret or peers.tls, but this broker uses neither'
 
 export class PeerHosts implements Network {
   readonly #options: PeerHostsOptions
@@ -78,9 +78,8 @@ export class PeerHosts implements Network {
   readonly #problems = new Map<number, string>()
   #onClient: ((stream: ByteStream) => void) | undefined
   /**
-   * Until this time, `connect` retries if the other broker is still starting. The initial value
-   * means no retries. `expectOthers` sets the field to undefined, and the next `connect` then
-   * computes a new deadline.
+   * The deadline until which `connect` retries a broker that is still starting. The initial value
+   * disables retries. Undefined means that the next `connect` sets a new deadline.
    */
   #expectedUntilMs: number | undefined = Number.NEGATIVE_INFINITY
   standing: BootstrapState = 'started'
@@ -102,9 +101,10 @@ export class PeerHosts implements Network {
   }
 
   /**
-   * The network for the clients of an application that embeds a broker with `startBroker`. These
-   * clients connect to the inter-broker port with the broker's own credentials, so they have all
-   * permissions. A broker turns them away until it has called `clients.listen`.
+   * The `Network` for producers, consumers and other clients in an application that calls
+   * `startBroker`. These clients connect to the inter-broker port with the broker's own
+   * credentials, so they have all permissions. Incoming client connections are closed until the
+   * local broker calls `listen` on this object.
    */
   readonly clients: Network = {
     listen: async (address, onStream) => {
@@ -157,8 +157,8 @@ export class PeerHosts implements Network {
   }
 
   /**
-   * Call this when all voters are starting at the same time. For a short while, `connect` then
-   * retries if a voter is not ready yet. Otherwise the first voter to start would fail to deliver
+   * Makes `connect` retry for a short time if another voter is not ready yet. Call this when all
+   * voters start at the same time. Without the retries, the first voter to start could not deliver
    * its vote requests.
    */
   expectOthers(): void {

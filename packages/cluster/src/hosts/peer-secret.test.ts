@@ -66,9 +66,9 @@ test('both sides report a secret mismatch without revealing the secrets', async 
 test('a broker with a secret and one without do not connect, and name the cause', async () => {
   const open = await pair({}, { secret: older })
   await expect(open.call()).rejects.toThrow('check that peers.secret is set on that broker too')
-  expect(open.one.warnings.join()).toContain('that broker uses peers.secret or peers.tls')
+  expect(open.one.warnings.join()).toContain('the remote broker uses peers.secret or peers.tls')
   const closed = await pair({ secret: older }, {})
-  await expect(closed.call()).rejects.toThrow('that broker uses peers.secret or peers.tls')
+  await expect(closed.call()).rejects.toThrow('the remote broker uses peers.secret or peers.tls')
   expect([open.accepted, closed.accepted]).toEqual([[], []])
 })
 

@@ -1,5 +1,6 @@
-// The request that a client signs for IAM authentication, a presigned `GET /` with the action
-// kafka-cluster:Connect, in its two encodings: JSON for AWS_MSK_IAM, and a URL for OAUTHBEARER.
+// Handles the signed request that a client presents for IAM authentication. The request is a
+// presigned `GET /` with the action kafka-cluster:Connect. The SASL mechanism AWS_MSK_IAM encodes
+// the request as JSON, and OAUTHBEARER encodes it as a URL.
 
 import { Buffer } from 'node:buffer'
 import { algorithm, maxLifetimeMs, signatureOf } from './sigv4.ts'

@@ -29,8 +29,8 @@ export class InlineLauncher implements Launcher {
   readonly #memories = new Map<number, MemoryEngine>()
 
   /**
-   * If `endLimitMs` is set, it replaces the default time limits for ending a broker: the limit for
-   * closing after a kill, and the limit for flushing during a graceful shutdown.
+   * `endLimitMs` sets how long to wait for a broker to end. It overrides two defaults: the time
+   * that a killed broker gets to close, and the time that a stopping broker gets to flush its data.
    */
   constructor(options: { readonly endLimitMs?: number } = {}) {
     this.#endLimitMs = options.endLimitMs

@@ -1,6 +1,6 @@
-// Limits the log lines that a broker's thread or process has sent but its parent has not read yet.
-// The limit is needed because the application that embeds the cluster can block the parent's event
-// loop for any length of time, while the broker keeps logging.
+// Limits the number of unread log lines between a broker and its parent thread or process. The
+// parent runs application code, which can block the event loop for any length of time. The broker
+// keeps logging meanwhile, so without a limit the lines would pile up.
 
 import { nodeClock } from '@klamm/base/node'
 

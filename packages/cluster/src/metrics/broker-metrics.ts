@@ -97,7 +97,7 @@ const replication: Metrics = {
   ),
   kafka_log_logmanager_offlinelogdirectorycount: perBroker(
     'gauge',
-    '1 when all replicas on the broker are offline because its data directory is missing them',
+    '1 when all replicas on the broker are offline because their logs are missing from its disk',
     ({ replicas }) => Number(replicas.length > 0 && replicas.every(({ log }) => log === undefined)),
   ),
   kafka_server_replicamanager_underreplicatedpartitions: countLed(

@@ -106,9 +106,10 @@ async function respond(
 }
 
 /**
- * Guards against DNS rebinding, in which a web page points its own host name at this machine to
- * read endpoints that are meant for local programs. The page cannot choose the Host header, so on a
- * loopback connection only `localhost` or an IP address is accepted in that header.
+ * Checks the Host header to prevent DNS rebinding. In that attack, a web page points its own host
+ * name at this machine, in order to read endpoints that are meant for local programs. The browser
+ * still sends the page's host name as the Host header. So a request on a loopback connection must
+ * name `localhost` or an IP address.
  */
 function isAllowedHostHeader(host: string | undefined, localAddress: string | undefined): boolean {
   const isLoopback = localAddress === '::1' || /^(::ffff:)?127\./.test(localAddress ?? '')

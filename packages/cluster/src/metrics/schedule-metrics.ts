@@ -33,7 +33,7 @@ export const scheduleMetrics: Metrics = {
   klamm_schedule_overdue_seconds: perPartition(
     'gauge',
     'How long the oldest due job has waited to be moved to its target topic, excluding jobs ' +
-      'that their target topic cannot accept',
+      'whose target topic cannot accept them',
     ({ overdueMs }) => overdueMs / 1_000,
   ),
   klamm_schedule_moved_jobs_total: perPartition(

@@ -203,8 +203,8 @@ export function checkProvision(spec: ProvisionSpec, stored?: StoredSpec): Checke
       'access.listeners: users and acls require a listener with authentication (SASL or SSL)',
     )
   }
-  // If `config.listeners` is set, it overrides `access.listeners`, so the names in
-  // `access.listeners` do not have to be unique.
+  // Check the names in `access.listeners` for duplicates only if `config.listeners` is not set.
+  // `config.listeners` overrides those listeners, so their names would not be used.
   const named = config.listeners === undefined ? access.listeners : []
   for (const [what, names] of [
     ['access.listeners', access.listeners.map(each => `port ${each.port}`)],
@@ -316,8 +316,8 @@ export function checkName(name: string): void {
  */
 export function parseProvision(text: string): ProvisionSpec {
   const spec = readYaml(text, 'cluster', provisionJsonSchema()) as ProvisionSpec
-  // Normalize the `User:` prefix. Principals are matched exactly, so a DENY for `user:alice` would
-  // silently apply to no one.
+  // Correct variants such as `user:alice` to `User:alice`. Principals are case-sensitive, so a DENY
+  // rule with a lower-case `user:` would silently match no one.
   for (const acl of Array.isArray(spec.acls) ? spec.acls : []) {
     if (typeof acl?.principal !== 'string') continue
     acl.principal = acl.principal.replace(/^user\s*:\s*/i, 'User:')

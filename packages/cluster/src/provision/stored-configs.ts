@@ -15,9 +15,10 @@ import { listenerName } from './plan/settings.ts'
 import type { ProvisionSpec } from './spec.ts'
 
 /**
- * Secret configs are normally left out of the stored spec. A secret config that this Klamm release
- * no longer supports is stored with this placeholder as its value. The entry is needed because
- * `apply` tolerates an unsupported config only if the cluster already has it.
+ * The placeholder that is stored in place of the value of an unsupported secret config.
+ *
+ * The stored spec normally omits secret configs. But `apply` accepts a config that this Klamm
+ * release no longer supports only if the stored spec lists it. So the name must be stored.
  */
 export const hiddenValue = '[hidden]'
 
@@ -26,9 +27,9 @@ export function isRejected(name: string, value: ConfigValues[string]): boolean {
 }
 
 /**
- * Removes the entries from `config` that an earlier Klamm release accepted but this release does
- * not support. An entry counts as accepted if `stored`, the cluster's current config, has the same
- * value for it. Secret configs are compared by name only.
+ * Returns `config` without the unsupported entries that the cluster already has. An earlier Klamm
+ * release must have accepted those entries. The cluster has an entry if its current config,
+ * `stored`, contains the same name and value. For a secret config, only the name is compared.
  */
 export function withoutStoredUnsupportedConfigs(
   config: ConfigValues,
@@ -60,7 +61,10 @@ export function unsupportedConfigWarnings({
   })
 }
 
-/** All warnings about the configs of a spec that `plan` or `apply` has accepted. */
+/**
+ * Returns a warning for the configs in `spec` that are unsupported or have no effect. The spec must
+ * already have passed validation.
+ */
 export function configWarnings(spec: ProvisionSpec): string[] {
   const { config = {}, topics = [], access } = spec
   const texts = new Map(Object.entries(config).map(([name, value]) => [name, `${value}`]))

@@ -27,8 +27,9 @@ export interface BatchResponse {
   readonly recordErrors: readonly { readonly index: number; readonly message: string | undefined }[]
   readonly message: string | undefined
   /**
-   * The records that the broker discarded, given as indexes into the batch. This happens only in
-   * Klamm's schedule topics, which hold the delayed jobs of a queue.
+   * The positions in the batch of the records that the broker skipped. A Klamm broker skips a
+   * record only in a topic of delayed jobs, when the record adds a duplicate job or cancels a job
+   * that does not exist.
    */
   readonly dropped?: readonly number[] | undefined
 }
@@ -113,9 +114,10 @@ export function isBeforeAppend(error: ErrorName): boolean {
 }
 
 /**
- * Whether the error proves that the leader appended the batch. REQUEST_TIMED_OUT does not prove it,
- * because a Klamm broker also returns that error, without appending, when a request exceeds the
- * broker's limit on decompression work.
+ * Whether this error code proves that the leader appended the batch to its log.
+ *
+ * REQUEST_TIMED_OUT is not proof. A Klamm broker also returns REQUEST_TIMED_OUT before the append,
+ * if decompressing the request would take too much work.
  */
 export function isAfterAppend(code: FailureCode | undefined): boolean {
   return code === 'NOT_ENOUGH_REPLICAS_AFTER_APPEND'

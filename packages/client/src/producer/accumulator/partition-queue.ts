@@ -1,10 +1,10 @@
-// Queues the batches of one partition and assigns their sequence numbers. This keeps an idempotent
-// producer's records ordered and free of duplicates when requests fail (KIP-98, KIP-360).
+// Queues the batches of one partition and assigns their sequence numbers. The numbers keep an
+// idempotent producer's records ordered and free of duplicates (KIP-98, KIP-360).
 //
-// A batch keeps the sequence number of its first attempt, so that a broker recognizes a retry.
-// Giving up on a batch may leave a gap in the numbers, and the broker would reject later batches.
-// So the producer raises its epoch and renumbers them from 0, unless that could store duplicates
-// (see renumbering.ts). Only this partition's epoch changes, because brokers check each separately.
+// A retried batch keeps its sequence number, so that the broker can detect a duplicate. If a batch
+// fails for good, the broker may reject later batches because a number is missing. The producer
+// then raises its epoch and restarts the numbers at 0, unless that could store duplicates (see
+// renumbering.ts). Other partitions keep their epoch, because brokers check it per partition.
 
 import { assert, present } from '@klamm/base'
 import { addToSequence } from '@klamm/protocol/batch-header'
@@ -166,9 +166,9 @@ export class PartitionQueue<S extends RecordSink, T> {
   }
 
   /**
-   * Whether the broker may have forgotten this producer, or never known it, when `batch` was
-   * created. This is assumed unless a batch was acknowledged within the preceding `provenForMs`.
-   * Acknowledgements from an earlier producer epoch or from a deleted topic do not count.
+   * Whether the partition had no acknowledged batch in the `provenForMs` milliseconds before
+   * `batch` was created. In that case the broker may have no state for this producer. Only
+   * acknowledgements for the current producer epoch count, and re-creating the topic resets them.
    */
   wasIdleBefore(batch: Batch<S, T>): boolean {
     return batch.createdAtMs - this.#proof.atMs > provenForMs
@@ -200,9 +200,9 @@ export class PartitionQueue<S extends RecordSink, T> {
   }
 
   /**
-   * Handles an out-of-order sequence error. The error is expected if an earlier batch still has to
-   * be sent. Otherwise the sequence numbers have a gap or the broker has lost records, and the
-   * batches need new sequence numbers.
+   * Schedules a retry of a batch that the broker rejected as out of sequence. If an earlier batch
+   * is still unacknowledged, that earlier batch explains the error. Otherwise a sequence number was
+   * skipped or the broker has lost records, so this method flags the batch for renumbering.
    */
   outOfSequence(batch: Batch<S, T>, retryAtMs: number): void {
     this.retry(batch, retryAtMs)
@@ -309,9 +309,9 @@ export class PartitionQueue<S extends RecordSink, T> {
     const { identity } = rules
     if (identity === undefined) return undefined
     if (identity.isTransactional === true) {
-      // A transactional producer need not raise its epoch to get past a gap in the sequence
-      // numbers. A gap comes from a failed batch, and a failed batch aborts the transaction. The
-      // next transaction then has a new epoch anyway.
+      // Ignore any gap in the sequence numbers here. Only a failed batch leaves a gap, and that
+      // failure aborts the transaction. The next transaction has a new producer epoch, so
+      // `#restart` begins the sequence numbers at 0 again.
       if (identity !== this.#identity) this.#restart(identity)
       this.#nextFollowsGap = false
       return batch
@@ -335,10 +335,10 @@ export class PartitionQueue<S extends RecordSink, T> {
     if (!isProven || this.#nextFollowsGap || this.#started.length >= maxInFlight) return undefined
     if (this.#identity?.producerId !== identity?.producerId) return undefined
     if (identity?.isTransactional === true && identity !== this.#identity) return undefined
-    // Hold back new batches in two cases:
-    // - An earlier batch follows a gap in the sequence numbers, so the broker may reject it.
-    // - An earlier batch has been retried. The broker recognizes a retry as a duplicate only if
-    //   that batch is among the producer's last five.
+    // Do not send a new batch while an unacknowledged batch is in one of these states:
+    // - A sequence number before the batch is missing, so the broker may reject the batch.
+    // - The batch is being retried. The broker detects duplicates only among a producer's last five
+    //   batches, and new batches could push the retried batch out of those five.
     if (this.#started.some(({ followsGap, attempts }) => followsGap || attempts > 1)) {
       return undefined
     }

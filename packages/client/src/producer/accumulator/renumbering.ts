@@ -13,11 +13,11 @@ type AnyBatch = Batch<RecordSink, unknown>
  * Returns the next batch to resend under its existing sequence number. Returns undefined if all
  * batches must get new sequence numbers first.
  *
- * Renumbering a batch that is already in the log would duplicate it. So every batch that may be in
- * the log is first resent unchanged. Renumbering starts only after the broker has rejected each of
- * those batches as out of sequence. A single rejection is not enough. After a restart, Apache Kafka
- * recognizes only a producer's last batch as a duplicate, and may reject earlier batches even
- * though it has stored them.
+ * A batch that is already in the log would be stored twice if it got a new number. So every batch
+ * that may be in the log is first resent unchanged. Renumbering starts only when the broker has
+ * rejected all of them as out of sequence. The rejection of just the oldest batch proves nothing.
+ * After a restart, Apache Kafka recognizes only a producer's last batch as a duplicate, and may
+ * reject older batches that it has stored.
  */
 export function nextRetry<B extends AnyBatch>(started: readonly B[]): B | undefined {
   const head = started[0]
@@ -28,26 +28,27 @@ export function nextRetry<B extends AnyBatch>(started: readonly B[]): B | undefi
 }
 
 /**
- * Tells the unfinished batches before `acknowledged` that a later batch was acknowledged. In some
- * cases this proves that an earlier batch was stored too. Only batches with the same producer id
- * and epoch are affected.
+ * Sets `isFollowed` on each batch that precedes `acknowledged` and has the same producer id and
+ * epoch. Also sets `isStored` on such a batch if the batch is now known to be in the log.
  */
 export function noteAcknowledged(started: readonly AnyBatch[], acknowledged: AnyBatch): void {
   for (const earlier of started) {
     if (earlier === acknowledged) return
     if (earlier.identity !== acknowledged.identity) continue
     earlier.isFollowed = true
-    // The acknowledgement alone does not prove that `earlier` was stored, because a broker accepts
-    // any sequence number from a producer that it does not know. It is proof only if both batches
-    // went to the same leader, and the last error for `earlier` occurred after the append.
+    // A later batch was acknowledged, but `earlier` may still be missing from the log, because a
+    // broker accepts any sequence number from a producer that it does not know. So two more things
+    // must be true. The same leader received `earlier` and the later batch. That leader also
+    // appended `earlier`, as the last error code of `earlier` shows.
     const isSameLog = earlier.leaderEpoch === acknowledged.leaderEpoch
     earlier.isStored ||= isSameLog && isAfterAppend(earlier.lastFailure?.code)
   }
 }
 
 /**
- * Called when the producer gives up on a batch that the broker may still have stored. `others` are
- * the remaining batches that were sent with the same producer epoch.
+ * Marks the remaining batches, `others`, as unsafe to resend under a new sequence number if they
+ * may already be in the log. Called when the producer gives up on a batch without knowing whether
+ * the broker stored that batch.
  */
 export function noteUnknownOutcome(others: readonly AnyBatch[], hasTimedOut: boolean): void {
   for (const batch of others) {
@@ -61,10 +62,10 @@ export function noteUnknownOutcome(others: readonly AnyBatch[], hasTimedOut: boo
  * producer id, epoch or sequence number. Returns undefined if resending cannot duplicate or reorder
  * records. Otherwise returns the failure to report.
  *
- * UNKNOWN_PRODUCER_ID means that the broker has no state for this producer. If `wasIdle` is true,
- * the state probably expired before this batch was sent, so the error does not prevent a resend.
- * Otherwise the broker may have stored an earlier attempt and then lost the state, so a resend
- * could create a duplicate.
+ * `wasIdle` means that the producer had no recent acknowledgement when it created the batch. This
+ * matters for UNKNOWN_PRODUCER_ID. The broker has probably forgotten an idle producer before the
+ * batch first arrived, so a resend is allowed. With an active producer, the broker may have stored
+ * the batch and forgotten the producer afterwards, so a resend could create a duplicate.
  */
 export function renumberingFailure(
   batch: AnyBatch,

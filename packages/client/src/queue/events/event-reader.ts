@@ -35,19 +35,21 @@ export class EventReader {
   #current = new Generation()
   #previous = new Generation()
   /**
-   * The offset and time at which the newer half of the event cache, `#current`, begins. When the
-   * older half is evicted, the whole cache begins here.
+   * The offset and time at which `#current` begins. Events are cached in two generations,
+   * `#previous` and `#current`. When `#previous` is evicted, this value becomes the start of the
+   * cache.
    */
   #currentStart = { offset: 0, timeMs: 0 }
   /**
-   * Where the event cache begins. No event from this offset or time onward was skipped or evicted.
+   * The start of the event cache, given both as an offset and as a time. The cache holds every
+   * event that has been read since that point.
    */
   #from = { offset: never, timeMs: never }
   #isRewinding = false
   #wantedMs = never
   /**
-   * The read that will start when the current read ends. It reads to the end of the log, so all
-   * waiting `cover()` calls can share it.
+   * The next read of the log, which is queued behind the read in progress. All waiting `cover()`
+   * calls share this promise, because one read to the end of the log serves them all.
    */
   #next: Promise<void> | undefined
   #last: Promise<unknown> = Promise.resolve()
@@ -100,8 +102,9 @@ export class EventReader {
     const { at } = this.#options
     const { start, end } = await offsetRange(core, at)
     if (this.#tail === undefined || wantedMs < this.#from.timeMs) {
-      // Start reading a little before `wantedMs`. Otherwise a later request for a slightly older
-      // job would force the reader to start over again.
+      // Start a little earlier than the requested time, `wantedMs`. Another caller may soon need
+      // slightly older events, and the reader would otherwise have to rewind and read everything
+      // again.
       const timeMs = Math.max(0, Math.floor(wantedMs) - clockSkewMs)
       const found = start === end || timeMs === never ? -1 : await offsetAt(core, at, timeMs)
       const offset = found === -1 ? end : Math.min(found, end)

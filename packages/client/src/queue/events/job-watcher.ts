@@ -102,8 +102,8 @@ export class JobWatcher<Result> {
         if (final === undefined) await changed.promise
         else if (final.type !== 'dead' || final === confirmed) return final
         else {
-          // The dead letter may have been redriven in the meantime. The events topic records
-          // redrives, so read that topic to its end first.
+          // The job is a dead letter, but a user may since have put it back into the queue. That
+          // would have written a `redriven` event. So read all new events, and then check again.
           await readers.events.cover()
           confirmed = final
         }
@@ -151,10 +151,10 @@ export class JobWatcher<Result> {
       if (!isCovered || addedAt === undefined) await readers[name].cover(sinceMs)
     })
     await Promise.all(covering)
-    // Callers use `addedAt` to ignore the events of an earlier job with the same id. An
-    // automatically generated id contains its creation time, `generatedAt`. If the job was added at
-    // that time, no earlier job can have had the id, so omit `addedAt`. This avoids a comparison
-    // with event times that may come from another client's clock.
+    // A user can reuse a job id, so the caller ignores events from before `addedAt`. That check
+    // compares times that may come from different clients' clocks, so skip it when possible. If
+    // `addedAt` equals the time inside a generated id, the id was generated for this very job. No
+    // older job has that id, so the check is not needed.
     return { addedAt: addedAt === generatedAt ? undefined : addedAt }
   }
 

@@ -95,9 +95,9 @@ export class JobProcessor<Data, Result> {
       run.abort('cancelled', cancelled(job))
       return promise
     }
-    // To retry a job after a long backoff, the broker writes a copy of the job's record with a new
-    // timestamp. The job may have been cancelled before that timestamp. So for a retried job, read
-    // the cancellations back to the time when the job was first added.
+    // Read all cancellations that were written since the job was added. On the first attempt, the
+    // record's timestamp gives that time. A retry may instead be a copy of the record with a newer
+    // timestamp, so a retry must use the job's original time.
     const sinceMs = earlierAttempts === undefined ? timestamp : (addedAt ?? timeOfId(job.id) ?? 0)
     const catchingUp = this.#cancellations.catchUp(sinceMs)
     if (catchingUp === undefined) run.start(this.#options.runner)

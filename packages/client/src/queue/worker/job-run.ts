@@ -98,9 +98,9 @@ export class JobRun<Data, Result> {
   }
 
   /**
-   * Aborts the attempt. The attempt ends when the handler finishes, or after a grace period. It
-   * then counts as aborted regardless of what the handler returns, because a handler that stops
-   * early has not done its work.
+   * Aborts this attempt to run the job. A running handler gets a grace period to stop. The attempt
+   * counts as aborted even if the handler returns normally, because the handler may have stopped
+   * before its work was done.
    */
   abort(type: AbortCause, error: Error): void {
     if (this.#state === 'ended' || this.#aborted !== undefined) return

@@ -34,10 +34,7 @@ export class Acquisition<M> {
    * How the application acknowledged the record; undefined while it is still processing the record.
    */
   acknowledgement: Acknowledgement | undefined
-  /**
-   * The acknowledgement for this acquisition lock that has been sent to the broker and is awaiting
-   * a response.
-   */
+  /** The acknowledgement that is in flight to the broker for this record, if any. */
   sent: Acknowledgement | undefined
   isQueued = false
   /** True once the acknowledgement was confirmed or `loss` is set. */
@@ -54,10 +51,10 @@ export class Acquisition<M> {
   renewAtMs = Number.POSITIVE_INFINITY
   expiresAtMs = Number.POSITIVE_INFINITY
   /**
-   * Limits how many acknowledgements may be sent in the request that acknowledges this record. If a
-   * single lock has expired, the broker rejects all of the request's acknowledgements for the
-   * partition. The client then halves this limit and retries, until it has isolated the expired
-   * lock.
+   * The maximum number of acknowledgements to send together, including this record's. There is no
+   * maximum at first. If any one lock has expired, the broker rejects all acknowledgements that the
+   * request has for the partition. The client then resends half as many at a time, until it finds
+   * the expired lock.
    */
   maxPerRequest = Number.POSITIVE_INFINITY
 

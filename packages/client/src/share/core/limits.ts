@@ -10,19 +10,19 @@ export const renewalFraction = 1 / 3
 export const renewalSlackFraction = 1 / 12
 
 /**
- * A fetch from a broker that has a backlog reserves part of the consumer's concurrency for the
- * records that it requests. The reservation expires after this many ms, so that one hung broker
- * cannot keep the consumer from fetching from other brokers.
+ * How long a fetch may reserve processing capacity, in ms. When a broker has records waiting, the
+ * consumer reserves capacity for the records that it requests from that broker. Without a time
+ * limit, one hung broker could hold that capacity and block fetches from the other brokers.
  */
 export const reservationMs = 200
 
 /**
- * The maximum wait of a fetch from an Apache Kafka broker while this member holds locks on that
- * broker, in ms. Kafka handles one request per connection at a time, so a long wait would hold up
- * the acknowledgements.
+ * How long an Apache Kafka broker may hold a fetch, in ms, while this consumer has records from
+ * that broker to acknowledge. Kafka handles one request at a time on each connection, so a waiting
+ * fetch delays the acknowledgements.
  *
- * Acknowledging on a second connection would not work. The acknowledgement would advance the share
- * session epoch. The waiting fetch would then acquire records, but fail to return them.
+ * A second connection for acknowledgements would not help. An acknowledgement advances the share
+ * session epoch. The waiting fetch would then lock records but fail to return them.
  */
 export const waitWithLocksMs = 50
 

@@ -14,8 +14,9 @@ export type LeaderOf = (id: SharePartitionId) => number
 export class ShareFetcher<M> {
   readonly #options: ShareFetcherOptions<M>
   /**
-   * One share session for each broker that leads an assigned partition. A session moves to the end
-   * after a fetch from its backlog, so that the brokers with a backlog take turns.
+   * One share session for each broker that leads an assigned partition. Brokers that have records
+   * waiting are served in the order of this array. A session that was served moves to the end of
+   * the array, so that those brokers take turns.
    */
   #sessions: ShareSession<M>[] = []
   #leaderCount = 0
@@ -64,11 +65,12 @@ export class ShareFetcher<M> {
    * Returns the requests to send now, in order. `freeSlots` is the number of additional records
    * that the consumer can process now.
    *
-   * The size of a fetch depends on whether the broker has a backlog of records:
-   * - Brokers with a backlog split the unreserved slots among themselves. Each fetch reserves one
-   *   slot per record that it requests.
-   * - A broker without a backlog gets a long poll for `freeSlots` divided by the number of leaders.
-   *   A long poll reserves no slots, because it usually returns nothing.
+   * The size of a fetch depends on whether the broker has records waiting:
+   * - If it has, the fetch reserves one slot for each record that it requests. Such brokers share
+   *   equally the slots that earlier fetches have not reserved.
+   * - If it has none, the fetch is a long poll for `freeSlots` divided by the number of brokers
+   *   that lead assigned partitions. A long poll reserves no slots, because it usually returns
+   *   nothing.
    */
   takeRequests(freeSlots: number, nowMs: number): SharePlan<M>[] {
     let unreserved = freeSlots

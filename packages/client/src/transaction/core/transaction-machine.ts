@@ -89,9 +89,9 @@ export class TransactionMachine<P extends Problem> {
   /** Whether an earlier attempt to commit may have succeeded. */
   #isInDoubt = false
   /**
-   * The error from a retried transaction commit, saved while it is unknown whether the first
-   * attempt committed. If the transaction turns out to be aborted, this error is reported as the
-   * cause.
+   * The error that the coordinator returned when a transaction commit was retried. An earlier
+   * attempt may still have committed, so the error is not reported yet. The error is reported only
+   * if the transaction turns out to be aborted.
    */
   #rejection: P | undefined
 

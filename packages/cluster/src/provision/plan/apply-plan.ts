@@ -14,8 +14,8 @@ export interface StepContext {
   readonly clock: Clock
   readonly passwordOf: (user: string) => string
   /**
-   * Called after a broker has been added or restarted, and therefore runs with the desired static
-   * configs. `zone` is set only for an added broker.
+   * Called after a broker has been added or restarted. From then on, the broker runs with the
+   * desired static configs. `zone` is set only for an added broker.
    */
   readonly onStarted: (brokerId: number, zone?: string) => void
   readonly onRemoved: (brokerId: number) => void

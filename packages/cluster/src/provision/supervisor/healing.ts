@@ -1,6 +1,6 @@
-// Records in the journal when the cluster recovers from a broker crash. The restart itself happens
-// elsewhere. Each recovery is one `heal` operation, which ends when all brokers are running and no
-// partition is under-replicated.
+// Adds each recovery from a broker crash to the cluster's operation history, as one `heal`
+// operation. The operation ends when all brokers are running and no partition is under-replicated.
+// This file only tracks the recovery and does not restart brokers.
 
 import type { Admin } from '@klamm/client'
 import type { Cluster } from '../../cluster.ts'

@@ -37,9 +37,9 @@ export async function runSupervisor(directory: string): Promise<void> {
 }
 
 /**
- * Supervises the cluster until it is stopped or handed over to a supervisor of another Klamm
- * version. After a handover, resolves with the broker processes that still run as children of this
- * process. Otherwise resolves with undefined.
+ * Supervises the cluster until it is stopped, or until a supervisor of another Klamm version takes
+ * over. A takeover leaves the brokers running as child processes of this process, and the promise
+ * then resolves with those processes. Otherwise the promise resolves with undefined.
  */
 async function supervise(
   directory: string,
