@@ -168,9 +168,9 @@ export class FrameReader {
     this.#usesDirectReads = true
     let block = this.#coalescingBuffer
     let neededBytes = this.#frameBytes < 0 ? smallChunkBytes : Math.max(1, this.#missingBytes)
-    // Normally the buffer is replaced if the rest of the frame does not fit. But a huge frame does
-    // not get its full size at once: its buffer grows in steps as data arrives. Fill each such
-    // buffer completely, or every read would allocate and copy a new one.
+    // A huge frame is received into a series of growing buffers, so the rest of the frame often
+    // does not fit into the current buffer. Keep using such a buffer while it has even one free
+    // byte. Otherwise every read would allocate a new buffer and copy the data.
     if (block !== undefined && block.length >= maxPreallocatedBytes) neededBytes = 1
     if (block === undefined || block.length - this.#coalescedBytes < neededBytes) {
       block = this.#moveToNewBuffer()

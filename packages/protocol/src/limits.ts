@@ -23,7 +23,7 @@ export const minBytesByReference = 4096
 export const maxListedItems = 200_000
 
 /**
- * An array of numbers uses little memory while a request is being decoded. So the array's length is
- * divided by this constant before it is counted towards `maxListedItems`.
+ * In an array of numbers, this many elements count as one item toward `maxListedItems`. Decoded
+ * numbers need much less memory than other array elements.
  */
 export const numbersPerItem = 5

@@ -1,5 +1,5 @@
-// The topic, config and record header names that brokers and clients use for job queues. Header
-// values are UTF-8 text, numbers are decimal, and times are in ms since the epoch.
+// Defines the names of the topics, configs and record headers that brokers and clients use for job
+// queues. Header values are UTF-8 text. Numbers are decimal, and times are in ms since the epoch.
 
 import { Buffer } from 'node:buffer'
 import type { RecordHeader } from './records/record-cursor.ts'

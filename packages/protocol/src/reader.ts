@@ -189,8 +189,8 @@ export class Reader {
   }
 
   /**
-   * Restores the limit that `enter` returned. Throws DecodeError if there are unread bytes before
-   * the current limit.
+   * Finishes reading a size-prefixed value. `outerEnd` is the result of the matching `enter` call.
+   * Throws DecodeError if part of the value was not read.
    */
   leave(outerEnd: number): void {
     if (this.#offset !== this.#end) {

@@ -92,8 +92,8 @@ export const int32 = (options: Options<number> = {}) => scalar<number>('int32', 
 export const int64 = (options: Options<number> = {}) => scalar<number>('int64', options, 0)
 
 /**
- * An int64 that may be huge, but whose exact value then does not matter because it is only compared
- * with ordinary numbers. A value beyond 2^53 is decoded as the nearest safe integer.
+ * An int64 field that is only compared with much smaller numbers, so a huge value need not be
+ * exact. A value beyond 2^53 is decoded as the nearest safe integer.
  */
 export const int64Clamped = (options: Options<number> = {}) =>
   scalar<number>('int64Clamped', options, 0)
@@ -118,8 +118,8 @@ export const nullableString = (options: NullableOptions<string | null> = {}) =>
 export const uuid = (options: Options<string> = {}) => scalar<string>('uuid', options, zeroUuid)
 
 /**
- * A byte string. A decoded value shares memory with the received frame. The encoder does not copy a
- * large value either, so do not modify such a value until it has been sent.
+ * A byte string. Decoding does not copy the value, so it shares memory with the received frame.
+ * Encoding does not copy a large value, so do not modify a large value until it has been sent.
  */
 export const bytes = (options: Options<Uint8Array> = {}) =>
   scalar<Uint8Array>('bytes', options, noBytes)

@@ -47,11 +47,11 @@ export const sharePartitionFields = {
    */
   stateEpoch: int64(),
   /**
-   * The leader of the partition that the group consumes loads this state from the share
-   * coordinator. This field is that leader's epoch at the time of loading.
+   * The epoch of the partition leader that loaded this state from the share coordinator, as of the
+   * time of loading.
    */
   leaderEpoch: int32(),
-  /** Counts the writes within one state epoch. */
+  /** Counts the writes of this state since `stateEpoch` last changed. */
   sequence: int64(),
   /**
    * -1 means that the start offset is the first offset with a timestamp at or after `startWallMs`.
@@ -81,8 +81,8 @@ export const shareStateRecordTypes = {
     sharePartitionFields,
   ),
   /**
-   * The last state epoch issued by the coordinator of this __share_group_state partition, and the
-   * group that the epoch was issued for.
+   * Stores the last `stateEpoch` value that the coordinator of this __share_group_state partition
+   * issued, and the group that received the value.
    */
   epoch: new RecordType('ShareStateEpoch', 10_001, {}, { epoch: int64(), groupId: string() }),
 } as const

@@ -12,8 +12,8 @@ const defaultBlockBytes = 512
 const shortStringLength = 24
 
 /**
- * Invariant: `#chunks` holds everything before `#start` in the current block. The bytes between
- * `#start` and `#offset` are written but not yet in a chunk.
+ * Encodes values into a list of byte chunks. The output so far is always `#chunks`, followed by the
+ * bytes of `#block` from `#start` to `#offset`.
  */
 export class Writer {
   #block: Buffer
@@ -128,9 +128,9 @@ export class Writer {
   openPart(): number {
     this.#openParts += 1
     this.#reserve(1)
-    // Return a position relative to `#start`, because `#block` may be replaced with a larger buffer
-    // before `closePart` is called. The bytes from `#start` on move together, and none of them are
-    // moved to `#chunks` while a part is open.
+    // Return a position relative to `#start`. Before `closePart` is called, the bytes from `#start`
+    // on may be copied to a larger buffer, which would invalidate an absolute position. Those bytes
+    // are never moved to `#chunks` while a part is open.
     return this.#offset - this.#start
   }
 

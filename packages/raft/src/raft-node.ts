@@ -124,8 +124,9 @@ export class RaftNode {
   }
 
   /**
-   * Handles a received packet. Any decoded packet is safe to pass, even a stale, duplicate or
-   * invalid one. The transport guarantees only that `packet.from.nodeId` is the authenticated peer.
+   * Handles a received packet. The caller must ensure that `packet.from.nodeId` is the
+   * authenticated sender. No other check is needed, because stale, duplicate and invalid packets
+   * are safe to pass.
    */
   step(packet: Packet, nowMs: number): void {
     if (this.#core.role === 'unreadable') return

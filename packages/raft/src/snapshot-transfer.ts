@@ -23,9 +23,9 @@ export function continueSnapshot(
 ): void {
   const { transfer } = progress
   if (transfer === undefined || transfer.snapshot.index !== response.snapshotIndex) return
-  // The response names the offset that the follower needs next. If the chunk at that offset is
-  // already in flight, the response is a duplicate. An earlier offset is valid, because a follower
-  // that restarts loses the chunks that it had received.
+  // `response.offset` is the position in the snapshot that the follower needs next. If that chunk
+  // is already in flight, ignore the response as a duplicate. The offset may also go backwards,
+  // because a follower that restarts loses the chunks that it had received.
   if (response.offset === transfer.offset) return
   if (response.offset > transfer.snapshot.data.length) return
   transfer.offset = response.offset

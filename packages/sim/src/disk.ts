@@ -1,7 +1,8 @@
-// The simulated disk of one machine, which outlives the machine's processes. Each key-value
-// database (`Environment`) has two copies of its data: the data that is visible to reads, and the
-// data that is durable. In a crash, a random prefix of the unflushed storage commits (transactions
-// of the storage engine) survives. The storage engine that a process uses is in storage.ts.
+// The simulated disk of one machine. The disk outlives the machine's processes, which access it
+// through the storage engine in storage.ts.
+//
+// For each key-value database (`Environment`), the disk tracks separately which data is readable
+// and which data is durable. A crash keeps a random prefix of the unflushed transactions.
 
 import { assert, type Random } from '@klamm/base'
 import { type Durability, StorageError } from '@klamm/base/env'
@@ -72,7 +73,7 @@ export class DiskFile {
     this.#onDurable = onHardened
   }
 
-  /** Lets reads see the oldest database transaction that they cannot see yet. */
+  /** Makes the next pending database transaction visible to readers. */
   reveal(): void {
     const commit = this.pending[this.visibleCount]
     assert(commit !== undefined, 'cannot make a commit visible: all commits are already visible')
@@ -243,9 +244,10 @@ export class SimDisk {
    * always survives a process crash. With `durability: 'os'`, transactions are acknowledged before
    * they are flushed, so a power cut can lose them.
    *
-   * Such a loss leaves a gap in a log. The real storage engine recovers by dropping the unflushed
-   * segment files after the gap. The simulation imitates this by deleting every later database, in
-   * name order, that has no durable data.
+   * Suppose that one segment file of a log loses its last writes, but the next file survives. The
+   * log then has a gap, and the real storage engine drops the unflushed files after the gap. To
+   * imitate this, the simulation visits the databases in name order. Once a database has lost
+   * acknowledged data, each following database is deleted if it has no durable data.
    */
   crashed(kind: CrashKind): void {
     const { durability } = this.#options

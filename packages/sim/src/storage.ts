@@ -257,8 +257,8 @@ class SimEnvironment implements Environment {
   #written(upTo: number, isFlush: boolean): void {
     if (this.#failure !== undefined) return
     const { disk, record, durability } = this.#context
-    // With durability 'memory' no flush will follow, so the storage commit (one transaction of the
-    // storage engine) is treated as durable as soon as it is written.
+    // With durability 'memory', nothing is ever flushed. So treat a database transaction as durable
+    // as soon as it is written.
     const unflushed = durability === 'memory' ? 'done' : 'lost'
     const outcome = isFlush ? disk.flushOutcome() : unflushed
     record(isFlush ? 'flush' : 'write', `${this.name} ${upTo} ${outcome}`)

@@ -202,8 +202,8 @@ export class SimStream implements ByteStream {
   }
 
   /**
-   * Delivers the TCP segments that are due to the other end of the connection. If the network link
-   * is blocked or stalled, delivery waits until the link reopens.
+   * Delivers every TCP segment whose arrival time has come. If the network link is blocked or
+   * stalled, delivery waits until the link reopens.
    */
   #arrive(): void {
     const { link, plane, scheduler } = this.#options

@@ -90,8 +90,8 @@ export class SimNode {
   }
 
   /**
-   * The number of events delivered to the current process. The state of the process can change only
-   * when this count changes.
+   * The number of events that have been delivered to the machine's current process. If this number
+   * is unchanged, the state of the process is unchanged too.
    */
   get entryCount(): number {
     return this.#gate?.entryCount ?? 0

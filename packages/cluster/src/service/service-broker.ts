@@ -1,5 +1,5 @@
-// The broker that `startBroker` embeds in one instance of a user's application: its clients, health
-// and metrics, its restart after a crash, and its graceful shutdown.
+// Implements the broker that `startBroker` runs inside a user's application. It creates clients,
+// reports health and metrics, restarts after a crash, and shuts down gracefully.
 
 import { ConfigError, Deadline, type Logger, type Network, TimeoutError } from '@klamm/base/env'
 import { createLogger, nodeClock, systemRandom } from '@klamm/base/node'

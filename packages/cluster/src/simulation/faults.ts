@@ -56,23 +56,25 @@ export interface PowerCut {
   readonly count: number
   readonly delayMs: number
   /**
-   * The id of the broker that loses power, or undefined for all brokers. If `after` is 'election'
-   * or 'join', the id is only a placeholder. The broker that was just elected, or that is joining
-   * the ISR, then loses power.
+   * The id of the broker that loses power, or undefined if all brokers lose power. For two values
+   * of `after`, the event replaces this id with another:
+   * - 'election': the id of the new leader
+   * - 'join': the id of the broker that is joining the ISR
    */
   readonly victim: number | undefined
   readonly absenceMs: number
   /**
-   * How long the partition leader's traffic is held up, in ms. Used only if `after` is 'join',
-   * which means that the leader has just asked the controller to add a broker to the ISR. The delay
-   * lets that broker restart before the request arrives, so the request has a stale broker epoch.
-   * This reproduces KAFKA-14617.
+   * How long to delay the partition leader's traffic, in ms. Used only if `after` is 'join'.
+   *
+   * This reproduces KAFKA-14617. The leader asks the controller to add a follower to the ISR. While
+   * the request is delayed, the follower restarts and gets a new broker epoch. The request then
+   * arrives with the follower's old epoch.
    */
   readonly leaderAwayMs?: number
   /**
-   * If true, no broker loses power, and only the delay in `leaderAwayMs` is applied. This tests an
-   * ISR change that reaches the controller late and may be outdated. Used only if `after` is
-   * 'join'.
+   * If true, the power cut itself is skipped, but the leader's traffic is still delayed by
+   * `leaderAwayMs`. The leader's request to expand the ISR then reaches the controller late, and
+   * may be outdated. Used only if `after` is 'join'.
    */
   readonly isSpared?: boolean
 }
@@ -137,8 +139,8 @@ export interface Conditions {
 }
 
 /**
- * A power cut is scheduled for the nth event of some kind, such as the 17th leader election. The
- * number n is random. These are its approximate upper limits.
+ * A power cut follows a randomly chosen event, such as the 17th leader election. For each kind of
+ * event, this table gives roughly the highest number that can be chosen.
  */
 const maxCounts: Record<PowerCutTrigger, number> = {
   ack: 100_000,

@@ -62,8 +62,9 @@ export class Nemesis {
   }
 
   /**
-   * Counts an event, and injects any power cut that is scheduled to follow it. For an `election`,
-   * `broker` is the new leader. For a `join`, `broker` is the broker that is joining the ISR.
+   * Counts an event, and injects any power cut that is scheduled to follow the event.
+   * - For an 'election' event, `broker` is the winner, and `leader` is not passed.
+   * - For a 'join' event, `leader` has asked the controller to add `broker` to the ISR.
    */
   onTriggerEvent(moment: PowerCutTrigger, broker?: number, leader?: number): void {
     if (this.#isStopped) return

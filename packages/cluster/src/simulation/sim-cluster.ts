@@ -137,9 +137,9 @@ export class SimCluster {
     const node = this.node(brokerId)
     const broker = this.#brokers.get(brokerId)
     this.#setRunning(brokerId, undefined)
-    // A broker writes a clean shutdown marker when it stops, and removes the marker when it starts.
-    // So the marker can be on disk even after a crash. The broker may have crashed early in
-    // startup, before removing the marker, or late in shutdown, after writing it.
+    // A crashed broker may still have a clean shutdown marker on disk, in two cases:
+    // - It crashed early in startup, before it removed the marker of its previous shutdown.
+    // - It crashed late in shutdown, after it wrote a new marker.
     const mayHaveProof =
       broker === undefined
         ? this.#lastCleanStart.get(brokerId) === node.incarnation
@@ -183,9 +183,9 @@ export class SimCluster {
   }
 
   /**
-   * Whether the controller may see this broker register as having shut down cleanly. That is
-   * possible if the broker's current process started after a clean shutdown. It is also possible if
-   * the previous process did, because that process's registration request may still be in flight.
+   * Whether the controller may receive a registration in which this broker reports a clean
+   * shutdown. True if the broker's current or previous process started after a clean shutdown. The
+   * previous process counts because its registration request may still be in flight.
    */
   mayHaveComeBackCleanly(brokerId: number): boolean {
     const lastCleanStart = this.#lastCleanStart.get(brokerId) ?? 0

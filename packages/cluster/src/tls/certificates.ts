@@ -34,9 +34,11 @@ export function certificatesOf(
 }
 
 /**
- * Loads the key store and trust store and watches their files. Changes are detected by comparing
- * file contents, not modification times, so that a change between the initial load and the first
- * check is also noticed. Throws ConfigError if the initial load fails.
+ * Loads the key store and trust store, and polls their files for changes. Throws ConfigError if the
+ * initial load fails.
+ *
+ * The contents of the files are remembered just before the initial load. So even a change that
+ * happens before polling starts is noticed.
  */
 export function tlsSourceOf(
   ssl: SslConfig,

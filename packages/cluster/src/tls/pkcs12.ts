@@ -1,7 +1,9 @@
-// Reads PKCS12 stores (RFC 7292). Node's `pfx` option is no substitute: it trusts the CAs in the
-// store, needs a private key, and lacks RC2, which keytool used up to Java 11. node-forge supplies
-// only the ASN.1 parser and the legacy ciphers. Its own PKCS12 reader is not used, because it
-// accepts only one password for both the store and the key, and it re-encodes certificates.
+// Reads PKCS12 stores (RFC 7292). It uses node-forge only for ASN.1 parsing and legacy ciphers. The
+// two existing readers are not suitable:
+// - Node's `pfx` option trusts the CAs in the store and requires a private key. It also lacks the
+//   RC2 cipher, which keytool used up to Java 11.
+// - node-forge's reader requires the store and the key to have the same password. It also
+//   re-encodes certificates.
 
 import {
   createDecipheriv,
@@ -104,9 +106,10 @@ function verifyMac(macData: Asn1, content: string, password: string): void {
   const iterations = count === undefined ? 1 : iterationsOf(count)
   const md = forge.md[digest].create()
   const saltBytes = forge.util.createBuffer(octetsOf(salt))
-  // Let node-forge run only the first iteration of the key derivation. Each later iteration just
-  // hashes the previous result, because the MAC key is only one digest long. Node's `hash` does
-  // that several times faster. Speed matters because reloading a store blocks the event loop.
+  // Derive the MAC key. node-forge runs the first iteration, and the loop below runs the rest with
+  // Node's `hash`, which is several times faster. For a key that is one digest long, as here, those
+  // iterations only hash the previous result. Speed matters because reloading a store blocks the
+  // event loop.
   let key = bufferOf(
     forge.pkcs12.generateKey(password, saltBytes, 3, 1, md.digestLength, md).getBytes(),
   )

@@ -40,8 +40,8 @@ export interface Message {
 export interface Filter {
   readonly field: 'key' | 'value' | 'header'
   /**
-   * For `header`, the header's name. Otherwise a path into JSON or msgpack, such as
-   * `items.0.price`.
+   * If `field` is 'header', this is the name of the header. Otherwise it is a path into the JSON or
+   * msgpack data of the key or value, such as `items.0.price`.
    */
   readonly path?: string
   /**

@@ -46,9 +46,9 @@ export interface QueueSettings {
 }
 
 /**
- * The state by which jobs are listed. `waiting` also covers jobs that are running, and jobs that
- * are in a retry backoff of up to a minute. Brokers report only the number of such jobs, so the
- * console cannot tell them apart from waiting jobs.
+ * The state by which jobs are listed. A job is also listed as `waiting` while it runs, and during a
+ * retry backoff of up to a minute. Brokers report how many jobs are running or in backoff, but not
+ * which ones.
  */
 export type JobState = 'waiting' | 'delayed' | 'dead'
 

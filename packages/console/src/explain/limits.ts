@@ -7,7 +7,10 @@
 export const defaultWindowMs = 10_000
 export const minWindowMs = 1_000
 
-/** The longest observation window: twice the 30 s commit interval of Kafka Streams. */
+/**
+ * The longest time for which `explain` may watch a group or topic. Kafka Streams commits only every
+ * 30 s, and this limit is long enough to see two such commits.
+ */
 export const maxWindowMs = 60_000
 
 /**

@@ -123,7 +123,7 @@ async function readProgress(
     return await countRecords(observer, groupId, partitions)
   }
   if (groupType === 'share') {
-    const why = `only Klamm brokers report this, for at most ${maxCountedPartitions} partitions`
+    const why = `this check requires Klamm brokers and at most ${maxCountedPartitions} partitions`
     observer.couldNotCheck('which records are being processed or retried', why)
   }
   const positions = group === undefined ? [] : await fetchPositions(observer.admin, group)

@@ -6,7 +6,10 @@ import type { Clock } from '@klamm/base/env'
 import type { Admin, Kafka } from '@klamm/client'
 import type { ClientCore } from '@klamm/client/internal'
 
-/** Route files export a `new Hono<ConsoleEnv>()` with paths relative to /api/v1. */
+/**
+ * The Hono environment type of the console's API routes. Each route module exports a `new
+ * Hono<ConsoleEnv>()` whose paths are relative to /api/v1.
+ */
 export interface ConsoleEnv {
   readonly Variables: { readonly context: RequestContext }
 }
@@ -35,9 +38,9 @@ export interface UserContext {
    */
   cached<T>(key: string, maxAgeMs: number, load: (call: CallOptions) => Promise<T>): Promise<T>
   /**
-   * Returns per-user state, such as a lag history. `create` is called once per user, and the
-   * function itself is the key under which the state is stored. `closed` aborts when the user's
-   * clients close.
+   * Returns state that belongs to the current user, such as a history of consumer lag. The first
+   * call with a given `create` function runs it. Later calls with the same function return the
+   * stored result. The `closed` signal aborts when the user's Kafka clients close.
    */
   state<T>(create: (user: UserContext, closed: AbortSignal) => T): T
 }

@@ -1,4 +1,4 @@
-// The console on an HTTP listener of its own.
+// Starts a standalone HTTP server that serves the console.
 
 import { once } from 'node:events'
 import type { Server } from 'node:http'

@@ -19,10 +19,11 @@ export interface ConsoleOptions {
    */
   readonly kafka?: Kafka | KafkaOptions | undefined
   /**
-   * The SASL mechanism with which visitors log in as Kafka users.
-   * - With the `kafka` option, visitors log in only if this option is set.
-   * - With the `cluster` option, visitors must log in by default if the cluster has users. `false`
-   *   disables the login, which gives every visitor unrestricted access that bypasses ACLs.
+   * The SASL mechanism with which visitors log in as Kafka users. The default depends on how the
+   * console is connected:
+   * - Through `kafka`: by default, visitors do not log in.
+   * - Through `cluster`: by default, visitors must log in if the cluster has users. `login: false`
+   *   disables the login, and gives every visitor unrestricted access that bypasses ACLs.
    */
   readonly login?: PasswordSasl['mechanism'] | false | undefined
   /**
@@ -60,8 +61,8 @@ export interface Settings extends Omit<ConsoleOptions, 'token' | 'login'> {
   /** The SASL mechanism for logins; undefined if the console has no login. */
   readonly login: PasswordSasl['mechanism'] | undefined
   /**
-   * True if visitors get unrestricted access to `cluster` merely by default, because the cluster
-   * has no users to log in as. False if that access was requested with `login: false`.
+   * True if the console skips the login only because `cluster` has no users. Visitors then have
+   * unrestricted access. False if the login was turned off explicitly with `login: false`.
    */
   readonly isOwnerByDefault: boolean
 }
@@ -152,7 +153,7 @@ function loginOf({ cluster, kafka, login }: ConsoleOptions): Settings['login'] {
   if (login === undefined && !access.isRestricted) return undefined
   throw new ConfigError(
     'the console cannot log users in, because no listener of the cluster accepts passwords: ' +
-      "set the option 'kafka' to client options, or set login: false to give every visitor " +
+      "pass connection settings in the 'kafka' option, or set login: false to give every visitor " +
       'unrestricted access',
   )
 }

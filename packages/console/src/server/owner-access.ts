@@ -1,9 +1,9 @@
-// Keeps a console that has no login from bypassing ACLs by accident. Such a console has
-// unrestricted access to its `cluster`. So it refuses requests if the cluster enforces ACLs, unless
-// `login: false` was set explicitly.
+// Prevents the console from bypassing ACLs by accident. Without a login, the console has
+// unrestricted access to its `cluster`. So if the cluster enforces ACLs, the console refuses
+// requests, unless `login: false` was set explicitly.
 //
-// The check has to query a broker. The cluster's start-up options are not enough, because users
-// stored in the cluster or a dynamic config can also turn on ACL enforcement.
+// The console asks a broker whether ACLs are enforced. The cluster's start-up options are not
+// enough, because a dynamic config or users stored in the cluster can also turn on enforcement.
 
 import { once } from 'node:events'
 import { Deadline } from '@klamm/base/env'

@@ -157,9 +157,9 @@ export class ClusterRunner {
    */
   async #maintain(status: ProvisionStatus | undefined): Promise<void> {
     if (status !== undefined) await this.#syncRecordWithStatus(status)
-    // A user may have started an operation during the `await` above. `#apply()` would then carry
-    // out that operation without counting a failed attempt. So return, and leave the operation to
-    // the next call of `#runOperation()`.
+    // A user may have started an operation during the `await` above. Leave that operation to
+    // `#runOperation()`, which counts failures and gives up after `maxAttempts`. Calling `#apply()`
+    // here would also run the operation, but a failure would not be counted.
     if (activeOperation(this.#record) !== undefined) return
     const hasApplied = await this.#apply()
     this.isHealthy = hasApplied || status?.state !== 'HEALING'

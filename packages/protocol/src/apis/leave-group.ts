@@ -15,11 +15,11 @@ export const LeaveGroup = apiSchema({
   flexibleSince: 4,
   request: {
     groupId: string(),
-    /** Replaced by members in v3. */
+    /** The member that leaves the group. From v3 on, the request uses `members` instead. */
     memberId: string({ until: 2 }),
     members: array(
       {
-        /** Replaces the top-level memberId in v3. */
+        /** The id of one member that leaves the group. */
         memberId: string(),
         /** Set by a static member; null for a dynamic one. */
         groupInstanceId: nullableString(),

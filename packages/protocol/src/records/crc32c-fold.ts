@@ -8,15 +8,17 @@
 import { type Divider, openDivider, pageBytes, stepBytes } from './sparse-division.ts'
 
 /**
- * These constants describe the divisor used for folding, which must be a multiple of the CRC-32C
- * polynomial. P = x^209 + x^144 + x^54 + x^39 + x^14 + 1 is such a multiple, and therefore so is
- * P^32. In CRC arithmetic, raising P to the 32nd power just multiplies each exponent by 32. An
- * exponent is a distance in bits, so the factor is 4 in bytes.
+ * The polynomial by which `fold` divides its input, with the exponents converted from bits to
+ * bytes. It must be a multiple of the CRC-32C polynomial, so that the CRC does not change.
+ *
+ * P = x^209 + x^144 + x^54 + x^39 + x^14 + 1 is such a multiple. The division works on whole bytes,
+ * so the code uses P^32. In CRC arithmetic, P^32 is P with every exponent multiplied by 32. The
+ * constants are multiplied by 4 because 32 bits are 4 bytes.
  */
 const degreeBytes = 209 * 4
 const termBytes = [144, 54, 39, 14, 0].map(exponent => exponent * 4)
 
-// Memory layout: the remainder, zero padding, the input.
+// The WebAssembly memory holds the result of `fold`, then zero padding, then the input.
 const remainderAt = 0
 const inputAt = 2048
 
@@ -55,10 +57,10 @@ export class CrcFolder {
     // bytes of the input.
     this.#view.setInt32(inputAt, this.#view.getInt32(inputAt, true) ^ ~previous, true)
     this.#divide(inputAt, quotientEnd, inputAt - degreeBytes)
-    // The quotient is now complete, and the last `remainderBytes` bytes still have to be turned
-    // into the remainder. `#divide` would mistake those bytes for more of the quotient if they
-    // stayed in place. So move them away, leave zeros behind, and finish the division at their new
-    // position.
+    // The input up to `quotientEnd` has now been replaced by the quotient. The bytes after it must
+    // become the remainder. `#divide` reads back its own output, so dividing them in place would
+    // treat them as more quotient. So move them away, leave zeros behind, and divide them at their
+    // new position.
     bytes.copyWithin(remainderAt, quotientEnd, end)
     bytes.fill(0, quotientEnd, end)
     this.#divide(remainderAt, remainderAt + remainderBytes, quotientEnd - degreeBytes)

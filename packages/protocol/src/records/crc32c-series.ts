@@ -26,8 +26,9 @@ const worthDividingBytes = 32 * 1024
 let opened: { readonly series: DividedSeries | undefined } | undefined
 
 /**
- * Starts verifying a series of inputs whose total size is about `expectedBytes`. The series
- * returned by the previous call must no longer be used.
+ * Returns an object that verifies the CRC-32C checksums of many inputs. `expectedBytes` is the
+ * approximate total size of the inputs. The object may be reused, so finish with it before calling
+ * this function again.
  */
 export function crcSeries(expectedBytes: number): CrcSeries {
   if (expectedBytes < worthDividingBytes) return new OneByOne()
@@ -51,19 +52,20 @@ class OneByOne implements CrcSeries {
 }
 
 /**
- * These constants describe the divisor, which must be a multiple of the CRC-32C polynomial. P =
- * x^5275 + x^4508 + x^2751 + 1 is such a multiple, and therefore so is P^8. In CRC arithmetic,
- * raising P to the 8th power just multiplies each exponent by 8. An exponent is a distance in bits,
- * so the distances in bytes are the original exponents of P.
+ * The polynomial by which the inputs are divided, with the exponents converted from bits to bytes.
+ * It must be a multiple of the CRC-32C polynomial, so that the CRC does not change.
+ *
+ * P = x^5275 + x^4508 + x^2751 + 1 is such a multiple. The division works on whole bytes, so the
+ * code uses P^8. In CRC arithmetic, P^8 is P with every exponent multiplied by 8. Converting to
+ * bytes divides by 8 again, so the constants equal the exponents of P.
  */
 const degreeBytes = 5275
 const termBytes = [4508, 2751, 0]
 
 const crcBytes = 4
 /**
- * The position in the WebAssembly memory at which the input starts. Each step of the division looks
- * back at the previous `degreeBytes` bytes of its own output, so that much space is reserved before
- * the input.
+ * Where the input starts in the WebAssembly memory. The space before the input is reserved, because
+ * `Divider.divide` reads the `degreeBytes` bytes that precede its current position.
  */
 const inputAt = Math.ceil(degreeBytes / stepBytes) * stepBytes
 /**
@@ -82,8 +84,8 @@ class DividedSeries implements CrcSeries {
   readonly #bytes: Uint8Array
   readonly #view: DataView
   /**
-   * The position in the WebAssembly memory to which the next input is copied. Everything before
-   * this position has already been divided. Always a multiple of `stepBytes`.
+   * Where the next input is copied to in the WebAssembly memory. The bytes before this position
+   * have already been processed. Always a multiple of `stepBytes`.
    */
   #at = inputAt
 
@@ -109,8 +111,8 @@ class DividedSeries implements CrcSeries {
       this.#bytes.set(length === input.length ? input : input.subarray(taken, taken + length), at)
       const end =
         taken + length === input.length ? this.#appendChecksum(at + length, crc) : at + length
-      // CRC-32C starts with a register of all ones, but this division starts with zero. Inverting
-      // the first four bytes of each input makes up for the difference.
+      // CRC-32C has an initial value of 0xffffffff, but `#divide` has none. Inverting the first
+      // four bytes of each input has the same effect as that initial value.
       if (taken === 0) view.setInt32(at, ~view.getInt32(at))
       this.#divide(at, end, at - degreeBytes)
       this.#at = end
@@ -120,10 +122,10 @@ class DividedSeries implements CrcSeries {
 
   end(): boolean {
     this.#makeRoom()
-    // The division so far has produced only the quotient. To obtain the remainder, continue the
-    // division over a run of zero bytes. Send that output to a separate area, between `from` and
-    // `to`. If the output directly followed the quotient, `#divide` would read it back as more of
-    // the quotient.
+    // A CRC is the remainder of a polynomial division, but `add` has computed only the quotient.
+    // The remainder is the XOR of shifted copies of the quotient's last bytes. `#divide` XORs those
+    // copies into the zeroed area between `from` and `to`. That area must not directly follow the
+    // quotient, or `#divide` would read its own output as more quotient.
     const [from, to] = [2 * inputAt, 3 * inputAt]
     this.#bytes.fill(0, inputAt, to)
     this.#divide(from, to, inputAt - degreeBytes)

@@ -46,8 +46,8 @@ export class DecompressedOutput {
   }
 
   /**
-   * Call this when decoding a frame has failed. The decoder may have produced up to `byteLength`
-   * bytes before it failed, so that wasted work is added to `costBytes`.
+   * Records that a frame failed to decode, and adds the wasted work to `costBytes`. `byteLength` is
+   * the most output that the decoder can have produced before it failed.
    */
   frameFailed(byteLength: number): void {
     this.#failureCostBytes += Math.min(byteLength, this.remainingBytes)

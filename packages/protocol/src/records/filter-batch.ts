@@ -37,8 +37,9 @@ export interface BatchFilter {
 const maxRecordGrowthBytes = 10
 
 /**
- * Returns a copy of the batch with only the kept records. Throws RecordsError if the batch is
- * unreadable, or if the result would be too large to read.
+ * Returns a copy of the batch that contains only the records for which `keeps` returns true. Throws
+ * RecordsError if the batch cannot be decoded, or if the copy would exceed the size that readers
+ * accept.
  */
 export function filterBatch(
   batch: Uint8Array,

@@ -1,5 +1,5 @@
-// The package's record batch exports. The side-effect-free header functions are also available as
-// `@klamm/protocol/batch-header`.
+// Exports the code for reading and writing record batches. To import only the functions for batch
+// headers, use `@klamm/protocol/batch-header`, which has no side effects.
 
 export {
   BatchBuilder,

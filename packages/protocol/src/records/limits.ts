@@ -14,18 +14,19 @@ export const maxOpenedBatchBytes = 64 * 1024 * 1024
 export const frameCostBytes = 4 * 1024
 
 /**
- * Even a tiny zstd frame can be slow to decode if it declares a large window. The decoder has to
- * allocate the window, and allocating 64 MiB or more triggers a garbage collection that takes
- * milliseconds. So `DecompressedOutput.costBytes` counts this many bytes of window as the same work
- * as one byte of output.
+ * Converts the window size of a zstd frame into a decoding cost. Allocating 256 bytes of window
+ * counts as much as producing one byte of output.
+ *
+ * Even a tiny frame can declare a large window, which the decoder has to allocate. Allocating 64
+ * MiB or more triggers a garbage collection that takes milliseconds.
  */
 export const zstdWindowBytesPerCostByte = 256
 
 /**
- * A batch can contain so many compressed frames that just setting up their decoders takes too long.
- * To prevent that, each frame counts as a number of bytes, normally `frameCostBytes`. The sum may
- * exceed the limit on the decompressed size by at most this margin. Without the margin, a very low
- * size limit would reject even a batch with few frames.
+ * Setting up a decoder takes time, so the number of compressed frames in a batch is limited. Each
+ * frame has a cost in bytes, normally `frameCostBytes`. A batch is rejected if the total cost of
+ * its frames exceeds the maximum decompressed size plus this allowance. Without the allowance, a
+ * very low maximum would reject even a batch with few frames.
  */
 export const freeFrameCostBytes = 512 * 1024
 

@@ -1,8 +1,11 @@
-// Encodes and decodes LZ4 frames. The native decoder has no output limit, stops after the first
-// frame and accepts a missing end mark. So this module scans each frame's blocks first, and passes
-// the decoder one complete frame whose output is known to be within the limit. When compressing,
-// only the blocks are compressed natively and this module writes the frame around them, because the
-// native frame writer takes twice as long.
+// Encodes and decodes LZ4 frames.
+//
+// The native decoder has no output limit, stops after the first frame and accepts a missing end
+// mark. So this module first checks that a frame is complete and that its output fits the limit. It
+// then passes the decoder that one frame.
+//
+// The native frame writer takes twice as long as compressing only the blocks natively. So this
+// module writes the frame around the blocks itself.
 
 import { Buffer } from 'node:buffer'
 import { present } from '@klamm/base'

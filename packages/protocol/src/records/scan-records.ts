@@ -82,11 +82,11 @@ export function scanRecords(
 }
 
 /**
- * Reads the rest of a multi-byte varint, starting at `at`. `first` is the byte that the caller has
- * already read. The result is still zigzag-encoded.
+ * Reads a multi-byte varint and returns its value, still zigzag-encoded. `first` is its first byte,
+ * and `at` is the position of its second byte.
  *
- * The caller infers from the result how many bytes were read. That works only for the shortest
- * encoding of a value, so a longer encoding returns `unreadable`.
+ * Returns `unreadable` if the varint uses more bytes than its value needs. The caller computes the
+ * varint's length from the value, and would get the length wrong in that case.
  */
 function longVarint(bytes: Uint8Array, at: number, first: number): number {
   const second = bytes[at] as number
@@ -123,8 +123,9 @@ function skipBytesField(bytes: Uint8Array, start: number): number {
 }
 
 /**
- * Returns the position after the headers. The result differs from `end` if the headers are invalid
- * or there are more than 63 of them.
+ * Skips a record's headers and returns the position after them. Valid headers stop exactly at
+ * `end`, the end of the record. Any other result means that the headers are invalid, or that there
+ * are more than 63.
  */
 function skipHeaders(bytes: Uint8Array, start: number, end: number): number {
   const zigzag = bytes[start] ?? unreadable

@@ -17,12 +17,12 @@ const xerialMagicBytes = 8
 const xerialBlockBytes = 32 * 1024
 
 /**
- * Limits the number of snappy blocks in a batch. Each block counts as this many bytes, and the sum
- * for all blocks is checked against the limit on the decompressed size.
+ * The cost of one snappy block, in bytes. To limit the number of blocks in a batch, their total
+ * cost is checked against the maximum decompressed size.
  *
- * The value is lower than for other codecs, because a snappy block needs no decoder setup. It
- * equals snappy-java's smallest block size, so full blocks from Java clients never count as more
- * than their real size.
+ * The cost is lower than for other codecs, because a snappy block needs no decoder setup. It equals
+ * snappy-java's smallest block size, so a full block from a Java client never costs more than its
+ * real size.
  */
 const blockCostBytes = 1024
 

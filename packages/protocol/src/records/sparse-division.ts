@@ -13,11 +13,11 @@ export const pageBytes = 64 * 1024
 export interface Divider {
   readonly memory: { readonly buffer: ArrayBuffer }
   /**
-   * Divides the bytes from `at` to `end` in place. For each `term` in the `termBytes` passed to
-   * `openDivider`, it computes `memory[at + i] ^= memory[from + term + i]` for every byte `i`.
+   * Runs the polynomial division in place on the bytes from `at` to `end`. It works in whole steps
+   * of `stepBytes` and runs at least one step, so it may write beyond `end`.
    *
-   * The routine works in whole steps of `stepBytes`, and runs at least one step. So it may write
-   * beyond `end`.
+   * For every byte `i`, it computes `memory[at + i] ^= memory[from + term + i]`. It does so once
+   * for each `term` in the `termBytes` that were passed to `openDivider`.
    */
   divide(at: number, end: number, from: number): void
 }
@@ -32,9 +32,9 @@ declare const WebAssembly: {
 }
 
 /**
- * Creates a WebAssembly routine that divides by one fixed polynomial. `termBytes` describes the
- * polynomial: take its exponents, omit the highest, and divide the rest by 8. Each resulting number
- * must be below 8,000.
+ * Creates a WebAssembly routine that divides by one fixed polynomial. `termBytes` lists all
+ * exponents of the polynomial except the highest, each divided by 8. Each entry must be below
+ * 8,000.
  *
  * Returns undefined if WebAssembly or SIMD is unavailable, or if the process has too little address
  * space for a WebAssembly memory.

@@ -48,7 +48,10 @@ export function gzipDecompress(bytes: Uint8Array, output: DecompressedOutput): v
   }
 }
 
-/** Where the deflate data of the member at `start` begins; undefined without a valid header. */
+/**
+ * Skips the gzip header at `start`, and returns the position of the deflate data that follows.
+ * Returns undefined if there is no valid header at `start`.
+ */
 function gzipBodyAt(view: Buffer, start: number): number | undefined {
   let at = start + gzipFixedHeaderBytes
   if (at > view.length || view.readUIntBE(start, 3) !== 0x1f8b08) return undefined

@@ -101,7 +101,7 @@ export class BrokerProcesses implements ProcessStarter {
     try {
       const kept = this.#processes.get(brokerId)
       if (kept === undefined)
-        throw new Error(`broker ${brokerId} is unknown to the previous supervisor`)
+        throw new Error(`the previous supervisor has no process for broker ${brokerId}`)
       if (wish === 'stop' || wish === 'kill') this.#markEnded(brokerId)
       const value =
         wish === 'launch' ? await this.#launchAgain(kept) : await kept.node[wish](argument as never)

@@ -167,7 +167,7 @@ function healthy(observed: Observations, unchecked: readonly UncheckedFact[]): F
       ? [`${arrived} in ${counted(partitions.length, 'partition')}.`]
       : [
           `It has ${counted(last(group.samples).members.length, member)} and a lag of ${numberText(sum(partitions, lagOf))}.`,
-          `${arrived} and ${numberText(sum(partitions, consumed))} finished.`,
+          `${arrived} and consumers processed ${numberText(sum(partitions, consumed))}.`,
         ]
   const dead = queue?.dead ?? 0
   const deadText = `The queue has ${counted(dead, 'dead letter')} from before this diagnosis began.`

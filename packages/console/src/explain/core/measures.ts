@@ -118,8 +118,8 @@ export function hotPartition<P extends Sampled>(ofTopic: readonly P[]): P | unde
   const [top, ...others] = ofTopic.toSorted((a, b) => produced(b) - produced(a))
   if (top === undefined || others.length === 0 || produced(top) < minHotRecords) return undefined
   if (produced(top) * others.length < hotFactor * sum(others, produced)) return undefined
-  // Require the partition to grow in several samples. A single large batch also goes to just one
-  // partition, but should not mark that partition as hot.
+  // One large batch could make a partition pass the checks above. A hot partition must receive
+  // records steadily, so require growth in several samples.
   const growths = countChanges(top.samples, (before, after) => after.high > before.high)
   return growths >= Math.max(3, (top.samples.length - 1) / 2) ? top : undefined
 }

@@ -64,7 +64,9 @@ export function unassignedLag(observed: Observations): Finding | undefined {
   return {
     code: 'no_members',
     severity: 'warning',
-    summary: `No member of ${subjectText(observed)} reads ${counted(left.length, 'partition')} of ${topics}, where the group has lag.`,
+    summary:
+      `${capitalized(subjectText(observed))} has lag in ${counted(left.length, 'partition')} ` +
+      `of ${topics} that no member reads.`,
     evidence: sentences(left, each => stuckText(each, observed)),
     nextStep:
       'Subscribe a consumer of the group to the topic. If the group is not meant to read it any more, the lag is harmless.',
@@ -93,8 +95,8 @@ export function rebalanceLoop(observed: Observations): Finding | undefined {
       left.length > 0
         ? `${counted(left.length, 'member')} left the group: ` +
           `${listed([...new Set(left.map(memberText))])}.`
-        : 'No member left, so existing members keep rejoining or their subscriptions ' +
-          'keep changing.',
+        : 'No member was seen leaving, so existing members keep rejoining or their ' +
+          'subscriptions keep changing.',
       ...sentences(stuck, each => stuckText(each, observed)),
     ],
     nextStep:

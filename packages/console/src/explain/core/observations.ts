@@ -30,7 +30,7 @@ export interface Observations {
 }
 
 export interface UncheckedFact extends Unchecked {
-  /** If true, `klamm explain` cannot give the diagnosis `healthy` without this check. */
+  /** If true, `klamm explain` does not report `healthy`, because the skipped check is essential. */
   readonly isEssential: boolean
 }
 

@@ -29,7 +29,10 @@ export function offsetOutOfRange(observed: Observations): Finding | undefined {
   if (found.length === 0) return staleOffsets(observed, [...unassigned].filter(isOutOfRange))
   const subject = capitalized(subjectText(observed))
   const seek = `klamm group seek ${shellWord(observed.name)} -t ${first(found).topic} --to start`
-  const reset = `A consumer resets its offset according to \`auto.offset.reset\`, and with \`latest\` it skips all remaining records. To read them, stop the consumers and run \`${seek}\`.`
+  const reset =
+    'A consumer resets its offset according to `auto.offset.reset`. If that setting is ' +
+    '`latest`, the consumer skips all records that are still in the log. ' +
+    `To read those records, stop the consumers and run \`${seek}\`.`
   return {
     code: 'offset_out_of_range',
     severity: 'problem',
@@ -67,7 +70,9 @@ function staleOffsets(
       `${counted(found.length, 'partition')} of ${topics}. No member reads ${unread}.`,
     evidence: sentences(found, rangeText),
     nextStep:
-      'If the group is no longer meant to read the topic, the offsets are harmless. Otherwise subscribe a consumer of the group to it; the consumer resets the offsets according to `auto.offset.reset`.',
+      'If the group is no longer meant to read the topic, the offsets are harmless. ' +
+      'Otherwise subscribe a consumer of the group to the topic. That consumer will reset ' +
+      'the offsets according to `auto.offset.reset`.',
   }
 }
 

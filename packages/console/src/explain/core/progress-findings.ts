@@ -98,8 +98,10 @@ export function lagTrend(observed: Observations): Finding | undefined {
   const lag = counted(sum(partitions, lagOf), record)
   const evidence = [
     `In ${durationText(windowMs)}, ${counted(sum(partitions, produced), record)} arrived and ` +
-      `${numberText(sum(partitions, consumed))} finished.`,
-    `In the ${counted(behind.length, 'partition')} with a backlog, the lowest lag was ${numberText(earlier)} in the first half of the observation, and ${numberText(later)} in the second.`,
+      `consumers processed ${numberText(sum(partitions, consumed))}.`,
+    `In the ${counted(behind.length, 'partition')} with a backlog, the minimum lag was ` +
+      `${numberText(earlier)} during the first half of the observation window, and ` +
+      `${numberText(later)} during the second half.`,
     ...(observed.group?.type === 'share'
       ? []
       : sentences(behind.filter(isStuck), each => stuckText(each, observed))),
@@ -159,11 +161,11 @@ function byMember({ partitions }: Observations): ObservedPartition[][] {
 }
 
 /**
- * Whether a group member is keeping up with the partitions in which it makes progress. The member
- * must have committed at least twice, and must not be behind in any of those partitions.
+ * Whether a group member is keeping up. Only partitions in which the member makes progress count.
+ * The member must have committed at least twice in one of them, and must not be behind in any.
  *
- * A slow member may work through one partition's backlog while its other partitions wait. If such a
- * member counted as keeping up, the wait would be blamed on a failing record.
+ * If a member keeps up but has one stuck partition, `klamm explain` suspects a failing record in
+ * that partition. A member that is behind may simply be busy with the backlog of another partition.
  */
 function keepsUp(own: readonly ObservedPartition[]): boolean {
   const moving = own.filter(each => consumed(each) > 0)

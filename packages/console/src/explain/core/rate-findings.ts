@@ -26,9 +26,9 @@ import {
 } from './text.ts'
 
 /**
- * The minimum number of records that a partition must receive to be reported as hot when its
- * sampled records have no keys. The sticky partitioner sends many consecutive keyless records to
- * the same partition, so a smaller imbalance can be normal.
+ * A partition whose sampled records have no keys is reported as hot only if it receives at least
+ * this many records. The sticky partitioner sends long runs of keyless records to one partition, so
+ * a smaller imbalance can be normal.
  */
 const minKeylessRecords = 10_000
 
@@ -54,8 +54,11 @@ export function hotPartitions(observed: Observations): Finding | undefined {
   const { hot, ofTopic } = first(found.toSorted((a, b) => produced(b.hot) - produced(a.hot)))
   const total = sum(ofTopic, produced)
   const share = `${numberText((100 * produced(hot)) / total)}% of the topic's records`
-  const effect = kind === 'topic' ? '' : `, and ${subjectText(observed)} is behind there`
-  const lags = `The lag is ${numberText(lagOf(hot))} there, and ${numberText(sum(ofTopic, lagOf) - lagOf(hot))} in the other partitions together.`
+  const effect =
+    kind === 'topic' ? '' : `, and ${subjectText(observed)} is behind in this partition`
+  const lags =
+    `The lag is ${numberText(lagOf(hot))} in this partition, and ` +
+    `${numberText(sum(ofTopic, lagOf) - lagOf(hot))} in all other partitions combined.`
   return {
     code: 'hot_partition',
     severity: kind !== 'topic' && consumed(hot) < produced(hot) ? 'problem' : 'warning',
@@ -126,7 +129,8 @@ export function quotaReached(observed: Observations): Finding | undefined {
 }
 
 /**
- * Returns a sentence for each quota that applies to the group members whose partitions are stalled.
+ * Describes the quotas that may be throttling the consumers of the `stalled` partitions, in one
+ * sentence per quota. Quotas that name a user are left out.
  */
 export function quotaNotes(
   observed: Observations,

@@ -78,9 +78,10 @@ export function rateLimit(observed: Observations): Finding | undefined {
   const finished = sum(partitions, consumed)
   const allowed = Math.floor(windowMs / duration) * max
   if (finished >= sum(partitions, backlogOf)) return undefined
-  // Suppose that the rate limit is per minute, but the queue was observed for only 10 s. Then
-  // `allowed` is 0, and the number of finished jobs proves nothing. In that case, blame the rate
-  // limit if the workers are idle although jobs are waiting.
+  // `allowed` is the number of jobs that the rate limit permits in the observed time, counting
+  // whole periods only. So a per-minute limit that is observed for 10 s gives 0, and comparing
+  // `finished` with 0 proves nothing. In that case, report the rate limit if the workers are idle
+  // although jobs are waiting.
   const isIdle = sum(partitions, each => statesOf(each).at(-1)?.active ?? 0) === 0
   if (allowed > 0 ? finished < 0.8 * allowed : !isIdle) return undefined
   return {
@@ -164,9 +165,9 @@ function isRetrying(partition: ObservedPartition): boolean {
 /**
  * Whether the share group finished at least one record in the partition.
  *
- * On Apache Kafka, `Progress.finished` is unreliable. It is the high watermark minus the lag, and
- * those two values come from separate requests. Records that arrive between the requests distort
- * the difference. So on Apache Kafka, look for a rising start offset or a falling lag.
+ * With Apache Kafka, the evidence is a rising start offset or a falling lag. `Progress.finished` is
+ * not used, because it is computed as the high watermark minus the lag. Those two values come from
+ * separate requests, so records that arrive in between distort the result.
  */
 function hasFinished(partition: ObservedPartition): boolean {
   const progress = progressOf(partition)

@@ -56,10 +56,11 @@ export async function summarize(
       return {
         overview,
         group,
-        error: 'too many offsets to compute the lag in this list; open the group to see its lag',
+        error: 'the listed groups have too many offsets in total; open this group to see its lag',
       }
     }
-    // Other types of group, such as `streams`, commit offsets like a classic one.
+    // `group` is undefined for other group types, such as `streams`. Such groups store their
+    // offsets in the same way as classic groups, so read the offsets as for a classic group.
     const type = group ?? { ...overview, groupType: 'classic' as const }
     const positions = await orError(fetchPositions(admin, type, call))
     if (KafkaError.is(positions)) return { overview, group, error: positions.message }

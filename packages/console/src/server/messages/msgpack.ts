@@ -19,8 +19,8 @@ const safeExtensions = [-1, 0]
  */
 export function msgpackAsJson(bytes: Buffer): string | undefined {
   for (let at = 0; at < bytes.length; ) at = skipToken(bytes, at)
-  // Give msgpackr a copy of the bytes. It adds a `dataView` property to its input, and the binary
-  // values that it returns share memory with that input.
+  // Copy the bytes first, because msgpackr adds a `dataView` property to the buffer that it is
+  // given. The binary values that msgpackr returns also share memory with that buffer.
   const data: unknown = new Unpackr({ useRecords: false }).unpack(Buffer.from(bytes))
   return JSON.stringify(data, function (this: Record<string, unknown>, key, converted: unknown) {
     const value = this[key]
@@ -39,9 +39,9 @@ function skipToken(bytes: Buffer, at: number): number {
   const next = at + 1
   const isIn = (first: number, last: number): boolean => type >= first && type <= last
   /**
-   * MessagePack gives consecutive type codes to variants whose size doubles each time, such as
-   * uint8, uint16 and uint32. Given the code of the `first` variant, returns 1, 2, 4 and so on for
-   * the variant that `type` denotes.
+   * Returns the size that the type code implies: 1, 2, 4 and so on. Related MessagePack types, such
+   * as uint8, uint16 and uint32, have consecutive codes and double in size. `first` is the code of
+   * the smallest type in the series.
    */
   const sizeFrom = (first: number): number => 1 << (type - first)
   const afterData = (size: number): number => next + size + bytes.readUIntBE(next, size)

@@ -33,7 +33,7 @@ export interface ScanOptions {
 
 const maxFetchBytes = 1024 * 1024
 
-/** The overhead in bytes that each decoded record or header adds to `scanned.bytes`. */
+/** The estimated memory overhead of a decoded record or header, in bytes. */
 const objectBytes = 32
 
 /**
@@ -57,9 +57,9 @@ export class PartitionScan {
   /** The matching records of the current batch. The last element is returned next. */
   #matches: StoredRecord[] = []
   /**
-   * Where the scan continues after the caller has taken all of `#matches`. This offset skips the
-   * rest of the current record batch. It is undefined if `#matches` was cut off at `limit`, because
-   * the rest of the batch may then contain more matches.
+   * The offset at which the scan resumes once `#matches` is empty. Resuming at this offset skips
+   * the rest of the current record batch. Undefined if the batch produced `limit` matches, because
+   * the rest of the batch may then contain more.
    */
   #offsetAfterMatches: number | undefined
   /** The first offset of the range that is being fetched when reading backwards. */
@@ -172,8 +172,9 @@ export class PartitionScan {
   }
 
   /**
-   * Returns the first `limit` matching records of the batch. When reading backwards, returns the
-   * last `limit` matching records instead, and possibly some earlier ones.
+   * Returns the records of the batch that match the search. A forward scan returns at most the
+   * first `limit` matches. A backward scan returns the last `limit` matches, and may include
+   * earlier matches too.
    */
   #matchesIn({ bytes, header }: FetchedBatch): StoredRecord[] {
     const { isBackwards, limit, isMatch, scanned, warn } = this.#options
@@ -183,8 +184,8 @@ export class PartitionScan {
     let headerCount = 0
     try {
       const body = openedBytes(bytes, header)
-      // Charge the batch's decompressed size against the search's byte limit. A matching record
-      // points into the decompressed batch, and so keeps all of it in memory.
+      // Count the decompressed size toward the search's byte limit. Even a single matching record
+      // keeps the whole decompressed batch in memory, because the record points into that buffer.
       scanned.bytes += Math.max(0, body.length - bytes.length)
       const cursor = new RecordCursor(body, header, bytes)
       while (cursor.next()) {

@@ -134,8 +134,8 @@ async function refill(
 }
 
 /**
- * Rethrows `error` unless it affects only one partition. An error in one partition is ignored, so
- * that the other partitions can still be read.
+ * Ignores an error that affects only one partition, so that the other partitions can still be read.
+ * Rethrows any other error.
  */
 export function rethrowUnlessPartitionError(error: KafkaError): void {
   if (isDenied(error) || error.code === 'UNKNOWN_TOPIC_OR_PARTITION') throw error

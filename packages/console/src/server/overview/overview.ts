@@ -89,8 +89,9 @@ function healthOf(
 }
 
 /**
- * A cordoned disk counts as full only if it is also low on space. Klamm cordons a log directory
- * when it is full, but in Apache Kafka an operator may cordon a directory for any reason.
+ * Reports a disk that is full or nearly full. Klamm cordons a full log directory, but an operator
+ * of Apache Kafka may cordon a directory for any reason. So a cordoned disk counts as full only if
+ * it is also low on space.
  */
 function diskProblem(disk: Disk): [HealthReason['severity'], string] | undefined {
   const { totalBytes, freeBytes, isCordoned } = disk

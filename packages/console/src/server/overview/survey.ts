@@ -106,8 +106,9 @@ async function survey(user: UserContext): Promise<Survey> {
   ])
   const brokers = source.brokers.map((broker): SurveyedBroker => {
     const found = probes.find(({ brokerId }) => brokerId === broker.brokerId)
-    // Only the brokers listed in `first` were probed. A broker that has joined since then would
-    // look unresponsive, so report it as fenced until the next survey probes it.
+    // Only the brokers in the first metadata response were probed. A broker that joined after that
+    // response has no probe result, and would look unresponsive. So report that broker as fenced
+    // until the next survey probes it.
     const isFenced = broker.isFenced || first.brokers.every(each => each.nodeId !== broker.brokerId)
     return { ...broker, isFenced, roundTripMs: found?.roundTripMs, disk: found?.disk }
   })

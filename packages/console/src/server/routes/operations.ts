@@ -20,7 +20,10 @@ import { pageOf } from '../paging.ts'
 
 const openStates = ['Ongoing', 'PrepareCommit', 'PrepareAbort']
 
-/** The maximum number of transactions to describe in order to sort them by start time. */
+/**
+ * Transactions are sorted by start time only if there are at most this many. Getting the start
+ * times requires describing every transaction. A longer list is sorted by transactional id.
+ */
 const maxSortedTransactions = 2_000
 const maxShownPartitions = 20
 

@@ -41,7 +41,7 @@ const states = {
   },
   dead: {
     time: 'Failed at',
-    about: 'Jobs that used up their attempts, oldest first. Redrive runs them again.',
+    about: 'Jobs that used up their attempts, oldest first. Choose Redrive to run a job again.',
     empty: 'A job that fails on every attempt appears here with its error.',
   },
 }
@@ -186,7 +186,10 @@ function JobDetail({ job }: { job: Job }) {
   )
 }
 
-/** Confirms the redrive of `job`, or of all dead letters if `job` is omitted. */
+/**
+ * Asks the user whether to put the failed `job` back in the queue. If `job` is omitted, the dialog
+ * applies to all of the queue's dead letters.
+ */
 function RedriveDialog({ queue, job }: { queue: string; job?: Job }) {
   const redrive = async (): Promise<string> => {
     const body: RedriveRequest = job ? { ids: [job.id] } : { all: true }
