@@ -207,7 +207,7 @@ describe('a consumer group', () => {
   scenario(
     'is behind in a hot partition',
     'skew',
-    ['problem hot_partition, problem falling_behind', '"tenant-7"', 'is behind there'],
+    ['problem hot_partition, problem falling_behind', '"tenant-7"', 'is behind in this partition'],
     async s => {
       await s.topic(3)
       s.produceEachSecond(() => [...records(20, { key: 'tenant-7' }), ...inEach(3, 1)])

@@ -7,7 +7,8 @@ import { type Logger, silentLogger } from '@klamm/base/env'
  * The rebuild reasons that are expected after a crash: the index was still being built, or a
  * segment was removed before a checkpoint had passed it.
  */
-const afterCrash = /has no checkpoint|which no longer exists|does not start at the expected key/
+const afterCrash =
+  /has no checkpoint|which no longer exists|does not start at the expected LMDB key/
 
 export class RebuildLog implements Logger {
   readonly reasons: string[] = []
