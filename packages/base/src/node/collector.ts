@@ -57,8 +57,8 @@ export function collectByAllMemory(): void {
   setFlagsFromString(`--heap-growing-percent=${growthPercent}`)
   setFlagsFromString(`--scavenger-max-new-space-capacity-mb=${youngMb.ours}`)
   // Work around a bug in V8 13. If one thread exits while another starts, V8 can free WebAssembly
-  // code twice, which aborts the process. We are affected because Node uses WebAssembly to strip
-  // TypeScript types in every thread. That code is small, so tell V8 never to free it.
+  // code twice, which aborts the process. If Node strips TypeScript types, every thread runs
+  // WebAssembly. That code is small enough to stay in memory, so never free the code.
   setFlagsFromString('--no-wasm-code-gc')
   const block = new ArrayBuffer(largestBlockBytes) as ArrayBuffer & { transfer(bytes: 0): unknown }
   block.transfer(0)

@@ -75,7 +75,7 @@ function isPerThread({ name }: Flag): boolean {
 
 /**
  * Groups each flag in `args` with the values that follow it. An argument that starts with a dash is
- * always a flag, because Node.js does not allow a flag's value to start with a dash.
+ * always a flag. In Node.js, a value given as a separate argument cannot start with a dash.
  */
 function flagsIn(args: readonly string[]): Flag[] {
   const flags: { name: string; args: string[] }[] = []

@@ -13,7 +13,8 @@ import type { StreamHandlers } from '../env/index.ts'
  */
 const sharedBuffer = Buffer.allocUnsafeSlow(64 * 1024)
 /**
- * A small buffer for reads that probably contain the start of a new message.
+ * A small buffer for the read that follows a direct read into the receiver's buffer. The next bytes
+ * probably start a new message.
  *
  * The receiver can supply a buffer for a whole message, but only after it has seen the message's
  * header. Any bytes that we read together with the header must later be copied into the receiver's

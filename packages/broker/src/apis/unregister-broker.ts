@@ -1,6 +1,7 @@
 // UnregisterBroker (64, KIP-631): removes a decommissioned broker from the cluster. The cluster
 // then treats the broker's replicas as lost. If the broker is still running, it will register
-// again. The request is rejected if no other broker could lead one of the broker's partitions.
+// again. The request is rejected if the broker is still active and is the only eligible leader of
+// a partition.
 
 import {
   errorCodes,

@@ -9,9 +9,9 @@ import type { CommittedOffset, OffsetCommitRecord, OffsetTombstoneRecord } from 
 
 /** Tracks the offset that one group has committed for one topic partition. */
 interface Cell {
-  /** The group's position according to the latest OffsetCommit, which may not be replicated yet. */
+  /** The group's latest offset in the log, replicated or not. A tombstone clears the offset. */
   appended: CommittedOffset | undefined
-  /** The group's position according to the latest OffsetCommit that has been replicated. */
+  /** The group's latest replicated offset. A replicated tombstone clears the offset. */
   committed: CommittedOffset | undefined
   /** How many changes to `appended` are not replicated yet, and so have not reached `committed`. */
   pendingCount: number

@@ -18,9 +18,9 @@ export interface InitialDelay {
 }
 
 /**
- * A group that uses the classic protocol. Each request or timeout is applied to a clone of the
- * group. The clone replaces the original only after the resulting records have been appended, so a
- * failure changes nothing.
+ * A group that uses the classic protocol. An operation that changes the group runs on a clone of
+ * the group. The clone replaces the original only after the resulting records have been appended,
+ * so a failure changes nothing.
  *
  * Invariants:
  * - A group with members has a leader, and the leader is one of the members.

@@ -84,7 +84,7 @@ export function sessionExpired(group: ClassicGroup, memberId: string, effects: E
   if (member === undefined) return
   // Do not expire a member that is waiting for our JoinGroup or SyncGroup response. Its session
   // restarts when we respond. But do expire a new member that is waiting for its first JoinGroup
-  // response, because we have no other way to detect that a new client has died.
+  // response. The new member's client may have died unnoticed.
   const isWaiting = member.awaitingJoin !== undefined || member.awaitingSync !== undefined
   if (isWaiting && !member.isNew) return
   removeMember(group, memberId, effects)

@@ -100,7 +100,8 @@ const maxCombinedTopics = 200_000
 /**
  * Checks the members that subscribe to both a regex and topic names, because their subscriptions
  * are expensive for the assignor. Returns an error if their regexes match more than
- * `maxCombinedTopics` topics in total. `matchCount` returns how many topics one regex matches.
+ * `maxCombinedTopics` topics in total. Identical subscriptions count only once. `matchCount`
+ * returns how many topics one regex matches.
  */
 export function validateCombinations(
   members: Iterable<MemberMetadata>,

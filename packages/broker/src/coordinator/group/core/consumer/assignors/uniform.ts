@@ -197,7 +197,8 @@ function balance(
 /**
  * Chooses the topic of the partition that moves from `donor` to `recipient`. Prefers the topic in
  * which the donor's partition count exceeds the recipient's by the most. Some topics carry more
- * traffic than others, so each topic should be spread evenly too.
+ * traffic than others, so each topic should be spread evenly too. At most `maxCandidates` topics
+ * are compared.
  */
 function topicToMove(
   donor: MemberLoad,
