@@ -182,9 +182,9 @@ export const verificationTimeoutMs = 5_000
 export const maxPendingVerifications = 8_000
 
 /**
- * When a transactional batch is rejected because its transaction could not be verified, the broker
- * remembers the batch's sequence number. This is the maximum number of such entries on one broker.
- * Each entry uses 150 bytes.
+ * Transaction verification may reject a batch with a retriable error. The broker then remembers the
+ * lowest rejected sequence number for each partition, producer id and epoch. This is the maximum
+ * number of such entries on one broker. Each entry uses 150 bytes.
  */
 export const maxRejectedSequences = 10_000
 

@@ -16,7 +16,7 @@ type Reader = Pick<FetchReaderOptions, 'follower' | 'leaderOnly' | 'limits'>
  * can stop watching, or undefined if the partition cannot be skipped.
  *
  * `sent` is the response that the client gets for this partition. It must contain no error and no
- * records.
+ * records. The partition cannot be skipped if the offsets in `sent` are outdated.
  */
 export function watchIfIdle(
   { follower, leaderOnly, limits }: Reader,

@@ -46,9 +46,9 @@ const hasError = 8
 const headBits = 4
 
 /**
- * The length of an offset range, and the gap between two ranges, are normally written in 32 bits.
- * If a value is too large for that, this marker is written instead, followed by the value as an
- * int64.
+ * The length of an offset range, and the gap between two ranges, are normally written as unsigned
+ * varints. If a value is at least `longMarker`, this marker is written instead, followed by the
+ * value as an int64.
  */
 const longMarker = 0xffff_ffff
 

@@ -101,8 +101,7 @@ export class CachedPartition implements IdleFetch {
    * `answer` as the last ones sent.
    */
   updateResponseData(answer: PartitionResponseSummary): boolean {
-    // The response normally omits a partition whose offsets have not changed. There are two
-    // exceptions:
+    // Unchanged offsets are normally not resent. The first two conditions below are exceptions:
     // - The leader epoch has changed. A follower discards responses to fetches from an earlier
     //   epoch, so the follower may have missed the offsets.
     // - The follower's log start offset is below the leader's. The follower needs the leader's

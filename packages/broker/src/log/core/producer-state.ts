@@ -275,8 +275,8 @@ export class ProducerStates {
  *
  * An unknown producer must therefore start at 0. Suppose that its batch 0 failed and the broker
  * accepted batch 1. Every retry of batch 0 would then be rejected as out of order (KAFKA-15591).
- * The exception is when `mayHaveLostState` is true. The producer may then be unknown only because
- * its state has expired, so any sequence number is accepted.
+ * The exception is when `mayHaveLostState` is true. The partition may then have forgotten the
+ * producer, for example through expiry, so any sequence number is accepted.
  */
 function problemWithSequence(
   producer: ProducerRecord | undefined,
