@@ -1,7 +1,7 @@
 // Quarantines replicas whose log is corrupt or may be incomplete. The broker neither opens nor
 // writes such a log. The quarantine ends once the controller has recorded the data loss and the
 // partition has a leader in a later epoch. Only then is a corrupt log deleted and fetched again
-// from that leader. So the broker never deletes the only copy of the data.
+// from that leader. A corrupt log is therefore kept for as long as the partition has no leader.
 
 import type { Logger } from '@klamm/base/env'
 import { type LocalPartition, noLeader } from '../metadata/index.ts'

@@ -353,7 +353,7 @@ export class Fetcher implements AsyncDisposable {
     this.#planner.delayed(partition, nowMs)
     // Fetches leave out this partition during its backoff. One of those fetches may still be
     // waiting at the leader when the backoff ends. So set a timer to interrupt that fetch.
-    // Partitions that fail in the same millisecond share one timer.
+    // Partitions share one timer if `nowMs` is exactly the same.
     if (nowMs === this.#lastReleaseTimerMs) return
     this.#lastReleaseTimerMs = nowMs
     const timer = clock.setTimer(backoffMs, () => {

@@ -32,8 +32,8 @@ export interface ReadBudget {
    */
   readBytes: number
   /**
-   * How many more bytes of records the read may return. A record's size is estimated as its batch's
-   * size divided by the number of records in the batch.
+   * How many more bytes of records the read may return. Each record counts as the batch's
+   * estimated uncompressed size divided by the number of records in the batch.
    */
   recordBytes: number
 }

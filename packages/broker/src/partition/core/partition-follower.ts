@@ -249,6 +249,9 @@ export class PartitionFollower {
    * records at the fetch offset. It does the same if it has deleted the records needed to compare
    * the two logs. This replica's records are then obsolete, so the replica discards its log and
    * starts again at the leader's log start offset.
+   *
+   * The replica fails instead if the new log would start below the local high watermark, unless
+   * `#lossIsAccepted` is set.
    */
   #outOfRange(answer: FetchedPartition): FollowerAction {
     const { logStartOffset } = answer

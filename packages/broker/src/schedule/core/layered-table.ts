@@ -23,8 +23,8 @@ export interface ChangeCount {
 class Layer {
   readonly changes = new Map<string, string | null>()
   /**
-   * The keys in `changes` that did not exist before. If one of these keys is deleted while its
-   * creation is still only in memory, neither change has to be written to disk.
+   * The keys in `changes` that did not exist before. If one of these keys is deleted before the
+   * layer is sealed, neither the creation nor the deletion has to be written to disk.
    */
   readonly added = new Set<string>()
   /**

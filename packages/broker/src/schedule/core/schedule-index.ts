@@ -13,7 +13,7 @@ import { pack, packedLength, unpack } from './packed.ts'
  * The kinds of record in a topic that stores delayed jobs:
  * - `job`, `cron`: a job or a cron schedule that is waiting for its due time.
  * - `dedup`: the id of a job that was already moved to its target topic. Until `dueMs`, a new job
- *   with that id counts as a duplicate.
+ *   with that id counts as a duplicate if the new job sets `dedupMs`.
  * - `move`: jobs that are due and are being written to their target topic. The record keeps the
  *   jobs safe until that write succeeds.
  * - `none`: a tombstone or an invalid record.
@@ -188,7 +188,7 @@ export class ScheduleIndex {
     for (const key of listKeysOf(after)) table.set(key, id, true)
     // A tombstone normally removes the job id from the index. But suppose that an open transaction
     // has an earlier record with this id. When the transaction commits, that record must not bring
-    // the job back. So keep the tombstone in the index until then.
+    // the job back. So keep the tombstone in the index until the transaction ends.
     if (after.kind !== 'none' || after.openTransactionRecords > 0) {
       table.set(`i${id}`, encode(after), before === noEntry)
     } else if (before !== noEntry) table.delete(`i${id}`)
