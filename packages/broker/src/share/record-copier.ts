@@ -2,7 +2,7 @@
 // - The group's dead letter topic receives records that will not be retried.
 // - The group's back-off topic holds records until their retry is due.
 //
-// The original record stays in flight until the copy has been written, however long that takes. See
+// The original record stays in flight until the copy is committed, however long that takes. See
 // design decision 45.
 
 import { Backoff, murmur2, partitionOfHash } from '@klamm/base'

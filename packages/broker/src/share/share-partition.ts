@@ -174,7 +174,7 @@ export class SharePartition {
 
   /**
    * Applies the acknowledgements. Returns:
-   * - an error, if the acknowledgements are invalid
+   * - an error, if the acknowledgements are invalid or the share state is not loaded
    * - undefined, if the caller need not wait for a write to the share coordinator
    * - a promise for the error code of that write, in all other cases
    *

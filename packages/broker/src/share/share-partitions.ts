@@ -1,7 +1,7 @@
 // Manages a broker's share partitions. A share partition is normally loaded on first use and
-// unloaded when idle. The exception is a group that a topic names in its `klamm.queue.group`
-// config. That group's share partitions stay loaded, so that the leader writes dead letters,
-// deletes consumed records and reports metrics even when no consumer is connected.
+// unloaded when idle. The exception is a topic that names a group in `klamm.queue.group`. That
+// group's share partitions of the topic stay loaded while this broker is the leader. Dead letters,
+// deletion of consumed records and metrics must not depend on a connected consumer.
 
 import { LogThrottle, TaskScope, type Timer } from '@klamm/base/env'
 import { queueTopicConfigs } from '@klamm/protocol'

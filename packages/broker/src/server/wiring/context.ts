@@ -29,8 +29,8 @@ export interface WiringContext extends BrokerContext {
   /** The current metadata. Must not be called while the components are being constructed. */
   readonly image: () => MetadataImage
   /**
-   * Returns this broker's current configs. Do not call this function from the constructor of a
-   * broker component.
+   * Returns this broker's current configs. Must not be called while the components are being
+   * constructed.
    */
   readonly layers: () => BrokerLayers
   /**

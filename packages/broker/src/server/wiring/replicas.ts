@@ -48,8 +48,8 @@ export function createReplication(
     hasDiskSpace: () => disk.rejection('follower') === undefined,
     isBehind: () => disk.isBehind,
     // This broker must not act as the leader of a partition that it no longer leads. So ask the
-    // controller whether this broker's metadata is recent enough. Skip the question if the broker
-    // is not yet ready to be unfenced. Such a broker has been fenced ever since it started, so it
+    // controller whether this broker's metadata is recent enough. Skip the check until the data
+    // loss found at startup has been reported. Until then the broker is fenced, so the broker
     // cannot have been elected leader.
     isUpToDate: async signal => !later.partitions.mayUnfence || confirmNotFenced(signal),
     fetchLimits: sizes.replicaFetch,

@@ -2,8 +2,9 @@
 // prevent starvation, a topic that was skipped for too long is read first for one fetch.
 
 /**
- * Prevents starvation of a low-priority topic. When higher-priority topics have delivered this many
- * full fetches' worth of records, the next fetch starts with the skipped topic.
+ * Prevents starvation of a low-priority topic. While a topic is skipped, higher-priority topics may
+ * deliver this many full fetches of `maxRecords` records. The next fetch then starts with the
+ * skipped topic.
  */
 const maxSkippedFetches = 10
 

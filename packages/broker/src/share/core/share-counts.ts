@@ -18,8 +18,8 @@ export interface ShareCounts {
   readonly waiting: number
   readonly active: number
   /**
-   * The number of failed records that are waiting for their retry. Includes the records that are
-   * still being copied to the group's back-off topic.
+   * The number of failed records that are waiting in this partition for a retry. Includes records
+   * that are being copied to the group's back-off topic, but not records that were already copied.
    */
   readonly backingOff: number
   readonly deadLettering: number

@@ -82,8 +82,8 @@ export class SharePartitionState {
   }
 
   /**
-   * The offset at which new, undelivered records begin. Below this offset, `ranges` lists the
-   * records that are still in flight. All other records below this offset are acknowledged or
+   * This leader has delivered no record at or above this offset. Below this offset, `ranges` lists
+   * the records that are still in flight. All other records below this offset are acknowledged or
    * archived.
    */
   get endOffset(): number {
@@ -212,8 +212,8 @@ export class SharePartitionState {
   }
 
   /**
-   * Marks the failed records in `span` as finished in this partition. Call this method after the
-   * records have been copied to another topic, either as dead letters or for a later retry.
+   * Marks the failed records in `span` as finished in this partition. Call this method after copies
+   * of the records have been committed in the dead letter topic or the back-off topic.
    */
   markCopied(span: Span): void {
     this.#ranges.update(span, range => {

@@ -1,5 +1,5 @@
-// Monitors the disk's free space and write backlog. Other code asks this monitor whether to reject
-// or pause an append. The rules for low free space are in disk-space.ts.
+// Monitors the disk's free space and write backlog. Only this monitor decides whether to reject or
+// pause an append because of the disk. The rules for low free space are in disk-space.ts.
 
 import { type Clock, type Logger, type StorageEngine, TaskScope } from '@klamm/base/env'
 import { maxBytesWaitingForDisk } from '../../limits.ts'

@@ -57,7 +57,7 @@ export class LmdbPages implements Disposable {
    * intact, and must not be written to during the call.
    *
    * These copies are enough to read the current version of the tree later. In an append-only file,
-   * later writes can overwrite only the pages on this path.
+   * the pages on this path are the only pages of that version that later writes can overwrite.
    */
   rightEdge(): Buffer[] {
     const pages: Buffer[] = []

@@ -21,8 +21,8 @@ const tornFile = 'torn.mdb'
 
 /**
  * If recovery does not know how far the data was flushed, it checks this many of the newest
- * segments. Up to eight segments may have been in the middle of a flush on libuv's thread pool. The
- * other two are the active segment and the segment prepared to follow it.
+ * segments. Up to eight segments may have been in the middle of a flush, one per libuv pool thread.
+ * The other two are the active segment and the segment prepared to follow it.
  */
 const maxUnflushedSegments = 10
 
@@ -41,7 +41,7 @@ export interface Salvaged {
 
 /**
  * Returns the names of the LMDB environments that may have unflushed writes. An environment holds
- * either one log segment or non-segment data such as the Raft log. Non-segment environments come
+ * either one segment or non-segment data such as the Raft log. Non-segment environments come
  * first in the result. The segments follow in the same order as in `names`.
  */
 export function unflushedAmong(

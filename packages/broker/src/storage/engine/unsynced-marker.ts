@@ -30,8 +30,8 @@ export interface UnsyncedMarker {
    */
   readonly bootId: string | undefined
   /**
-   * How much of the data directory was flushed to disk. Klamm 0.1.0 did not save this field. If it
-   * is undefined, recovery must assume that any data file may have unflushed writes.
+   * How much of the data directory was flushed to disk. Klamm 0.1.0 did not save this field. If the
+   * field is undefined, recovery checks the newest segments and all non-segment stores.
    */
   readonly flushed: FlushPoint | undefined
 }
