@@ -299,9 +299,9 @@ export class BatchIndex {
    * Merges a new, unsaved chunk with the chunks before it, and returns the number of rows copied.
    * Do not call this method while any batch is queued for writing.
    *
-   * The method adds earlier chunks one at a time, newest first. It stops when the next chunk is
-   * more than twice the size of the merged result. This way, large chunks are rarely rewritten,
-   * even if each save of the index adds only a few rows.
+   * The method adds earlier chunks one at a time, newest first, up to one page of rows. The method
+   * normally also stops when the next chunk is more than twice the size of the merged result. This
+   * way, large chunks are rarely rewritten, even if each save of the index adds only a few rows.
    */
   mergeIntoPrevious(chunk: BatchChunk, pages: IndexPages): number {
     const chunks = this.#chunks

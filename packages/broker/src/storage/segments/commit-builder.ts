@@ -163,8 +163,8 @@ export class CommitBuilder {
         recorded.cleanEndOffset = Math.min(recorded.cleanEndOffset, offset)
         recorded.fingerprint = subtractFingerprints(recorded.fingerprint, change.removed)
         // Store the end offset that the log really has on disk. It can be lower than the truncation
-        // offset, because the truncation also cancels queued batches. Those batches are never
-        // written, so they do not advance the end offset on disk.
+        // offset, because a later truncation or deletion may have canceled queued batches below
+        // that offset. Canceled batches are never written.
         writer.truncate(number, recorded.endOffset, recorded.fingerprint)
         break
       }

@@ -59,7 +59,7 @@ export interface CommitQueueOptions {
   readonly onFailure: (error: unknown) => void
   /** Throttles the writes to disk. By default they run at the speed of the disk. */
   readonly pace?: DiskThrottle | undefined
-  /** True if LMDB commits without an fsync, so that the queue must flush the files later. */
+  /** True if `durability` is 'os'. The queue then flushes the segment files in the background. */
   readonly flushesLater: boolean
   readonly clock: Pick<Clock, 'setTimer'> | undefined
 }
@@ -296,8 +296,8 @@ export class CommitQueue {
     const { segments, builder, log } = this.#options
     if (sealed !== undefined) {
       segments.sealed(sealed)
-      // Flush the finished segment file now. When LMDB runs without fsync, this leaves less data to
-      // flush at a clean shutdown.
+      // Flush the finished segment file now. If neither LMDB nor a background flusher syncs the
+      // writes, this flush leaves less data to flush at a clean shutdown.
       if (this.#flusher === undefined) {
         segments
           .environment(sealed.id)
@@ -447,9 +447,9 @@ function newDone(): PromiseWithResolvers<void> {
 
 /**
  * Returns the serial number of the last queued write that must share an LMDB transaction with
- * `item`, or 0. Suppose that `item` moves the log start offset past queued batches. Then the log is
- * deleted, so those batches are never written. If `item` reached the disk without the deletion,
- * `item` would refer to missing data.
+ * `item`, or 0. That write is a deletion of the log, or a truncation that removes batches of
+ * `item`. Both cancel queued batches, so `item` alone could refer to data that is never written.
+ * For example, `item` may move the log start offset past the canceled batches.
  */
 function undoneBy(item: Queued): number {
   if (item.kind === 'batch' || item.kind === 'create' || item.kind === 'delete') return 0

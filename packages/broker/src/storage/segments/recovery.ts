@@ -83,7 +83,7 @@ export interface RecoveryOptions {
   readonly segments: Segments
   readonly pages: IndexPages
   /**
-   * The store uses increasing numbers as LMDB keys, and is known to have used every number below
+   * The store takes its LMDB keys from a counter, and the counter is known to have reached
    * `minEndSequence`. If the keys in the segment files end earlier, the newest writes were lost.
    */
   readonly minEndSequence: number

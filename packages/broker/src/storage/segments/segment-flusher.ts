@@ -16,8 +16,8 @@ const flushDelayMs = 1_000
 /** Identifies the latest write to disk, so that the flusher can report what has been flushed. */
 export interface CommitPosition {
   /**
-   * The id of the newest segment file that has been written to. Older files may be removed once
-   * this file is flushed, because every segment file begins with the state of all logs.
+   * The id of the newest segment file that has been written to. Older unused files may be removed
+   * once this file is flushed, because every segment file begins with the state of all logs.
    */
   readonly segmentId: number
   /**

@@ -193,7 +193,7 @@ export class Segments {
   /**
    * Starts to remove the segment files that hold only deleted batches. A file is kept for now in
    * two cases:
-   * - The file's id is `beforeId` or higher. The store may still write to such a file.
+   * - The file's id is `beforeId` or higher. No newer file is known to be durable yet.
    * - A write that deleted batches from the file is not durable yet. Writes have serial numbers,
    *   and all writes up to the number `durableChange` are durable.
    */

@@ -298,8 +298,8 @@ export interface PartitionLog {
    * Sets the `isAborted` flag of the transactional batch at this base offset.
    *
    * The flag is not durable until a later snapshot has been stored, so a restart can lose it. After
-   * a restart, the caller must set the flag again for every aborted transaction that ended at or
-   * after the offset of the recovered snapshot.
+   * a restart, the caller must set or clear the flag again for every transaction that had not ended
+   * before the offset of the recovered snapshot.
    */
   setAborted(baseOffset: number, isAborted: boolean): void
   /**

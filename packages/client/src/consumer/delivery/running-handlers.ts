@@ -24,9 +24,8 @@ export interface Handler {
    */
   willReturn(): boolean
   /**
-   * Whether this handler can be recognized in V8's async stack trace. `stop` normally waits for
-   * running handlers, so it must detect a handler that is itself awaiting `stop`. It uses the trace
-   * for that purpose.
+   * Whether this handler can be recognized in V8's async stack trace. The trace shows whether a
+   * handler that called `stop` is also awaiting that call.
    *
    * False for the body of a `for await` loop. The consumer does not call that code, so it cannot
    * add a stack frame that identifies the loop.
