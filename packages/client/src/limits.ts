@@ -45,10 +45,11 @@ export const maxEagerlyDecodedHeaders = 64
 export const maxCachedHeaders = 10_000
 
 /**
- * Limits the memory that decoded headers can use, in two places:
+ * Limits the memory that decoded headers can use, in three places:
  * - A consumer ends a batch for `eachBatch` once its messages have this many headers in total.
  * - When a key or value cannot be deserialized, the error report omits the record's headers if
  *   there are more than this many.
+ * - The KafkaJS API decodes headers only on demand for a message with more than this many headers.
  */
 export const maxDecodedHeaders = 1_000_000
 

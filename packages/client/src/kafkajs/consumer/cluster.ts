@@ -27,7 +27,7 @@ export interface Cluster {
   addMultipleTargetTopics(topics: string[]): Promise<void>
   refreshMetadata(): Promise<void>
   refreshMetadataIfNecessary(): Promise<void>
-  /** Refreshes metadata but opens no connection of its own. The consumer manages connections. */
+  /** Fetches the metadata of all brokers and topics. */
   metadata(): Promise<BrokerMetadata>
   /** Only refreshes metadata: the consumer manages the connections. */
   connect(): Promise<void>

@@ -309,9 +309,9 @@ export class PartitionQueue<S extends RecordSink, T> {
     const { identity } = rules
     if (identity === undefined) return undefined
     if (identity.isTransactional === true) {
-      // Ignore any gap in the sequence numbers here. Only a failed batch leaves a gap, and that
-      // failure aborts the transaction. The next transaction has a new producer epoch, so
-      // `#restart` begins the sequence numbers at 0 again.
+      // A transactional producer can ignore `#nextFollowsGap`. If a dropped batch really left a gap
+      // in the sequence numbers, the transaction is aborted. The next transaction has a new
+      // producer epoch, so `#restart` begins the sequence numbers at 0 again.
       if (identity !== this.#identity) this.#restart(identity)
       this.#nextFollowsGap = false
       return batch

@@ -42,7 +42,7 @@ export interface JobEvent extends NewEvent {
 /** The latest event of each type for one job id. */
 export type JobEvents = Partial<Record<EventType, JobEvent>>
 
-/** A job id, or a pair of the id and the time when the job was added, if that time is known. */
+/** A job id. If the job has a `klamm.added` header, the id is paired with the header's time. */
 export type CompletedJob = string | readonly [id: string, addedAt: number]
 
 export function eventMessage(event: NewEvent, partition = 0): ProducerMessage {
