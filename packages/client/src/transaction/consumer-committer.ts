@@ -24,7 +24,7 @@ export function consumerCommitter<K, V>(
     const owned = assignment.get(topic, partition)
     // Reject offsets from a message handler that started before the partition was revoked and then
     // assigned again, because those offsets are outdated. While such an old handler is running, no
-    // new handler starts. So any offsets sent during that time must come from the old handler.
+    // new handler starts for that partition. So the offsets must come from the old handler.
     if (owned !== undefined && !assignment.hasUnfinishedHandler(owned)) return owned
     throw notAssignedError({ topic, partition })
   })

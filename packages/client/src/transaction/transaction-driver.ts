@@ -132,15 +132,15 @@ export class TransactionDriver {
   }
 
   /**
-   * Whether a batch may be sent to the partition now. If the partition is not in the transaction
-   * yet, this call only queues the partition to be added. Call `sendPendingRequests` afterwards to
-   * add all queued partitions in one request.
+   * Whether a batch may be sent to the partition now. Under transaction version 1, a partition that
+   * is not in the transaction yet is only queued to be added. Call `sendPendingRequests` afterwards
+   * to add all queued partitions in one request.
    */
   readonly admits = (partition: Partition): boolean => this.#machine.admitPartition(partition)
 
   /**
-   * Adds the group to the transaction. Once the promise resolves, the group's offsets can be
-   * committed. `signal` must be the transaction's abort signal.
+   * Resolves when the offsets of the group may be committed. Under transaction version 1, first
+   * adds the group to the transaction. `signal` must be the abort signal of the transaction.
    */
   async addGroup(groupId: string, signal: AbortSignal): Promise<void> {
     for (;;) {

@@ -1,6 +1,6 @@
-// Limits the number of unread log lines between a broker and its parent thread or process. The
-// parent runs application code, which can block the event loop for any length of time. The broker
-// keeps logging meanwhile, so without a limit the lines would pile up.
+// Limits the size of the log output that a broker has sent and the parent thread or process has not
+// read yet. The parent runs application code, which can block the event loop for any length of
+// time. The broker keeps logging meanwhile, so without a limit the lines would pile up.
 
 import { nodeClock } from '@klamm/base/node'
 

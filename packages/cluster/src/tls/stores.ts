@@ -63,8 +63,8 @@ export function identityOptions(config: SslConfig): { key: string; cert: string 
 
 /**
  * Returns the certificates to trust, or undefined if no trust store is configured. As in Java,
- * every certificate in the store is a trust anchor, including intermediate CAs and the certificates
- * of individual peers. Throws ConfigError if the store is unusable.
+ * each returned certificate is a trust anchor, even an intermediate CA or the certificate of a
+ * single peer. Throws ConfigError if the store is unusable.
  */
 export function trustOptions(
   config: SslConfig,
@@ -91,7 +91,7 @@ export function storeTypeWarnings(config: SslConfig): string[] {
     const format = formatOfFile(path) ?? type
     // Java reads both JKS and PKCS12 files, whichever of the two types is configured.
     if (format === type || [format, type].every(each => ['JKS', 'PKCS12'].includes(each))) return []
-    return [`${key} is ${type}, but ${path} is a ${format} file; correct or remove that config`]
+    return [`${key} is ${type}, but ${path} is read as ${format}; correct or remove the type`]
   })
 }
 

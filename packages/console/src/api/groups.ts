@@ -32,7 +32,7 @@ export interface GroupSummary {
 export interface GroupDetail extends GroupSummary {
   /** The name of the group's partition assignor; empty while the group has none. */
   readonly assignor: string
-  /** The group epoch of KIP-848. Null if the group uses the classic rebalance protocol. */
+  /** The group epoch. Null if the group uses the classic rebalance protocol. */
   readonly groupEpoch: number | null
   /** The lag per topic in which the group has offsets. Sorted by name; at most 1,000 topics. */
   readonly topicLags: readonly TopicLag[]

@@ -209,9 +209,9 @@ export class PartitionLocks<M> implements AcquisitionOwner<M> {
   #confirm(acquisition: Acquisition<M>): void {
     const current = this.#held.get(acquisition.offset)
     this.#finish(acquisition, undefined)
-    // `current` is a second delivery of the same record. This happens if the first lock expired and
-    // the consumer fetched the record again before its acknowledgement reached the broker. The
-    // broker applied that acknowledgement to the second delivery, so the second lock is gone too.
+    // `current` differs from `acquisition` if the first lock expired and the consumer fetched the
+    // record again before the acknowledgement reached the broker. The broker then applied the
+    // acknowledgement to the second delivery, so the second lock is gone too.
     if (current !== undefined && current !== acquisition) this.#finish(current, 'EXPIRED')
   }
 

@@ -1,6 +1,6 @@
 // Adds each recovery from a broker crash to the cluster's operation history, as one `heal`
 // operation. The operation ends when all brokers are running and no partition is under-replicated.
-// This file only tracks the recovery and does not restart brokers.
+// This file only tracks the recovery. The cluster restarts crashed brokers automatically.
 
 import type { Admin } from '@klamm/client'
 import type { Cluster } from '../../cluster.ts'

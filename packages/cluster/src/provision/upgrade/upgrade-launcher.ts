@@ -98,7 +98,7 @@ export class UpgradeLauncher implements ProcessStarter {
     }
   }
 
-  /** Once no broker runs under the old supervisor, disconnects from it so that it can exit. */
+  /** If the old supervisor has no brokers left, disconnects to let the old supervisor exit. */
   release(): void {
     if (this.#running.size === 0) this.#old.end()
   }

@@ -132,7 +132,7 @@ function unfinishedRebalance(observed: Observations): Finding | undefined {
 
 /**
  * Lag is measured from a committed offset. If a partition contains records but the consumer group
- * has never committed an offset for it, this function reports the lag as unchecked.
+ * has no committed offset for the partition, this function reports the lag as unchecked.
  */
 function unknownLagChecks({ group, partitions }: Observations): UncheckedFact[] {
   if (group === undefined || group.type === 'share') return []
