@@ -24,6 +24,6 @@ export const maxListedItems = 200_000
 
 /**
  * In an array of numbers, this many elements count as one item toward `maxListedItems`. Decoded
- * numbers need much less memory than other array elements.
+ * numbers need little memory until the response is built.
  */
 export const numbersPerItem = 5

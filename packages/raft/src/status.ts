@@ -27,7 +27,7 @@ export interface Status {
   readonly votedFor: VoterId | undefined
   readonly leader: VoterId | undefined
   readonly commitIndex: LogIndex
-  /** The index of the last entry that the node has handed to its caller in `Ready.apply`. */
+  /** The last index that the caller has received to apply, either as an entry or in a snapshot. */
   readonly appliedIndex: LogIndex
   /** The last index known to be durable on this node. */
   readonly durableIndex: LogIndex

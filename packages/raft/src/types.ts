@@ -107,7 +107,7 @@ export interface PersistedState {
  * The role of a Raft node.
  * - `unreadable`: could not read its stored state, and so takes no part in Raft (invariant
  *   RAFT-16).
- * - `observer`: replicates the log without being a voter.
+ * - `observer`: replicates the log, but is not a voter in any configuration that may be active.
  * - `follower`: a voter that follows a leader, or waits for a leader.
  * - `preCandidate`: runs a pre-vote to see whether it could win an election. No term changes.
  * - `candidate`: requests votes in a new term.

@@ -241,8 +241,9 @@ export class SimDisk {
   /**
    * Simulates what a process crash or a power cut does to the disk. Each database keeps its flushed
    * transactions, plus a random prefix of its unflushed transactions. An acknowledged transaction
-   * always survives a process crash. With `durability: 'os'`, transactions are acknowledged before
-   * they are flushed, so a power cut can lose them.
+   * survives a process crash. With `durability: 'os'`, transactions are acknowledged before the
+   * flush, so a power cut can lose acknowledged data. With `durability: 'memory'`, every crash
+   * deletes all databases.
    *
    * Suppose that one segment file of a log loses its last writes, but the next file survives. The
    * log then has a gap, and the real storage engine drops the unflushed files after the gap. To

@@ -26,7 +26,7 @@ export const sampleIntervals = 10
 export const maxPartitions = 10_000
 
 /**
- * `explain` counts how many of a share group's records are waiting, in progress or due for a retry.
+ * `explain` counts how many of a share group's records are waiting, in progress or backing off.
  * Counting takes one request per partition, so it is skipped for a group with more partitions than
  * this limit.
  */

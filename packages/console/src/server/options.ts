@@ -61,8 +61,9 @@ export interface Settings extends Omit<ConsoleOptions, 'token' | 'login'> {
   /** The SASL mechanism for logins; undefined if the console has no login. */
   readonly login: PasswordSasl['mechanism'] | undefined
   /**
-   * True if the console skips the login only because `cluster` has no users. Visitors then have
-   * unrestricted access. False if the login was turned off explicitly with `login: false`.
+   * True if the console skips the login only because the static config of `cluster` enables neither
+   * authentication nor ACLs. Visitors then have unrestricted access. False if the login was turned
+   * off explicitly with `login: false`.
    */
   readonly isOwnerByDefault: boolean
 }

@@ -30,9 +30,9 @@ export const ShareState = apiSchema({
     /** 0: describe; 1: initialize; 2: load; 3: write; 4: reset; 5: delete. */
     action: int8(),
     /**
-     * Protects the reset and delete actions against concurrent changes. The sender passes the last
-     * state epoch that it knows. If the coordinator has since issued a later epoch for the group,
-     * the action fails with FENCED_STATE_EPOCH.
+     * Protects the reset and delete actions against concurrent changes. The sender passes the state
+     * epoch from an earlier describe action. If the coordinator has since issued a later epoch for
+     * the group, the action fails with FENCED_STATE_EPOCH.
      */
     epoch: int64(),
     partitions: array(partition),

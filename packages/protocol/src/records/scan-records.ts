@@ -6,9 +6,9 @@ import type { BatchHeader } from './batch-header.ts'
 import type { RecordRules } from './validate.ts'
 
 /**
- * `scanRecords` rejects larger inputs, so that adding a length to a position never overflows an
- * int32. Lengths are below 2^27, because a varint is limited to four bytes here. Four bytes hold 28
- * bits, one of which is the sign.
+ * `scanRecords` leaves larger inputs to `validateRecords`. The limit ensures that a position plus a
+ * length fits in an int32. Lengths are below 2^27, because a varint is limited to four bytes here.
+ * Four bytes hold 28 bits, including the sign bit.
  */
 const maxScannedBytes = 2 ** 30
 

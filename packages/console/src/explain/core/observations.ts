@@ -96,7 +96,7 @@ export interface Progress {
   readonly position: number
   readonly lag: number
   /**
-   * Grows by one for each record that the group finishes processing. The value is the end offset
+   * Grows with each record that the group finishes processing. The value is the end offset
    * that is visible to the group, minus the group's lag.
    */
   readonly finished: number

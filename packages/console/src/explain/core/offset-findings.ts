@@ -130,8 +130,9 @@ export function openTransaction(observed: Observations): Finding | undefined {
 }
 
 /**
- * Whether the group is waiting for an open transaction to end. Such a group has read exactly up to
- * the last stable offset, which cannot advance while the transaction is open.
+ * Whether the group is waiting for an open transaction to end. Such a group has received every
+ * record before the last stable offset, and no later record. The last stable offset cannot advance
+ * while the transaction is open.
  */
 export function waitsForTransaction(partition: ObservedPartition): boolean {
   const { progress, lastStable } = last(partition.samples)

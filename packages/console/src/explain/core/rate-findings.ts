@@ -26,9 +26,9 @@ import {
 } from './text.ts'
 
 /**
- * A partition whose sampled records have no keys is reported as hot only if it receives at least
- * this many records. The sticky partitioner sends long runs of keyless records to one partition, so
- * a smaller imbalance can be normal.
+ * A partition with no sampled keys is reported as hot only if the partition receives at least this
+ * many records. The records may have no keys, or may not have been sampled. The sticky partitioner
+ * sends long runs of keyless records to one partition, so a smaller imbalance can be normal.
  */
 const minKeylessRecords = 10_000
 

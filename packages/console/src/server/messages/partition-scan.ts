@@ -33,7 +33,7 @@ export interface ScanOptions {
 
 const maxFetchBytes = 1024 * 1024
 
-/** The estimated memory overhead of a decoded record or header, in bytes. */
+/** The estimated overhead in bytes that each decoded record or header adds to `scanned.bytes`. */
 const objectBytes = 32
 
 /**
