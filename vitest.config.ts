@@ -1,10 +1,10 @@
-// Test projects: `unit` beside the code, `integration` (real clients and processes), `simulation`
-// (the whole cluster by seed, a disk after power cuts). Tests run on Node's own loader, as in
-// production. Decision 43 explains the settings that keep the run short.
+// Test projects: `unit-and-simulation` (tests beside the code, the whole cluster by seed, a disk
+// after power cuts) and `integration` (real clients and processes). Tests run on Node's own loader,
+// as in production. Decision 43 explains the settings that keep the run short.
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { defineConfig } from 'vitest/config'
-import { filesBelow, readFile } from './scripts/repository.ts'
+import { filesBelow, readFile, simulationTests } from './scripts/repository.ts'
 import { LongestFirst } from './scripts/test-order.ts'
 
 /**
@@ -12,9 +12,10 @@ import { LongestFirst } from './scripts/test-order.ts'
  * the code that V8 has optimized in it. Their garbage is short-lived, and the other cores are busy.
  */
 const computing = {
-  // Each worker optimizes the same code again, so there are few of them.
-  maxWorkers: availableParallelism() + 1,
+  // Each worker optimizes the same code again, so there is only one worker per core.
+  maxWorkers: availableParallelism(),
   sequence: { groupOrder: 2 },
+  testTimeout: 300_000,
   isolate: false,
   execArgv: [
     '--min-semi-space-size=128',
@@ -64,24 +65,16 @@ export default defineConfig({
       {
         extends: true,
         test: {
-          name: 'unit',
+          // Vitest starts new workers for each project, so these two kinds of test share one.
+          name: 'unit-and-simulation',
           include: [
             '{packages/*,bench}/src/**/*.test.ts',
             'packages/console/ui/**/*.test.ts',
             'scripts/*.test.ts',
             'test/{chaos,history}/**/*.test.ts',
+            simulationTests,
           ],
           ...computing,
-          testTimeout: 180_000,
-        },
-      },
-      {
-        extends: true,
-        test: {
-          name: 'simulation',
-          include: ['test/{simulation,power-cuts,fuzz,authorization}/**/*.test.ts'],
-          ...computing,
-          testTimeout: 300_000,
         },
       },
       {

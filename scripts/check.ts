@@ -4,7 +4,7 @@
 
 import { spawnSync } from 'node:child_process'
 import { delimiter, join } from 'node:path'
-import { repositoryRoot } from './repository.ts'
+import { repositoryRoot, simulationTests } from './repository.ts'
 
 interface Step {
   readonly name: string
@@ -23,7 +23,11 @@ const steps: readonly Step[] = [
   { name: 'tidy', command: 'node', args: ['scripts/tidy.ts'] },
   { name: 'layers', command: 'node', args: ['scripts/layers.ts'] },
   { name: 'knip', command: 'knip', args: [] },
-  { name: 'unit tests', command: 'vitest', args: ['run', '--project', 'unit'] },
+  {
+    name: 'unit tests',
+    command: 'vitest',
+    args: ['run', '--project', 'unit-and-simulation', '--exclude', simulationTests],
+  },
 ]
 
 const binaries = join(repositoryRoot, 'node_modules', '.bin')

@@ -35,3 +35,6 @@ export function report(tool: string, fileCount: number, problems: readonly Probl
   console.log(`${tool}: ${fileCount} files, ${problems.length} problems`)
   if (problems.length > 0) process.exitCode = 1
 }
+
+/** A glob for the slow tests that `npm run check` omits from its unit tests. */
+export const simulationTests = 'test/{simulation,power-cuts,fuzz,authorization}/**/*.test.ts'

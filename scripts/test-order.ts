@@ -15,7 +15,7 @@ const longFiles = [
 ].map(name => `${name}.test.ts`)
 
 /** The isolated files are few and long. */
-const projects = ['integration-isolated', 'integration', 'simulation', 'unit']
+const projects = ['integration-isolated', 'integration', 'unit-and-simulation']
 
 /**
  * The long integration files mostly compute and the short ones mostly wait, so they alternate. The
