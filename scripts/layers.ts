@@ -94,7 +94,7 @@ const nodeImporters: readonly Permission[] = [
       'packages/broker/src/security/authentication/credentials.ts',
       'packages/broker/src/compaction/key-offsets.ts',
       'packages/broker/src/schedule/schedule-records.ts',
-      'packages/cluster/src/iam/sigv4.ts',
+      'packages/cluster/src/security/iam/sigv4.ts',
       'packages/sim/src/secrets.ts',
     ],
     why: 'hashing is deterministic',
@@ -106,7 +106,10 @@ const nodeImporters: readonly Permission[] = [
     why: 'the real storage engine',
   },
   {
-    files: ['packages/cluster/src/{config/listeners,oauth/jwks,iam/keys-file,tls/*}.ts'],
+    files: [
+      'packages/cluster/src/config/listeners.ts',
+      'packages/cluster/src/security/{oauth/jwks,iam/keys-file,tls/*}.ts',
+    ],
     why: 'addresses, file URLs, keys and certificates',
   },
   {

@@ -42,8 +42,8 @@ const bannedGlobals: readonly Rule[] = [
   banned('new Date(', 'Clock.wallMs', [
     'packages/broker/src/schedule/cron.ts',
     'packages/client/src/kafkajs/logger.ts',
-    'packages/cluster/src/iam/{connect-request,sigv4}.ts',
-    'packages/cluster/src/oauth/bearer-tokens.ts',
+    'packages/cluster/src/security/iam/{connect-request,sigv4}.ts',
+    'packages/cluster/src/security/oauth/bearer-tokens.ts',
     'packages/msk/src/time.ts',
   ]),
   banned('performance.now', 'Clock.monotonicMs'),

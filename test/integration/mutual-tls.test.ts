@@ -7,7 +7,11 @@ import { join } from 'node:path'
 import { type Cluster, startCluster } from '@klamm/cluster'
 import { CreateTopics } from '@klamm/protocol'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { presenting, storePath, storeText } from '../../packages/cluster/src/tls/testing/stores.ts'
+import {
+  presenting,
+  storePath,
+  storeText,
+} from '../../packages/cluster/src/security/tls/testing/stores.ts'
 import { eventually } from './eventually.ts'
 import { klamm } from './klamm-command.ts'
 import { RawClient } from './raw-client.ts'

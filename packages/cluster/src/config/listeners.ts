@@ -4,7 +4,7 @@
 import { isIP } from 'node:net'
 import { ConfigError } from '@klamm/base/env'
 import { type ListenerPlan, listenerValue, planListeners } from '@klamm/broker/config'
-import { checkIamSettings, mechanismsOf } from '../iam/listener-settings.ts'
+import { checkIamSettings, mechanismsOf } from '../security/iam/listener-settings.ts'
 
 /**
  * The listeners in `config`. Throws ConfigError if they are invalid, or if one accepts

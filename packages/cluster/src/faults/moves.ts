@@ -3,7 +3,7 @@
 import { shardPartition } from '@klamm/base'
 import { type Clock, ConfigError } from '@klamm/base/env'
 import type { Admin } from '@klamm/client'
-import { movePartitions } from '../moves/move-partitions.ts'
+import { movePartitions } from '../reassignment/move-partitions.ts'
 
 export interface Mover {
   readonly admin: Admin

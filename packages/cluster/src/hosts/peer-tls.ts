@@ -13,7 +13,7 @@ import {
   type TlsSource,
 } from '@klamm/base/node'
 import { peerListener } from '@klamm/broker'
-import { tlsSourceOf } from '../tls/certificates.ts'
+import { tlsSourceOf } from '../security/tls/certificates.ts'
 import type { BrokerSettings } from './broker-settings.ts'
 
 type PeerTls = NonNullable<BrokerSettings['peers']['tls']>

@@ -31,8 +31,8 @@ import {
 import { type ListenerPlan, listenerValue } from '@klamm/broker/config'
 import { cleartextMechanisms } from '../config/listeners.ts'
 import { clearFirstStartMarker, isFirstStart } from '../directory/first-start.ts'
-import { iamSettingsOf, mechanismsOf } from '../iam/listener-settings.ts'
 import type { StopKind } from '../launch/launcher.ts'
+import { iamSettingsOf, mechanismsOf } from '../security/iam/listener-settings.ts'
 import { listenError } from './listen-error.ts'
 import type { NodeOptions } from './node-options.ts'
 
@@ -162,7 +162,7 @@ async function listenerOf(
     ...(await tokenChecksOf(plan, config, log)),
   }
   if (!protocol.endsWith('SSL')) return options
-  const { certificatesOf } = await import('../tls/certificates.ts')
+  const { certificatesOf } = await import('../security/tls/certificates.ts')
   const network = new SocketNetwork({ tlsListen: certificatesOf(config, name, log) })
   if (protocol !== 'SSL') return { ...options, network }
   // Imported lazily: only SSL listeners need the principal mapping rules.
@@ -184,11 +184,11 @@ async function tokenChecksOf(
   const hasIssuer = !!listenerValue(config, plan.name, 'sasl.oauthbearer.jwks.endpoint.url')
   let checkToken: CheckToken | undefined
   if (mechanismsOf(plan, config).includes('OAUTHBEARER') && (hasIssuer || iam === undefined)) {
-    const { bearerTokensOf } = await import('../oauth/bearer-tokens.ts')
+    const { bearerTokensOf } = await import('../security/oauth/bearer-tokens.ts')
     checkToken = bearerTokensOf(config, plan.name, log)
   }
   if (iam === undefined) return { checkToken }
-  const { IamAuthenticator, openKeysFile } = await import('../iam/index.ts')
+  const { IamAuthenticator, openKeysFile } = await import('../security/iam/index.ts')
   const keys = iam.keysFile === undefined ? 'any' : openKeysFile(iam.keysFile, log)
   return new IamAuthenticator(keys, log).checks(checkToken)
 }

@@ -9,7 +9,7 @@ import { ConfigError, silentLogger } from '@klamm/base/env'
 import { nodeClock, siblingUrl, systemCode } from '@klamm/base/node'
 import { checkedConfig } from '../config/config-names.ts'
 import { readClusterRecord } from '../directory/cluster-directory.ts'
-import { openKeysFile } from '../iam/keys-file.ts'
+import { openKeysFile } from '../security/iam/keys-file.ts'
 import { dataDirectoryIn, markInterrupted, type Operation, readJournal } from './journal.ts'
 import { newCluster, planSteps, textOfStep } from './plan/plan-steps.ts'
 import { desiredCluster, listenerName, startSpec } from './plan/settings.ts'
@@ -268,7 +268,7 @@ async function checkFiles(spec: CheckedProvision): Promise<void> {
     }
   }
   for (const listener of listeners.filter(each => each.protocol.endsWith('SSL'))) {
-    const { certificatesOf } = await import('../tls/certificates.ts')
+    const { certificatesOf } = await import('../security/tls/certificates.ts')
     certificatesOf(
       checkedConfig(startSpec(spec, '').config ?? {}),
       listenerName(listener),

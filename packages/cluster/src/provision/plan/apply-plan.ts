@@ -4,7 +4,7 @@ import { unreachable } from '@klamm/base'
 import { type Clock, ConfigError } from '@klamm/base/env'
 import type { Admin } from '@klamm/client'
 import type { Cluster } from '../../cluster.ts'
-import { spreadPartitions } from '../../moves/move-partitions.ts'
+import { spreadPartitions } from '../../reassignment/move-partitions.ts'
 import { allBrokers, underReplicated, volumeConfig } from './observed-state.ts'
 import type { ConfigChange, Step } from './plan-steps.ts'
 

@@ -9,7 +9,7 @@ import type { ConnectionOptions } from 'node:tls'
 import { ConfigError, silentLogger } from '@klamm/base/env'
 import { SocketNetwork } from '@klamm/base/node'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
-import { peerTlsNetwork } from '../hosts/peer-tls.ts'
+import { peerTlsNetwork } from '../../hosts/peer-tls.ts'
 import { certificatesOf } from './certificates.ts'
 import { greetingAt, presenting, storePath, storeText } from './testing/stores.ts'
 

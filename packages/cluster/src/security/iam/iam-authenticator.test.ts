@@ -3,7 +3,7 @@
 import { silentLogger } from '@klamm/base/env'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { checkedListeners } from '../config/listeners.ts'
+import { checkedListeners } from '../../config/listeners.ts'
 import { httpRequestOf, iamMessageOf, iamTokenOf, signConnect } from './connect-request.ts'
 import { IamAuthenticator } from './iam-authenticator.ts'
 import { signatureOf } from './sigv4.ts'
