@@ -70,7 +70,7 @@ test('a single broker with a torn Raft state from 0.1.0 explains how to recover 
   truncateSync(join(directory, 'raft', 'data.mdb'), 8_192)
 
   await expect(testCluster(spec)).rejects.toThrow(
-    `from a backup; "klamm log dump --records ${directory}" prints the records`,
+    `with a backup; "klamm log dump --records ${directory}" prints the records`,
   )
   expect((await klamm('log', 'dump', '--records', directory)).out).toContain('still here')
 })

@@ -31,9 +31,9 @@ export const maxClientRequestBytes = 256 * 1024 * 1024
 export const freeRequestBytesPerConnection = 64 * 1024
 
 /**
- * Limits on the buffers that are preallocated for requests that have not fully arrived, so that
- * those requests need not be copied. `each` is per request (twice the producers' default maximum
- * request size), and `all` is the total for all clients.
+ * When a request arrives in pieces, the broker preallocates one buffer for the whole request. This
+ * avoids joining the pieces later. These values limit such buffers. `each` is per request, and is
+ * twice the producers' default maximum request size. `all` is the total for all clients.
  */
 export const preallocatedRequestBytes = { each: 2 * 1024 * 1024, all: 16 * 1024 * 1024 } as const
 

@@ -9,7 +9,7 @@ import type { Scheduler } from './scheduler.ts'
 /** The wall-clock time at the start of a simulation: 2025-01-01T00:00:00Z. */
 export const wallStartMs = 1_735_689_600_000
 
-/** The minimum delay of a timer with a positive delay, in ms. */
+/** A timer delay between 0 and this value is rounded up to this value, in ms. */
 const timerResolutionMs = 0.001
 
 /** The wall clock of one machine, which outlives the processes on it. */

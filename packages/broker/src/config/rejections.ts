@@ -8,7 +8,7 @@ const common = 'org.apache.kafka.common.security'
 const noJava = 'Klamm does not load Java classes'
 
 const interBroker =
-  'brokers communicate over a private network, not through a client listener. ' +
+  'brokers communicate over their own peer connections, not through a client listener. ' +
   'For a cluster on several hosts, set peers and peers.tls in the broker file'
 
 const authentication = `${noJava}. Create users with "klamm user create", or verify tokens with sasl.oauthbearer.jwks.endpoint.url`

@@ -16,7 +16,10 @@ export interface SenderOptions {
    * the topic's size limit. The sender makes this assumption only for sizes up to `maxSafeBytes`.
    */
   readonly maxSafeBytes: number
-  /** Records up to this size are probably within the topic's size limit; see `maxSoloSends`. */
+  /**
+   * The largest record size that the sender may guess to be within the topic's size limit.
+   * `maxSoloSends` explains when the sender starts to guess.
+   */
   readonly presumedBytes: number
   readonly onFailure: () => void
 }

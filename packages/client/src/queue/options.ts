@@ -51,7 +51,8 @@ const advice: ReadonlyMap<string, string> = new Map([
     parent: 'flows are not supported; add the next job from the handler',
     lifo: "jobs run oldest first; use priority: 'high' instead",
     autorun: 'a worker starts when it is created; call worker.pause() to pause it',
-    useWorkerThreads: 'remove it: a handler that is given as a module always runs in threads',
+    useWorkerThreads:
+      'remove this option; to run jobs in threads, pass a module file as the handler',
     removeOnComplete: removed,
     removeOnFail: removed,
     lockDuration: locks,

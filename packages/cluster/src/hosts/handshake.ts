@@ -45,8 +45,9 @@ export interface Greeting {
   readonly address: Address & { readonly kind: 'tcp' }
   readonly standing: BootstrapState
   /**
-   * True if the sender is a client, not a broker. `brokerId` then names the broker that runs in the
-   * client's process. After the handshake, the connection switches to the Kafka client protocol.
+   * True if the sender is a client. A service that embeds a broker uses the peer network for its
+   * clients too, and `brokerId` then names the embedded broker. After the handshake, the connection
+   * switches to the Kafka client protocol.
    */
   readonly isClient?: boolean
 }

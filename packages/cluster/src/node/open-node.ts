@@ -242,8 +242,8 @@ function corruptionAdvice({ brokerId, voters, dataDirectory }: NodeOptions): str
   if (voters.some(({ nodeId }) => nodeId !== brokerId)) return replicatedCorruptionAdvice
   if (dataDirectory === undefined) return ''
   return (
-    `; keep a copy of the directory, then restore it from a backup; "klamm log dump --records ` +
-    `${dataDirectory}" prints the records that can still be read`
+    '; keep a copy of the corrupt directory, then replace the directory with a backup; ' +
+    `"klamm log dump --records ${dataDirectory}" prints the records that can still be read`
   )
 }
 

@@ -1,6 +1,6 @@
-// Prevents the console from bypassing ACLs by accident. Without a login, the console has
-// unrestricted access to its `cluster`. So if the cluster enforces ACLs, the console refuses
-// requests, unless `login: false` was set explicitly.
+// Prevents the console from bypassing ACLs by accident. If the `login` option is not set, the
+// console has unrestricted access to its `cluster`. So the console then refuses requests if the
+// cluster enforces ACLs. Setting `login: false` allows the unrestricted access explicitly.
 //
 // The console asks a broker whether ACLs are enforced. The cluster's start-up options are not
 // enough, because a dynamic config or users stored in the cluster can also turn on enforcement.

@@ -13,6 +13,9 @@ export const session = new Store<Session | undefined>(undefined)
 /** Counts the changes made through the console. Each increment reloads the visible data. */
 export const revision = new Store(0)
 
+const notFromServer =
+  "The response did not come from the console's server. A proxy may have sent it instead."
+
 export class ApiError extends Error {
   /** The server's error code, or `UNREACHABLE`. */
   readonly code: string
@@ -43,7 +46,7 @@ export async function request<T>(
   // A proxy in front of the console sends error pages that are not JSON.
   const parsed: unknown = await response.json().catch(() => undefined)
   if (response.ok && parsed !== undefined) return parsed as T
-  const { code = `HTTP_${response.status}`, message = 'The response is not from the console.' } =
+  const { code = `HTTP_${response.status}`, message = notFromServer } =
     (parsed as Partial<ErrorResponse> | undefined)?.error ?? {}
   noteErrorCode(code)
   throw new ApiError(code, message)

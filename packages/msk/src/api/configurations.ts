@@ -73,7 +73,9 @@ function create({ store, body, region, random, nowMs }: RequestContext) {
       throw new ApiError('ConflictException', message, 'name')
     }
     if (draft.configurations.length >= maxConfigurations) {
-      throw badRequest(`a server can have at most ${maxConfigurations} configurations; delete one`)
+      throw badRequest(
+        `this MSK API server allows at most ${maxConfigurations} configurations; delete one`,
+      )
     }
     const arn = newArn('configuration', region, name, random)
     const created = { arn, name, description, kafkaVersions, createdMs: nowMs, revisions: [] }

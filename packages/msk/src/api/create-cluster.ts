@@ -116,7 +116,7 @@ function checkCapacity({ clusters }: State, region: string, name: string): void 
     throw new ApiError('ConflictException', message, 'clusterName')
   }
   if (clusters.length >= maxClusters) {
-    throw badRequest(`a server can have at most ${maxClusters} clusters; delete one first`)
+    throw badRequest(`this MSK API server allows at most ${maxClusters} clusters; delete one first`)
   }
 }
 

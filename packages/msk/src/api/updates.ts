@@ -177,7 +177,8 @@ function countChange(cluster: ClusterRecord, count: number): Change {
   // brokers in place of the removed brokers, and each new broker needs an unused id.
   const shortage = brokerIdShortage(cluster.highestBrokerId, Math.abs(added))
   if (shortage !== undefined) {
-    const purpose = added > 0 ? '' : 'a failed broker removal would be impossible to undo, because '
+    const purpose =
+      added > 0 ? '' : 'if the scale-in failed, it would be impossible to undo, because '
     throw badRequest(`cannot scale to ${count} brokers: ${purpose}${shortage}`, parameter)
   }
   const type = added > 0 ? 'INCREASE_BROKER_COUNT' : 'DECREASE_BROKER_COUNT'

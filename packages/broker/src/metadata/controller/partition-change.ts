@@ -17,7 +17,7 @@ export type Election =
    * committed records.
    */
   | 'online'
-  /** Like `online`, but prefers the first replica over the current leader. */
+  /** Elects the first replica if it is eligible. Otherwise behaves like the `online` election. */
   | 'preferred'
   /**
    * Like `online`, but if no available replica is known to hold all committed records, elects any

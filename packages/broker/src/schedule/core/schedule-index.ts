@@ -12,10 +12,10 @@ import { pack, packedLength, unpack } from './packed.ts'
 /**
  * The kinds of record in a topic that stores delayed jobs:
  * - `job`, `cron`: a job or a cron schedule that is waiting for its due time.
- * - `dedup`: the id of a job that was already moved to its target topic. Until `dueMs`, a new job
- *   with that id counts as a duplicate if the new job sets `dedupMs`.
- * - `move`: jobs that are due and are being written to their target topic. The record keeps the
- *   jobs safe until that write succeeds.
+ * - `dedup`: the id of a job that was already moved to its target topic. This record expires at
+ *   its `dueMs`. Until then, a new job with that id is a duplicate if the new job sets `dedupMs`.
+ * - `move`: jobs that are due and are being written to their target topic. The record holds a
+ *   durable copy of the jobs until that write succeeds.
  * - `none`: a tombstone or an invalid record.
  */
 const kinds = ['none', 'job', 'cron', 'dedup', 'move'] as const

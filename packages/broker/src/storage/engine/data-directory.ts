@@ -1,5 +1,5 @@
 // Manages the files of one data directory. This class locks the directory, lists its LMDB
-// environments, and saves how much data has been flushed.
+// environments, and records in `.unsynced` the position up to which the data has been flushed.
 //
 //   <directory>/.klamm.lock        locked while the directory is open
 //   <directory>/.lock              names the process that has it open

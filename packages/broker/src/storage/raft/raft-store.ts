@@ -40,7 +40,10 @@ interface Head {
 /** Disk space that is set aside so that Raft can still write when the disk is full. */
 const spareBytes = 2 * 1024 * 1024
 
-/** Opens the store; call `load` next. Throws StorageError `corrupt`. */
+/**
+ * Opens the store. Call `load` next. Throws a StorageError with the code `corrupt` if the database
+ * file is corrupt.
+ */
 export function openRaftStore(engine: StorageEngine, environmentName: string): RaftStore {
   return new RaftStore(engine.open(environmentName))
 }

@@ -68,8 +68,8 @@ export class BatchChunk {
   #words: Uint32Array = noWords
   #signed: Int32Array = noSigned
   /**
-   * The record batches whose bytes are still in memory, by row number. Undefined if there are no
-   * such batches.
+   * The record batches whose bytes are still in memory, or undefined if there are none. The array
+   * position of a batch is the number of its row in this chunk of the batch index.
    */
   #appended: (Appended | undefined)[] | undefined
   #appendedCount = 0

@@ -296,8 +296,8 @@ export class CommitQueue {
     const { segments, builder, log } = this.#options
     if (sealed !== undefined) {
       segments.sealed(sealed)
-      // Flush the finished segment file now. If neither LMDB nor a background flusher syncs the
-      // writes, this flush leaves less data to flush at a clean shutdown.
+      // Without a background flusher, flush each segment file as soon as it is finished. A graceful
+      // shutdown then has less data left to flush.
       if (this.#flusher === undefined) {
         segments
           .environment(sealed.id)

@@ -18,7 +18,10 @@ import { checkpointRowsOf, hasSpaceFor, type LoadedStore } from './load-store.ts
 import { lossOf } from './recovery.ts'
 import type { LogSnapshot, SegmentStoreOptions } from './store-api.ts'
 
-/** An index checkpoint is due after this many bytes of batches, however few batches that is. */
+/**
+ * The store normally saves its batch index after a certain number of batches. It also saves the
+ * index after this many bytes of batches, in case the batches are few and large.
+ */
 const checkpointBytes = 256 * 1024 * 1024
 /**
  * A small batch index is not worth saving. On close, the store saves an index for the first time
@@ -121,7 +124,7 @@ export class IndexCheckpointer implements PagesListener {
       this.#store.file.markCorrupt()
     } catch (cause) {
       const advice = 'delete the directory "index" in the data directory before the next start'
-      log.error(`marking the batch index as corrupt failed: ${advice}`, { error: cause })
+      log.error(`failed to mark the batch index as corrupt: ${advice}`, { error: cause })
     }
     queue.fail(error)
   }

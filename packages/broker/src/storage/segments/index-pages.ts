@@ -165,9 +165,9 @@ export class IndexPages implements PageSource {
   }
 
   /**
-   * Finishes the work that `discard` postponed, for up to `maxPages` chunks of index entries. Each
-   * chunk describes deleted batches. This method reads the chunk from disk to find the segment file
-   * of each batch, and lowers that file's count of batches in use.
+   * Releases the deleted batches of up to `maxPages` chunks that were passed to `discard`. Each
+   * chunk is one page of the index on disk. This method reads the page to find the segment file of
+   * each batch, and lowers that file's count of batches in use.
    */
   releaseDiscarded(maxPages = Number.POSITIVE_INFINITY): void {
     for (let i = 0; i < maxPages; i++) {

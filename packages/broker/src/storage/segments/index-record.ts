@@ -93,9 +93,9 @@ export const maxLogIdBytes = 39
 const idAt = 32
 
 /**
- * A change to a log, such as a truncation, is stored as an array of 64-bit floats. Field `i` of the
- * change is at array position `numberAt[i]`. Position 3 is skipped, because it already holds the
- * log's numeric id and the kind of change.
+ * A change to a log, such as a truncation, is stored in slots of 8 bytes. The change's arguments
+ * are 64-bit floats, and argument `i` is in slot `numberAt[i]`. Slot 3 is not available for
+ * arguments, because the log's numeric id and the kind of change are packed into it.
  */
 const numberAt = [0, 1, 2, 4, 5, 6] as const
 

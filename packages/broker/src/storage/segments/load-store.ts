@@ -23,8 +23,9 @@ import type { SegmentStoreOptions, StoreSizes } from './store-api.ts'
  */
 const minCheckpointRows = 65_536
 /**
- * A save of the batch indexes takes longer when more logs have changed. So a store with many logs
- * saves less often. It waits until the logs have gained this many index entries each, on average.
+ * An index checkpoint saves the batch indexes, which have one row per batch. A checkpoint takes
+ * longer when more logs have changed. So the store waits until the number of new rows reaches this
+ * value times the number of logs.
  */
 const checkpointRowsPerLog = 16
 /**

@@ -22,9 +22,9 @@ export class PartitionHistory {
   readonly #newPartitions: NewPartitions
   /**
    * The ids of the topics that `compare` has already checked for newly added partitions. The check
-   * treats a partition without a committed offset as new, so it must not be repeated. After
-   * partitions are assigned, some members make their first commit sooner than others. A check at
-   * that moment would mistake the slower members' partitions for new ones.
+   * treats a partition without a committed offset as new. Suppose that it ran again when only some
+   * members have made their first commit. It would then mistake the other members' partitions for
+   * new ones. So each topic is checked only once.
    */
   #compared: ReadonlySet<Uuid> = new Set()
 

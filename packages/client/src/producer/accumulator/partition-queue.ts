@@ -260,7 +260,10 @@ export class PartitionQueue<S extends RecordSink, T> {
     this.#check()
   }
 
-  /** Returns the expired batches, oldest first, as a copy so that the caller can drop them. */
+  /**
+   * Returns the expired batches, oldest first. The result is a new array, so the caller can remove
+   * batches from this queue while it iterates.
+   */
   overdue(nowMs: number): Batch<S, T>[] {
     const late = this.#started.filter(batch => batch.deadlineMs <= nowMs && !batch.isAbandoned)
     for (const batch of this.#fresh) {

@@ -68,7 +68,7 @@ export function stalledMember(observed: Observations): Finding | undefined {
   const isOverdue = ageMs(stuck, observed) >= overdueMs || observed.windowMs >= overdueMs
   const interval = isOverdue
     ? ''
-    : 'Clients commit every 5 to 30 s, so first observe for longer, with `--window 60s`. '
+    : 'Clients commit only every 5 to 30 s, so first check again with `--window 60s`. '
   return {
     code: 'stalled',
     severity: isOverdue ? 'problem' : 'warning',
