@@ -15,7 +15,7 @@ const computing = {
   // Each worker optimizes the same code again, so there is only one worker per core.
   maxWorkers: availableParallelism(),
   sequence: { groupOrder: 2 },
-  testTimeout: 300_000,
+  testTimeout: 180_000,
   isolate: false,
   execArgv: [
     '--min-semi-space-size=128',

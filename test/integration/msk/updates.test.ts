@@ -156,7 +156,8 @@ describe('updates', () => {
     }
     await completed(msk, await scale(6))
     const problem =
-      'would be impossible to undo, because the cluster needs 4 more broker ids, but has 3 left'
+      'if the scale-in failed, it would be impossible to undo, because the cluster needs 4 more ' +
+      'broker ids, but has 3 left'
     await expect(scale(2)).rejects.toMatchObject(rejection('BadRequest', problem))
     await completed(msk, await scale(4))
   })

@@ -212,7 +212,9 @@ test(
     await (await kafka.queue('mail')).add('a', 1)
     const consumer = kafka.shareConsumer({ groupId: 'mail', topics: ['mail'] })
     for await (const _ of consumer.messages()) {
-      expect(() => consumer.setConcurrency(3)).toThrow('must be called after run()')
+      expect(() => consumer.setConcurrency(3)).toThrow(
+        'setConcurrency() must be called after run()',
+      )
       break
     }
   }),

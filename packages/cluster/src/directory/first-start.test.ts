@@ -47,7 +47,9 @@ test('rejects a directory with broker data but no cluster.json, and deletes noth
   writeFileSync(join(first, 'records'), 'all there is')
   await clearFirstStartMarker(first)
   rmSync(join(path, 'cluster.json'))
-  await expect(directories()).rejects.toThrow('broker-1, but its cluster.json is missing')
+  await expect(directories()).rejects.toThrow(
+    'contains data in broker-1, but its cluster.json is missing',
+  )
   expect(existsSync(join(first, 'records'))).toBe(true)
 })
 

@@ -121,7 +121,9 @@ test('a peer’s broker id must match its certificate, whichever side connects',
   expect(await echo(three.network, 1, 'it is not')).toBe('closed')
   const four = await broker(4, { contacts, certificateName, sockets: showing('CN=broker-3') })
   const call = four.network.connect({ kind: 'peer', brokerId: 1 })
-  await expect(call).rejects.toThrow('broker 1, but the name in its certificate is CN=broker-3')
+  await expect(call).rejects.toThrow(
+    'claims to be broker 1, but the name in its certificate is CN=broker-3',
+  )
 })
 
 test("peers.tls.name may be in Kafka's form or in OpenSSL's", async () => {

@@ -83,7 +83,9 @@ test('throws if the driver truncates the log but not the epoch cache', () => {
     kind: 'truncate',
     toOffset: 6,
   })
-  expect(() => machine.truncated(6)).toThrow('must be truncated together with the log')
+  expect(() => machine.truncated(6)).toThrow(
+    'the epoch cache must be truncated together with the log',
+  )
 })
 
 test('throws if the log is truncated below the high watermark', () => {
