@@ -27,7 +27,7 @@ export const brokerHeartbeat = handler({
     const { error, isCaughtUp, isFenced, shouldShutDown } = await controller.run(
       (active, { nowMs }) => active.heartbeat(request, nowMs),
     )
-    // A broker that is told it is not fenced concludes that it still leads its partitions. But a
+    // If we respond "not fenced", the broker concludes that it still leads its partitions. But a
     // newer controller could have fenced that broker without our knowledge. So confirm that we are
     // still the active controller before responding.
     if (isCaughtUp && !isFenced) await controller.confirm()

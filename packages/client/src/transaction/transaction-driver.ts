@@ -107,7 +107,7 @@ export class TransactionDriver {
 
   /**
    * Begins a transaction. `open` is called synchronously at the moment when the transaction begins.
-   * It must return a listener, which is told later how the transaction ended.
+   * It must return a listener, which later receives the transaction's result.
    */
   async begin(
     timeoutMs: number,

@@ -19,7 +19,7 @@ import { commitOffsets, committerOf, type OffsetsOwner } from './transaction-off
 export interface TransactionOptions {
   /**
    * When this signal aborts, the transaction is aborted with ERR_ABORTED. If a commit is already
-   * under way, it gets two more seconds. If it has not completed by then, it fails with
+   * in progress, it gets two more seconds. If it has not completed by then, it fails with
    * ERR_COMMIT_UNKNOWN.
    */
   readonly signal?: AbortSignal | undefined

@@ -63,7 +63,7 @@ interface Delay {
 /**
  * Invariants:
  * - At most one request is in flight.
- * - The fetch session is told to fetch exactly the partitions in state `fetching`.
+ * - The planner asks the fetch session for exactly the partitions in state `fetching`.
  * - A partition is fetched in one leader epoch at a time. Late results for an earlier epoch are
  *   ignored.
  */

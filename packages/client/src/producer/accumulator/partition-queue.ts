@@ -2,7 +2,7 @@
 // idempotent producer's records ordered and free of duplicates (KIP-98, KIP-360).
 //
 // A retried batch keeps its sequence number, so that the broker can detect a duplicate. If a batch
-// fails for good, the broker may reject later batches because a number is missing. The producer
+// fails permanently, the broker may reject later batches because a number is missing. The producer
 // then raises its epoch and restarts the numbers at 0, unless that could store duplicates (see
 // renumbering.ts). Other partitions keep their epoch, because brokers check it per partition.
 

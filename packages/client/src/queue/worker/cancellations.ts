@@ -23,7 +23,7 @@ export class Cancellations {
   readonly #listener: CancellationListener
   /**
    * 'late' means that reading the cancellations has timed out. 'stopped' means that reading has
-   * ended for good. In both states, jobs start without waiting for the cancellations to be read.
+   * ended permanently. In both states, jobs start without waiting for cancellations to be read.
    */
   #state: 'available' | 'late' | 'stopped' = 'available'
 

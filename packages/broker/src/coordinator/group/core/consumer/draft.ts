@@ -1,6 +1,6 @@
 // A `Draft` lets a request handler read its own changes to a consumer group before they are in the
 // log. `write` queues a record for appending, and also applies the record to the in-memory group.
-// Disposing of the draft undoes those in-memory changes, because the group may change for good only
+// Disposing of the draft undoes those in-memory changes, because a change may become permanent only
 // after the append has succeeded.
 //
 // Copying the group would achieve the same, but its cost would grow with the size of the group.
