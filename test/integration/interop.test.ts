@@ -15,7 +15,7 @@ const modes: readonly ClusterMode[] = ['inline', 'worker', 'process']
  * The modes differ in how brokers are started and connected, not in how they handle a request.
  * These behaviours cover replication, the group coordinator and forwarding to the controller.
  */
-const inEveryMode = /: zstd$|^an idempotent producer|^a group goes on|^topics are created/
+const inEveryMode = /: zstd$|^an idempotent producer|^a group resumes|^topics are created/
 
 // The clusters start before the tests are defined, because the list depends on what the clients
 // support. The tests run concurrently: they mostly wait.

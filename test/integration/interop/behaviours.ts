@@ -30,17 +30,17 @@ const assignors = [
 
 export const behaviours: readonly Behaviour[] = [
   ...codecs.map(codec => ({
-    name: `records come back as they went: ${codec}`,
+    name: `produced records are consumed unchanged: ${codec}`,
     check: (...all: CheckArguments) => recordsComeBack(codec, ...all),
   })),
-  { name: 'an idempotent producer: each record once, in order', check: recordsInOrder },
-  { name: 'reading begins at an offset or a time', check: readFromThere },
+  { name: 'an idempotent producer writes each record once, in order', check: recordsInOrder },
+  { name: 'a consumer starts at an offset or a timestamp', check: readFromThere },
   {
-    name: 'aborted transactions are not seen',
+    name: 'a read_committed consumer skips aborted transactions',
     isOffered: ({ readsCommitted }) => readsCommitted,
     check: transactions,
   },
-  { name: 'a group goes on where it had committed', check: resume },
+  { name: 'a group resumes from its committed offsets', check: resume },
   ...assignors.map(assignor => ({
     name: `a group shared with @klamm/client: ${assignor}`,
     isOffered: (client: InteropClient) => client.assignors.includes(assignor),
@@ -53,9 +53,9 @@ export const behaviours: readonly Behaviour[] = [
     isOffered: ({ name }) => name !== 'platformatic',
     check: migrationStory,
   },
-  { name: 'a topic comes into being with its first record', check: createdBySending },
-  { name: 'topics are created, given partitions and deleted', ...administered(topics) },
-  { name: 'configs of a topic are set and told', ...administered(configs) },
+  { name: 'producing to an unknown topic auto-creates it', check: createdBySending },
+  { name: 'topics are created, expanded with partitions and deleted', ...administered(topics) },
+  { name: 'topic configs are altered and described', ...administered(configs) },
   { name: 'groups are listed, described and deleted', ...administered(groups) },
 ]
 
@@ -98,14 +98,14 @@ async function recordsComeBack(
     if (!client.setsTimestamps) {
       assert(
         times.every(each => each >= sentMs && each <= Date.now()),
-        `sent now: ${times}`,
+        `the timestamps must be the time of the send, got ${times}`,
       )
     }
     const expected = sent.map((each, offset): Seen => {
       const timestamp = client.setsTimestamps ? each.timestamp : (times[offset] ?? 0)
       return { ...each, timestamp, partition: 0, offset }
     })
-    assert.deepEqual(seen, expected, `as ${reader.name} sees it`)
+    assert.deepEqual(seen, expected, `as consumed by ${reader.name}`)
   }
 }
 
@@ -158,7 +158,10 @@ async function resume(...[site, client]: CheckArguments): Promise<void> {
     const member = await client.join(groupId, topic, client.assignors[0] ?? '')
     const isDone = async (): Promise<true | undefined> =>
       member.seen.length >= to - from || undefined
-    await eventually(isDone, () => `${from} to ${to}, not only ${valuesOf(member.seen)}`)
+    await eventually(
+      isDone,
+      () => `consuming records ${from} to ${to} (got ${valuesOf(member.seen)})`,
+    )
     await member.leave()
     assert.deepEqual(valuesOf(member.seen), valuesOf(numbered(from, to)))
   }
@@ -202,7 +205,7 @@ async function topics(site: Site, admin: InteropAdmin, client: InteropClient): P
   await admin.deleteTopic(topic)
   await eventually(
     async () => !(await client.topics()).includes(topic) || undefined,
-    `${topic} is gone`,
+    `the deletion of ${topic}`,
   )
 }
 
@@ -211,7 +214,7 @@ async function configs(site: Site, admin: InteropAdmin): Promise<void> {
   await admin.setConfig(topic, 'retention.ms', '86400000')
   await eventually(
     async () => (await admin.config(topic, 'retention.ms')) === '86400000' || undefined,
-    'the new retention',
+    'the new retention.ms',
   )
 }
 

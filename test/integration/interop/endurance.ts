@@ -33,7 +33,7 @@ export async function endure(site: Site, seconds: number): Promise<number> {
     new Set(members.flatMap(({ seen }: Member) => seen.map(({ value }) => value))).size
   await eventually(
     async () => seenCount() === count || undefined,
-    () => `the group sees ${count} records and not only ${seenCount()}`,
+    () => `the group consuming ${count} records (got ${seenCount()})`,
     recoveryMs,
   )
   await Promise.all(members.map(member => member.leave()))

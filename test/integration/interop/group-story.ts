@@ -148,7 +148,7 @@ class Group {
         .map(({ value }) => value)
     const isSeen = async (): Promise<true | undefined> =>
       new Set(values()).size === sent.length || undefined
-    await eventually(isSeen, () => `${members.length} members see ${sent}, not only ${values()}`)
+    await eventually(isSeen, () => `${members.length} members consuming ${sent} (got ${values()})`)
     return { sent, seen: values() }
   }
 }

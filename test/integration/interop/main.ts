@@ -32,7 +32,7 @@ const known = new Map([
 ])
 
 const program = new Command('interop:kafka')
-  .description('runs the interop suite against any Kafka cluster; what it makes there is deleted')
+  .description('runs the interop suite against any Kafka cluster, then deletes what it created')
   .requiredOption('--bootstrap <servers>', 'host:port, or several with commas')
   .addOption(
     new Option('--client <names...>', 'these clients only; java needs KAFKA_HOME, librdkafka pip')
@@ -41,7 +41,7 @@ const program = new Command('interop:kafka')
   )
   .option(
     '--seconds <n>',
-    'let @klamm/client send and read for so long: kill brokers meanwhile',
+    'produce and consume with @klamm/client for n seconds, while you kill brokers',
     parseSeconds,
   )
   .parse()
@@ -50,7 +50,7 @@ process.exit(await main(program.opts<Options>()).catch(explain))
 function parseSeconds(text: string): number {
   const seconds = Number(text)
   if (seconds > 0 && seconds <= 86_400) return seconds
-  throw new InvalidArgumentError('a number of seconds, a day at most')
+  throw new InvalidArgumentError('It must be a number of seconds above 0 and at most 86400.')
 }
 
 /**
@@ -70,7 +70,7 @@ async function main({ bootstrap, client, seconds }: Options): Promise<number> {
     print(`cluster ${clusterId}, ${brokers.length} brokers`)
   } catch (error) {
     if (!KafkaError.is(error)) throw error
-    print(`no Kafka cluster answers at ${bootstrap}: ${error.message}`)
+    print(`cannot connect to a Kafka cluster at ${bootstrap}: ${error.message}`)
     return 2
   }
   const opened = client.flatMap(name => known.get(name)?.(site.brokers) ?? [])
@@ -79,9 +79,9 @@ async function main({ bootstrap, client, seconds }: Options): Promise<number> {
   if (client.includes('java')) cells.push(...shareCellsOf(site, 'java'))
   if (client.includes('librdkafka')) cells.push(librdkafkaCellOf(site))
   if (seconds !== undefined) {
-    const behaviour = `${seconds} s of sending and reading, and nothing is lost`
+    const behaviour = `no record is lost in ${seconds} s of producing and consuming`
     const run = async (): Promise<undefined> => {
-      print(`${await endure(site, seconds)} records were sent and read`)
+      print(`${await endure(site, seconds)} records were produced and consumed`)
     }
     cells.unshift({ client: 'klamm', behaviour, run })
   }
@@ -97,7 +97,7 @@ async function runAll(cells: readonly Cell[]): Promise<Outcome[]> {
   let isInterrupted = false
   process.once('SIGINT', () => {
     isInterrupted = true
-    print('ends when what is under way has ended')
+    print('interrupted: waiting for the running scenarios to finish')
   })
   const outcomes: Outcome[] = []
   const waiting = cells.values()

@@ -12,7 +12,7 @@ const loaders = new Map([
 
 const [name = '', brokers = '', groupId = '', topic = '', assignor = ''] = process.argv.slice(2)
 const open = await loaders.get(name)?.()
-if (open === undefined) throw new Error(`no client is called ${name}`)
+if (open === undefined) throw new Error(`unknown client: ${name}`)
 const member = await open(brokers.split(',')).join(groupId, topic, assignor)
 process.once('SIGTERM', () => void member.leave().then(() => process.exit()))
 let toldOwned = ''

@@ -41,7 +41,7 @@ export class Site implements AsyncDisposable {
     const request = { ...software, clusterId: null, nodeId: -1 }
     const response = await core.brokers.request('any', ApiVersions, request)
     if (response.apiKeys.some(({ apiKey }) => apiKey === apiKeys[api].key)) return
-    throw new Unsupported(`${api} is not served`)
+    throw new Unsupported(`the cluster does not support ${api}`)
   }
 
   async brokerConfig(name: string): Promise<string | null | undefined> {
