@@ -50,7 +50,7 @@ export class Auditor implements AsyncDisposable {
   /** Reads all records, after sending has finished. Resolves with the number of records. */
   async readAll(): Promise<number> {
     const ends = await this.ends()
-    if (ends.length === 0) throw new Error(`nobody says where the partitions of ${this.#topic} end`)
+    if (ends.length === 0) throw new Error(`could not fetch the end offsets of ${this.#topic}`)
     const names = ends.map(([name]) => name)
     this.#process.assign(names)
     const open = new Map(ends.filter(([, end]) => end > 0))

@@ -116,7 +116,7 @@ export class HistoryChecker {
       const missed = this.#partition(partition).firstBetween(from, to)
       if (missed === undefined) continue
       const { offset, value } = missed
-      const what = `${process} goes beyond ${offset}, where ${value} is; the group had all before ${from}`
+      const what = `${process} passes value ${value} at ${offset}; the group read up to ${from}`
       const about = { values: [value], offsets: [from - 1, offset, to] }
       this.findings.add('commit-too-far', partition, what, about)
     }
@@ -193,7 +193,9 @@ export class HistoryChecker {
       if (group !== undefined) this.#delivered(name, group, partition, offset, offset + count)
     }
     for (const [partition, offset] of altered ?? []) {
-      this.findings.add('altered', partition, `what is at ${offset}`, { offsets: [offset] })
+      this.findings.add('altered', partition, `the record at offset ${offset}`, {
+        offsets: [offset],
+      })
     }
   }
 
@@ -204,11 +206,11 @@ export class HistoryChecker {
       const committed = process.beginnings.get(partition)
       if (committed === undefined) log.passed(name, 0, offset)
       else if (offset < committed) {
-        const what = `${name} begins at ${offset}, and ${committed} was committed`
+        const what = `${name} starts at offset ${offset}, but ${committed} was committed`
         this.findings.add('commit-regress', partition, what, { offsets: [offset, committed - 1] })
       }
     } else if (offset < position) {
-      const what = `${name} was at ${position} and reads ${offset}`
+      const what = `${name} was at offset ${position} and reads offset ${offset}`
       const about = { offsets: [position - 1, offset], processes: [name] }
       this.findings.add('poll-backwards', partition, what, about)
     } else log.passed(name, position, offset)
@@ -240,14 +242,14 @@ export class HistoryChecker {
     ends.set(partition, Math.max(end, ends.get(partition) ?? 0))
     this.#partition(partition).learnsEnd(end)
     if (end >= endBefore) return
-    const what = `the end is ${end} after ${endBefore}`
+    const what = `the end offset went back from ${endBefore} to ${end}`
     this.findings.add('end-regress', partition, what, { offsets: [end, endBefore] })
   }
 
   #compareCommitted(group: string, [partition, offset]: PartitionOffset, committed: Bounds): void {
     const atLeast = committed.get(partition) ?? 0
     if (offset >= atLeast) return
-    const what = `${offset} is told of ${group}, and ${atLeast} was committed`
+    const what = `OffsetFetch returned ${offset} for ${group}, but ${atLeast} was committed`
     this.findings.add('commit-regress', partition, what, { offsets: [offset - 1, atLeast - 1] })
   }
 

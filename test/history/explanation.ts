@@ -34,7 +34,7 @@ export class Explanation {
         const told = event.event === 'ok' ? (event.told ?? []) : []
         for (const [name, offset] of told) {
           if (name !== partition || !this.#isNew('told', [offset])) continue
-          this.#say(event, `is told ${offset}`)
+          this.#say(event, `receives offset ${offset}`)
         }
         if (!this.#operations.delete(event.op)) return
         this.#say(
@@ -50,7 +50,7 @@ export class Explanation {
         return
       case 'assign':
         if (event.partitions.includes(partition) && processes.length > 0) {
-          this.#say(event, 'begins to read it')
+          this.#say(event, 'is assigned the partition')
         }
         return
       case 'complete':
@@ -111,10 +111,10 @@ export class Explanation {
   }
 }
 
-const unlucky = { fail: 'fails', info: 'does not learn what became of it' } as const
+const unlucky = { fail: 'fails', info: 'gets an unknown outcome' } as const
 
 function ok(offsets: readonly number[] | undefined): string {
-  return offsets === undefined ? 'succeeds' : `is told ${offsets.join(', ')}`
+  return offsets === undefined ? 'succeeds' : `is acknowledged at ${offsets.join(', ')}`
 }
 
 function range(first: number, count: number): string {

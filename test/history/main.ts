@@ -6,8 +6,8 @@ import { rules } from './rules.ts'
 import { verdictOf } from './verdict.ts'
 
 const program = new Command('history')
-  .description('checks what clients did and were told')
-  .argument('<file>', 'as `npm run chaos` writes it')
+  .description('checks a recorded history of client operations for anomalies')
+  .argument('<file>', 'a history file written by `npm run chaos`')
   .parse()
 const [path = ''] = program.args
 const { eventCount, counts, explanations } = await verdictOf(() => readHistory(path))

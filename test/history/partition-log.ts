@@ -145,7 +145,7 @@ export class PartitionLog {
   complete(process: string): void {
     this.#isComplete = true
     for (const { value, offset } of this.#keys?.lostTo(process) ?? []) {
-      const what = `${process} finds nothing of the key of ${value} from ${offset} on`
+      const what = `${process} finds no record with the key of ${value} from offset ${offset}`
       this.#findings.add('compaction-lost-latest', this.name, what, {
         values: [value],
         offsets: [offset],
@@ -173,7 +173,7 @@ export class PartitionLog {
       const missed = this.firstBetween(from, to)
       if (missed === undefined) continue
       const { offset, value } = missed
-      const what = `${process} goes on at ${to} after ${from - 1}, and others read ${value} at ${offset}`
+      const what = `${process} skips from ${from - 1} to ${to}; others read ${value} at ${offset}`
       this.#findings.add('poll-skip', this.name, what, {
         values: [value],
         offsets: [from - 1, offset, to],
@@ -206,7 +206,7 @@ export class PartitionLog {
     }
     if (there < 0) this.#values.set(offset, value + 1)
     else if (there !== value) {
-      const what = `at ${offset} there is ${there} and ${value}`
+      const what = `offset ${offset} has both ${there} and ${value}`
       this.#findings.add('inconsistent-offsets', this.name, what, {
         values: [there, value],
         offsets: [offset],
@@ -259,7 +259,7 @@ export class PartitionLog {
       // Values that were never sent, and duplicates, are already reported under other rules.
       if (writer === 0 || this.#offsets.get(value) - 1 !== offset) continue
       if (before > value) {
-        const what = `${this.#processes[writer]} sent ${value} before ${before}, which is before it`
+        const what = `${this.#processes[writer]} sent ${value} before ${before}, but it is later,`
         this.#findings.add('send-order', this.name, `${what} at ${offset}`, {
           values: [value, before],
           offsets: [offset],
@@ -279,7 +279,7 @@ export class PartitionLog {
   }
 
   #tooEarly(value: number, offset: number, endBefore: number): void {
-    const what = `${value} is at ${offset}, and ${endBefore - 1} was taken before it was sent`
+    const what = `${value} is at ${offset}, but offset ${endBefore - 1} existed before it was sent`
     this.#findings.add('realtime-order', this.name, what, {
       values: [value],
       offsets: [offset, endBefore - 1],

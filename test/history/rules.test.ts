@@ -37,10 +37,10 @@ const own = (process: string, generation: number): HistoryEvent => {
 
 const examples: Readonly<Record<RuleName, Examples>> = {
   phantom: {
-    broken: { 'a value that nobody sent': [read('r', 0, 7)] },
+    broken: { 'a value that no producer sent': [read('r', 0, 7)] },
     kept: {
       'a value before it is acknowledged': [send('a', 0, 0), read('r', 0, 0), acked('a', 0, 0)],
-      'a value of unknown fate': [send('a', 0, 0), ended('info', 'a', 0), read('r', 0, 0)],
+      'an indeterminate send': [send('a', 0, 0), ended('info', 'a', 0), read('r', 0, 0)],
       'a value of a process that crashed': [
         send('a', 0, 0),
         { event: 'end', process: 'a', atMs: 0 },
@@ -50,7 +50,7 @@ const examples: Readonly<Record<RuleName, Examples>> = {
   },
   'aborted-read': {
     broken: {
-      'of an aborted transaction': [...transaction(ended('fail', 'a', 0)), read('r', 0, 0)],
+      'a value of an aborted transaction': [...transaction(ended('fail', 'a', 0)), read('r', 0, 0)],
       'read afterwards': [send('a', 0, 0), ended('fail', 'a', 0), read('r', 0, 0)],
       'read before': [send('a', 0, 0), read('r', 0, 0), ended('fail', 'a', 0)],
     },
@@ -78,7 +78,7 @@ const examples: Readonly<Record<RuleName, Examples>> = {
     kept: { 'two readers agree': [...stored(3), read('r', 0, 0, 3), read('s', 0, 0, 3)] },
   },
   duplicate: {
-    broken: { 'once more at the end': [...stored(2), read('r', 0, 0, 2), read('r', 2, 0)] },
+    broken: { 'a value stored twice': [...stored(2), read('r', 0, 0, 2), read('r', 2, 0)] },
     kept: { 'read again after an assignment': [read2(), assign('r'), read('r', 0, 0, 2)].flat() },
   },
   misplaced: {
@@ -87,18 +87,18 @@ const examples: Readonly<Record<RuleName, Examples>> = {
       'read before': [send('a', 0, 0), read('r', 0, 0), acked('a', 0, 5)],
     },
     kept: {
-      'an offset that was not told': [send('a', 0, 0), acked('a', 0, -1), read('r', 0, 0)],
+      'an acknowledgement without an offset': [send('a', 0, 0), acked('a', 0, -1), read('r', 0, 0)],
     },
   },
   'lost-write': {
     broken: {
-      'a reader goes on after it': [
+      'a consumer reads past the missing value': [
         ...stored(1),
         send('b', 0, 1),
         acked('b', 0, 1),
         read('r', 1, 1),
       ],
-      'in the middle of a call': [...stored(3), read('r', 0, 0), read('r', 2, 2), complete('r')],
+      'a gap within one send': [...stored(3), read('r', 0, 0), read('r', 2, 2), complete('r')],
     },
     kept: {
       'not yet read': [...stored(2), read('r', 0, 0)],
@@ -116,11 +116,11 @@ const examples: Readonly<Record<RuleName, Examples>> = {
   },
   unseen: {
     broken: {
-      'the end of the log is gone': [...stored(2), read('r', 0, 0), complete('r')],
-      'all of it is gone': [...stored(1), complete('r')],
+      'the tail of the log is missing': [...stored(2), read('r', 0, 0), complete('r')],
+      'the whole log is missing': [...stored(1), complete('r')],
     },
     kept: {
-      'it was sent after everything was read': [
+      'a value sent after the final read': [
         ...stored(1),
         read('r', 0, 0),
         complete('r'),
@@ -131,11 +131,11 @@ const examples: Readonly<Record<RuleName, Examples>> = {
   },
   'torn-transaction': {
     broken: {
-      'a partition lacks its part': [...transaction(told('a', 0)), read('r', 0, 0, 2), ...other()],
-      'of unknown outcome': [...transaction(ended('info', 'a', 0)), complete('r'), ...other(0)],
+      'one partition lacks data': [...transaction(told('a', 0)), read('r', 0, 0, 2), ...other()],
+      'an unknown outcome': [...transaction(ended('info', 'a', 0)), complete('r'), ...other(0)],
     },
     kept: {
-      'all of it': [...transaction(told('a', 0)), read('r', 0, 0, 2), complete('r'), ...other(0)],
+      'fully read': [...transaction(told('a', 0)), read('r', 0, 0, 2), complete('r'), ...other(0)],
       'a partition that is not read to its end': [...transaction(told('a', 0)), ...other(0)],
     },
   },
@@ -143,27 +143,27 @@ const examples: Readonly<Record<RuleName, Examples>> = {
     broken: { committed: [...transaction(told('a', 0)), complete('r'), ...other()] },
     kept: {
       aborted: [...transaction(ended('fail', 'a', 0)), complete('r'), ...other()],
-      'of unknown outcome': [...transaction(ended('info', 'a', 0)), complete('r'), ...other()],
+      'an unknown outcome': [...transaction(ended('info', 'a', 0)), complete('r'), ...other()],
     },
   },
   'inexact-copy': {
     broken: {
-      'one is missing': copied(0),
+      'a record is missing': copied(0),
       reordered: copied(1, 0),
-      'one too many': copied(0, 1, 2),
+      'an extra record': copied(0, 1, 2),
     },
     kept: { exact: copied(0, 1) },
   },
   'compaction-lost-latest': {
     broken: {
-      'a key is gone': [compact(2), ...stored(3), read('r', 2, 2), complete('r')],
-      'an earlier value of the key is there': [
+      'a key is missing': [compact(2), ...stored(3), read('r', 2, 2), complete('r')],
+      'only an earlier value of the key remains': [
         compact(1),
         ...stored(2),
         read('r', 0, 0),
         complete('r'),
       ],
-      'its offset was not told': [
+      'the latest value was acknowledged without an offset': [
         compact(1),
         ...stored(1),
         send('a', 1, 1),
@@ -171,7 +171,7 @@ const examples: Readonly<Record<RuleName, Examples>> = {
         read('r', 0, 0),
         complete('r'),
       ],
-      'it was read before the last reader began anew': [
+      'the value was read only before the final consumer restarted': [
         compact(1),
         ...stored(1),
         read('r', 0, 0),
@@ -180,20 +180,20 @@ const examples: Readonly<Record<RuleName, Examples>> = {
       ],
     },
     kept: {
-      'a later value of the key is there': [
+      'a later value of the key remains': [
         compact(2),
         ...stored(3),
         read('r', 1, 1, 2),
         complete('r'),
       ],
-      'others have read what is gone': [
+      'another consumer read a value before it was compacted away': [
         compact(2),
         ...stored(3),
         read('s', 0, 0, 3),
         read('r', 1, 1, 2),
         complete('r'),
       ],
-      'the later value is of unknown fate': [
+      'the send of the later value has an unknown outcome': [
         compact(1),
         ...stored(1),
         send('a', 1, 1),
@@ -201,7 +201,7 @@ const examples: Readonly<Record<RuleName, Examples>> = {
         read('r', 1, 1),
         complete('r'),
       ],
-      'it was sent after everything was read': [
+      'a value sent after the final read': [
         compact(1),
         ...stored(1),
         read('r', 0, 0),
@@ -213,7 +213,7 @@ const examples: Readonly<Record<RuleName, Examples>> = {
   },
   'send-order': {
     broken: {
-      'two sends at once change places': [
+      'two concurrent sends are reordered': [
         send('a', 0, 0),
         send('a', 1, 1),
         acked('a', 0),
@@ -221,7 +221,7 @@ const examples: Readonly<Record<RuleName, Examples>> = {
         read('r', 0, 1),
         read('r', 1, 0),
       ],
-      'the records of one send': [
+      'the records of one send are reordered': [
         send('a', 0, 0, 2),
         acked('a', 0),
         read('r', 0, 1),
@@ -229,7 +229,7 @@ const examples: Readonly<Record<RuleName, Examples>> = {
       ],
     },
     kept: {
-      'of two processes': [
+      'sends of two processes are reordered': [
         send('a', 0, 0),
         send('b', 0, 1),
         acked('a', 0),
@@ -241,13 +241,13 @@ const examples: Readonly<Record<RuleName, Examples>> = {
   },
   'realtime-order': {
     broken: {
-      'before what was acknowledged': [
+      'a value precedes one that was already acknowledged': [
         send('a', 0, 0),
         acked('a', 0, 5),
         send('b', 0, 1),
         acked('b', 0, 3),
       ],
-      'it was never acknowledged': [
+      'an unacknowledged value precedes one that was already acknowledged': [
         send('a', 0, 0),
         acked('a', 0, 1),
         send('b', 0, 1),
@@ -256,14 +256,14 @@ const examples: Readonly<Record<RuleName, Examples>> = {
       ],
     },
     kept: {
-      'at the same time': [send('b', 0, 1), send('a', 0, 0), acked('a', 0, 5), acked('b', 0, 3)],
+      'concurrent sends': [send('b', 0, 1), send('a', 0, 0), acked('a', 0, 5), acked('b', 0, 3)],
     },
   },
   'poll-skip': {
     broken: {
       'between two polls': [...stored(3), read('s', 0, 0, 3), read('r', 0, 0), read('r', 2, 2)],
-      'at the beginning': [...stored(2), read('s', 0, 0, 2), read('r', 1, 1)],
-      'what compaction has to leave': [
+      'at the start of the log': [...stored(2), read('s', 0, 0, 2), read('r', 1, 1)],
+      'a value that compaction must retain': [
         compact(2),
         ...stored(3),
         read('s', 0, 0, 3),
@@ -272,14 +272,14 @@ const examples: Readonly<Record<RuleName, Examples>> = {
       ],
     },
     kept: {
-      'nothing is there': [
+      'the skipped offsets hold no record': [
         ...stored(1),
         send('a', 1, 1),
         acked('a', 1, 4),
         read('r', 0, 0),
         read('r', 4, 1),
       ],
-      'a member that is assigned anew': [
+      'a newly assigned member starts at the committed offset': [
         ...stored(3),
         assign('s', 'g'),
         read('s', 0, 0, 2),
@@ -290,10 +290,10 @@ const examples: Readonly<Record<RuleName, Examples>> = {
     },
   },
   'poll-backwards': {
-    broken: { 'the same again': [...read2(), read('r', 1, 1)] },
+    broken: { 'a consumer reads an offset again': [...read2(), read('r', 1, 1)] },
     kept: {
-      'a member is assigned anew': [...read2(), assign('r', 'g'), read('r', 0, 0)],
-      'a member of a client that does so': [
+      'a member gets a new assignment': [...read2(), assign('r', 'g'), read('r', 0, 0)],
+      'a member whose client is known to redeliver records': [
         ...stored(2),
         {
           event: 'assign',
@@ -310,7 +310,7 @@ const examples: Readonly<Record<RuleName, Examples>> = {
   },
   'end-regress': {
     broken: {
-      'one who asks twice': [
+      'one client requests the end offset twice': [
         begin('r', 8, { asksEnds: true }),
         told('r', 8, 3),
         begin('r', 9, { asksEnds: true }),
@@ -318,13 +318,13 @@ const examples: Readonly<Record<RuleName, Examples>> = {
       ],
     },
     kept: {
-      'another one knows more': [
+      'another client has received a higher end offset': [
         begin('r', 8, { asksEnds: true }),
         told('r', 8, 3),
         begin('s', 9, { asksEnds: true }),
         told('s', 9, 2),
       ],
-      'two questions at once': [
+      'two concurrent requests': [
         begin('r', 8, { asksEnds: true }),
         begin('r', 9, { asksEnds: true }),
         told('r', 9, 3),
@@ -334,7 +334,7 @@ const examples: Readonly<Record<RuleName, Examples>> = {
   },
   'commit-regress': {
     broken: {
-      'a new member begins too early': [
+      'a new member starts below the committed offset': [
         ...stored(2),
         assign('r', 'g'),
         read('r', 0, 0, 2),
@@ -342,7 +342,7 @@ const examples: Readonly<Record<RuleName, Examples>> = {
         assign('s', 'g'),
         read('s', 1, 1),
       ],
-      'a member that lost its partition comes too late': [
+      'a late commit of a member that lost its partition takes effect': [
         ...stored(2),
         assign('r', 'g'),
         read('r', 0, 0, 2),
@@ -353,7 +353,7 @@ const examples: Readonly<Record<RuleName, Examples>> = {
         begin('x', 3, { asksGroup: 'g' }),
         told('x', 3, 1),
       ],
-      'the coordinator tells less': [
+      'the coordinator returns an older committed offset': [
         ...stored(2),
         assign('r', 'g'),
         read('r', 0, 0, 2),
@@ -373,7 +373,7 @@ const examples: Readonly<Record<RuleName, Examples>> = {
         begin('r', 3, { commits: [[partition, 1]] }),
         told('x', 2, 1),
       ],
-      'an unknown commit may come last': [
+      'a commit with an unknown outcome may be applied last': [
         ...stored(2),
         assign('r', 'g'),
         read('r', 0, 0, 2),
@@ -383,7 +383,7 @@ const examples: Readonly<Record<RuleName, Examples>> = {
         begin('r', 3, { asksGroup: 'g' }),
         told('r', 3, 1),
       ],
-      'a commit that is still under way may come last': [
+      'a commit that is still in flight may be applied last': [
         ...stored(2),
         assign('r', 'g'),
         read('r', 0, 0, 2),
@@ -393,7 +393,7 @@ const examples: Readonly<Record<RuleName, Examples>> = {
         begin('x', 3, { asksGroup: 'g' }),
         told('x', 3, 1),
       ],
-      'an unknown commit may have been sent again after a rebalance': [
+      'a commit with an unknown outcome may have been retried after a rebalance': [
         ...stored(2),
         {
           event: 'assign',
@@ -411,7 +411,7 @@ const examples: Readonly<Record<RuleName, Examples>> = {
         begin('x', 3, { asksGroup: 'g' }),
         told('x', 3, 1),
       ],
-      'it was committed after the question': [
+      'a commit made after the OffsetFetch request was sent': [
         ...stored(2),
         assign('r', 'g'),
         read('r', 0, 0, 2),
@@ -423,14 +423,14 @@ const examples: Readonly<Record<RuleName, Examples>> = {
   },
   'commit-too-far': {
     broken: {
-      'a commit of what was not read yet': [
+      'a member commits past records that it has not read': [
         ...stored(2),
         read('x', 0, 0, 2),
         assign('r', 'g'),
         read('r', 0, 0),
         ...commits('r', 1, 2),
       ],
-      'a member leaves out what nobody has read': [
+      'a member skips a record that no member has read': [
         ...stored(2),
         read('x', 0, 0, 2),
         assign('r', 'g'),
@@ -438,7 +438,7 @@ const examples: Readonly<Record<RuleName, Examples>> = {
       ],
     },
     kept: {
-      'another member has read it': [
+      'another member has read the record': [
         ...stored(2),
         assign('s', 'g'),
         read('s', 0, 0),
@@ -447,8 +447,8 @@ const examples: Readonly<Record<RuleName, Examples>> = {
         read('r', 1, 1),
         ...commits('r', 1, 2),
       ],
-      'nothing is there': [...stored(1), assign('r', 'g'), read('r', 0, 0), ...commits('r', 1, 2)],
-      'it was compacted away': [
+      'an empty offset': [...stored(1), assign('r', 'g'), read('r', 0, 0), ...commits('r', 1, 2)],
+      'the record was compacted away': [
         compact(2),
         ...stored(3),
         read('x', 0, 0, 3),
@@ -461,7 +461,7 @@ const examples: Readonly<Record<RuleName, Examples>> = {
   },
   'double-owner': {
     broken: { 'in one generation': [own('r', 3), own('s', 3)] },
-    kept: { 'one after the other': [own('r', 3), own('s', 4), own('r', 3)] },
+    kept: { 'in successive generations': [own('r', 3), own('s', 4), own('r', 3)] },
   },
 }
 

@@ -2,25 +2,27 @@
 // acknowledged, or read by any process.
 
 export const rules = {
-  phantom: 'a value is read that nobody had sent by then',
-  'aborted-read': 'a value is read whose send failed or whose transaction was aborted',
-  altered: 'a record is not as it was sent',
+  phantom: 'a consumer reads a value that no producer had sent yet',
+  'aborted-read': 'a consumer reads a value whose send failed or whose transaction was aborted',
+  altered: 'a consumed record differs from the record that was produced',
   'inconsistent-offsets': 'two values are read at one offset',
   duplicate: 'one value is read at two offsets',
-  misplaced: 'a value is read elsewhere than where its sender was told',
-  'lost-write': 'an acknowledged value is read by nobody, though readers passed its place',
-  unseen: 'an acknowledged value is not there when everything is read at the end',
-  'torn-transaction': 'some values of a transaction are read, and others are missing at the end',
-  'lost-transaction': 'no value of a committed transaction is there at the end',
+  misplaced: 'a value is read at a different offset than the one acknowledged to its producer',
+  'lost-write': 'an acknowledged value is never read, although consumers have passed its offset',
+  unseen: 'an acknowledged value is missing from the final read of the partition',
+  'torn-transaction':
+    'some values of a transaction are read, and others are missing from the final read',
+  'lost-transaction': 'all values of a committed transaction are missing from the final read',
   'inexact-copy': "a copier's output differs from the committed records of its input",
-  'compaction-lost-latest': 'of a key of a compacted topic the last value is not there at the end',
-  'send-order': 'of two values of one process the later one comes first in the log',
-  'realtime-order': 'a value goes before what was known when its send began',
-  'poll-skip': 'a reader passes over a value that others have read',
-  'poll-backwards': 'a reader comes to a place where it has been, without being assigned anew',
-  'end-regress': 'who asks for the end of a partition is told an earlier one than before',
-  'commit-regress': 'a group has, or begins at, an offset before what it had committed',
-  'commit-too-far': 'a member commits or goes on beyond a value that no member has been given',
+  'compaction-lost-latest':
+    'the latest value of a key in a compacted topic is missing from the final read',
+  'send-order': 'two values of one process are in the log in the reverse of their send order',
+  'realtime-order': 'a value precedes a record that was acknowledged or read before it was sent',
+  'poll-skip': 'a consumer skips a value that other consumers have read',
+  'poll-backwards': 'a consumer goes back to an earlier offset without a new assignment',
+  'end-regress': 'a client receives a lower end offset for a partition than it did before',
+  'commit-regress': 'a group fetches, or starts at, an offset below its committed offset',
+  'commit-too-far': 'a member commits or consumes past a value that was delivered to no member',
   'double-owner': 'two members own one partition in one generation of their group',
 } as const satisfies Record<string, string>
 

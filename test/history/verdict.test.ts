@@ -19,9 +19,9 @@ test('the explanation of a finding lists only the operations involved', async ()
   const { explanations } = await verdictOf(() => history)
   expect(explanations).toEqual([
     [
-      'poll-skip: p-0: s goes on at 2 after 0, and others read 1 at 1',
+      'poll-skip: p-0: s skips from 0 to 2; others read 1 at 1',
       '      0.000 s  a sends 0 to 2',
-      '      0.000 s  a is told 0',
+      '      0.000 s  a is acknowledged at 0',
       '      0.000 s  r reads 0 to 2 at 0 to 2',
       '      0.000 s  s reads 0 at 0',
       '      0.000 s  s reads 2 at 2',
