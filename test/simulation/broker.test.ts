@@ -56,7 +56,10 @@ test('a failed broker stops immediately, without a controlled shutdown', async (
   const broker = cluster.running.find(({ quorum }) => quorum.controller.isActive)
   const startedMs = scheduler.nowMs
   broker?.failed(new Error('the disk is broken'))
-  await scheduler.settle(broker?.stop(30_000) ?? Promise.reject(new Error('nobody leads')), limitMs)
+  await scheduler.settle(
+    broker?.stop(30_000) ?? Promise.reject(new Error('no active controller')),
+    limitMs,
+  )
   expect(scheduler.nowMs - startedMs).toBeLessThan(100)
 })
 

@@ -194,7 +194,7 @@ export class Checkers {
   /** Checks a record that was delivered to a consumer. */
   consumed(topicId: string, partitionIndex: number, offset: number, value: string): void {
     const checker = this.#partitions.get(`${topicId}-${partitionIndex}`)
-    demand('REP-15', checker !== undefined, () => `${value} comes from a topic nobody has`)
+    demand('REP-15', checker !== undefined, () => `${value} comes from an unknown topic`)
     checker?.consumed(offset, value)
   }
 
@@ -342,7 +342,11 @@ export class Checkers {
       const record = acks[this.#checkedAcks]
       if (record === undefined) return
       const checker = this.#partitions.get(`${record.topicId}-${record.partitionIndex}`)
-      demand('REP-1', checker !== undefined, () => `${record.value}: in a topic nobody has`)
+      demand(
+        'REP-1',
+        checker !== undefined,
+        () => `${record.value} was acknowledged in an unknown topic`,
+      )
       checker?.acked(record)
     }
   }
@@ -390,13 +394,13 @@ export class Checkers {
     for (const broker of this.#options.cluster.running) {
       const { offset } = broker.quorum.image.position
       demand('META-1', offset === this.#metadata.newestOffset, () => {
-        return `broker ${broker.brokerId} is at ${offset} of ${this.#metadata.newestOffset}`
+        return `broker ${broker.brokerId} has metadata ${offset} of ${this.#metadata.newestOffset}`
       })
       for (const replica of broker.partitions) {
         const checker = this.#checkerOf(replica)
         const who = `broker ${broker.brokerId}`
         demand('LIV-P3', replica.highWatermark === checker.committedEnd, () => {
-          const committed = `${replica.highWatermark} committed of ${checker.committedEnd}`
+          const committed = `high watermark ${replica.highWatermark}, not ${checker.committedEnd}`
           return `${who}, ${nameOf(replica)}: ${committed}`
         })
         checker.mustHaveSeenAll()

@@ -148,7 +148,7 @@ export class CommittedLog {
   #mustBeVersion(rule: string, who: string, original: CommittedBatch, batch: ReadBatch): void {
     if (original.fingerprint === batch.fingerprint) return
     const { isCompacted } = this.#options
-    demand(rule, isCompacted, () => `${who} has another batch at ${batch.baseOffset}`)
+    demand(rule, isCompacted, () => `${who} has a different batch at ${batch.baseOffset}`)
     const difference = this.#difference(original, batch)
     demand(rule, difference === undefined, () => `${who}, compacted: ${difference}`)
   }
@@ -157,18 +157,18 @@ export class CommittedLog {
   #difference(original: CommittedBatch, batch: ReadBatch): string | undefined {
     if (this.#rightVersions.has(batch.fingerprint)) return undefined
     if (!isSameHeader(original.header, batch.header)) {
-      return `the batch at ${batch.baseOffset} tells something else of where it comes from`
+      return `the header of the batch at ${batch.baseOffset} has changed`
     }
     const left = new Map(recordsOf(batch).map(record => [record.offset, record]))
     for (const record of original.records) {
       const kept = left.get(record.offset)
       left.delete(record.offset)
       if (kept === undefined && !this.#isNeedless(record, original)) {
-        return `${record.offset} is gone, the last record of its key`
+        return `offset ${record.offset} is missing, but is the last record of its key`
       }
       if (kept !== undefined && !isSameRecord(kept, record)) return `${record.offset} has changed`
     }
-    if (left.size > 0) return `records at ${[...left.keys()]} that nobody has written`
+    if (left.size > 0) return `the records at ${[...left.keys()]} are not in the original batch`
     this.#rightVersions.add(batch.fingerprint)
     return undefined
   }

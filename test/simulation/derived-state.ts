@@ -27,7 +27,7 @@ export function checkDerivedState(
   const known = log.epochs.entries.filter(({ epoch }) => epoch >= (epochs.entries[0]?.epoch ?? 0))
   demand('STO-4', new EpochCache(known).equals(epochs), () => {
     const found = `live ${describe(log.epochs)}, log ${describe(epochs)}`
-    return `${where}: the epoch cache is not that of the log, from ${log.logStartOffset}: ${found}`
+    return `${where}: the epoch cache differs from the log, from ${log.logStartOffset}: ${found}`
   })
   const producers = new ProducerStates()
   for (const batch of [...log.retainedHeaders(), ...batches]) {
@@ -47,7 +47,7 @@ export function checkDerivedState(
   })
   const [live, rebuilt] = [textOf(log.producers.producers()), textOf(expected)]
   demand('STO-4', live === rebuilt, () => {
-    return `${where}: the producers are not those of the log\nlive ${live}\nlog  ${rebuilt}`
+    return `${where}: the producer state differs from the log\nlive ${live}\nlog  ${rebuilt}`
   })
 }
 
@@ -67,7 +67,7 @@ export function groupDifference(broker: Broker): string | undefined {
   })
   const [ofLog, ofLive] = [summaryOf(logged), summaryOf(broker.report().groups)]
   if (ofLive === ofLog) return undefined
-  return `broker ${broker.brokerId} serves ${ofLive}; its log says ${ofLog}`
+  return `broker ${broker.brokerId} serves ${ofLive}; its log contains ${ofLog}`
 }
 
 function load(groups: Groups, batch: Uint8Array): void {

@@ -83,7 +83,7 @@ export class StoredBatches {
       else versions.push(version)
       at += header.sizeInBytes
     }
-    if (at !== value.length) throw new Error('a value of a segment is whole batches')
+    if (at !== value.length) throw new Error('a segment value must consist of whole batches')
   }
 }
 

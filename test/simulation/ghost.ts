@@ -69,7 +69,7 @@ export class Ghost {
     demand('REP-13', asked === undefined || asked === partition, () => {
       return `${value} was sent to partition ${asked}, acknowledged in ${partition}`
     })
-    assert(!this.#ackedValues.has(value), 'a record is acknowledged once')
+    assert(!this.#ackedValues.has(value), 'a record must be acknowledged only once')
     this.#ackedValues.add(value)
     this.#acks.push({ value, topicId, partitionIndex: partition, offset })
     this.onPromise?.('ack')
@@ -87,7 +87,11 @@ export class Ghost {
 
   /** IDEM-5: checks that this producer id has never been issued before. */
   producerIdGiven(producerId: number): void {
-    demand('IDEM-5', !this.#producerIds.has(producerId), () => `${producerId} was given twice`)
+    demand(
+      'IDEM-5',
+      !this.#producerIds.has(producerId),
+      () => `producer id ${producerId} was issued twice`,
+    )
     this.#producerIds.add(producerId)
   }
 

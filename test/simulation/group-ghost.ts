@@ -66,7 +66,7 @@ export class GroupGhost {
       const key = `${generation}/${partition}`
       const owner = this.#owners.get(key)
       demand('GRP-1', owner === undefined || owner === name, () => {
-        return `partition ${partition} has ${owner} and ${name} in generation ${generation}`
+        return `${owner} and ${name} both own partition ${partition} in generation ${generation}`
       })
       this.#owners.set(key, name)
     }
@@ -97,7 +97,7 @@ export class GroupGhost {
   given(member: string, partition: number, offset: number): void {
     const { handledEnd } = this.#of(partition)
     demand('GRP-8', this.isHandled(partition, offset), () => {
-      return `${member} is given ${offset} of partition ${partition}, ${handledEnd} was skipped`
+      return `${member} received offset ${offset} of partition ${partition}, skipping ${handledEnd}`
     })
   }
 
@@ -114,7 +114,7 @@ export class GroupGhost {
     // An offset inferred by found() may lie past deleted records that follow the real commit.
     const isKnown = offset >= known || this.#isNeedless(partition, offset, known)
     demand('GRP-3', isKnown, () => {
-      return `${offset} of partition ${partition} is told, and ${known} was committed`
+      return `OffsetFetch returned ${offset} for partition ${partition}, but ${known} was committed`
     })
   }
 
@@ -127,7 +127,7 @@ export class GroupGhost {
     if (generation < committed.generation) return
     const least = this.committedLeast(partition)
     demand('GRP-3', offset >= least, () => {
-      return `${member} begins at ${offset} of partition ${partition}, ${least} was committed`
+      return `${member} starts at ${offset} of partition ${partition}, but ${least} was committed`
     })
     // The records between a commit and `offset` may be deleted on the current leader but still
     // exist on the next one.
@@ -146,7 +146,7 @@ export class GroupGhost {
   committed(generation: number, partition: number, offset: number, isStored: boolean): void {
     const progress = this.#of(partition)
     demand('GRP-8', this.isHandled(partition, offset), () => {
-      return `${offset} of partition ${partition} is committed, handled is ${progress.handledEnd}`
+      return `partition ${partition}: committed ${offset}, processed up to ${progress.handledEnd}`
     })
     if (!isStored) progress.doubtful.push({ generation, offset })
     else if (generation >= progress.committed.generation) {

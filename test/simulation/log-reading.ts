@@ -59,7 +59,7 @@ export function recordsOf({ bytes, header }: ReadBatch): ReadRecord[] {
 
 export function readBatch(bytes: Uint8Array): ReadBatch {
   const [header] = readBatches(bytes)
-  if (header === undefined) throw new Error('a batch has a header')
+  if (header === undefined) throw new Error('a batch must have a header')
   const { baseOffset } = header
   return {
     header,

@@ -39,9 +39,9 @@ const program = new Command('sim')
       .choices(loads)
       .conflicts(['seed', 'scenario']),
   )
-  .option('--scenario <name>', 'instead of seeds: one that was kept')
+  .option('--scenario <name>', 'instead of seeds: replay a scenario from test/regressions')
   .option('--trace', 'with --seed or --scenario: print every event', false)
-  .option('--shrink', 'make what fails smaller and keep it', false)
+  .option('--shrink', 'minimize a failing scenario and save it in test/regressions', false)
   .parse()
 const options = program.opts<Options>()
 if (options.scenario !== undefined && !existsSync(regressionPath(options.scenario))) {
@@ -62,7 +62,7 @@ let [done, failed, simulatedMs] = [0, 0, 0]
 let seedOfNow = 0
 let progressAtMs = startedMs
 process.on('unhandledRejection', error => {
-  process.stdout.write(`SEED=${seedOfNow} failed: nobody handled this; --trace shows where\n`)
+  process.stdout.write(`SEED=${seedOfNow} failed: unhandled rejection; --trace shows where\n`)
   throw error
 })
 if (!isSingle()) process.stdout.write(`first seed: ${firstSeed}\n`)
@@ -130,7 +130,10 @@ async function differenceTo(
   const again = await simulate(scenario)
   simulatedMs += again.simulatedMs
   if (again.traceHash === traceHash) return undefined
-  return new Violation('determinism', 'the same scenario went another way when it ran again')
+  return new Violation(
+    'determinism',
+    'the same scenario produced a different trace on a second run',
+  )
 }
 
 async function report(scenario: Scenario, result: SimulationResult, failure: Error) {
@@ -141,7 +144,7 @@ async function report(scenario: Scenario, result: SimulationResult, failure: Err
     `\nSEED=${seed} failed: ${failure.stack ?? failure.message}\n` +
       `options: ${JSON.stringify(swarm)}\nlast events:\n` +
       `${result.trace.slice(-60).join('\n')}\n` +
-      `again: npm run sim -- --seed ${seed} --seconds ${seconds} --trace\n`,
+      `to replay: npm run sim -- --seed ${seed} --seconds ${seconds} --trace\n`,
   )
   if (options.shrink) await keepSmall(scenario, failure)
 }
@@ -157,9 +160,7 @@ async function keepSmall(scenario: Scenario, failure: Error): Promise<void> {
   writeFileSync(regressionPath(name), `${JSON.stringify(kept, null, 2)}\n`)
   const { faults, cuts, clientFaults } = small
   const count = faults.length + cuts.length + clientFaults.length
-  process.stdout.write(
-    `made smaller, ${count} faults are left: npm run sim -- --scenario ${name}\n`,
-  )
+  process.stdout.write(`minimized to ${count} faults: npm run sim -- --scenario ${name}\n`)
 }
 
 /** Classifies a failure by the violated invariant, or else by its message without numbers. */

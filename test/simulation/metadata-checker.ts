@@ -61,7 +61,7 @@ export class MetadataChecker {
     const known = this.#hashAt.get(offset)
     const hash = imageHash(image)
     demand('META-1', known === undefined || known === hash, () => {
-      return `broker ${broker.brokerId} has another image at ${offset} than others had`
+      return `broker ${broker.brokerId} differs from other brokers in its image at offset ${offset}`
     })
     this.#hashAt.set(offset, hash)
     if (offset <= this.newestOffset) return
@@ -92,12 +92,15 @@ export class MetadataChecker {
       // on learning of the change in between, and would not wait for the new member.
       const knownEpoch = leader.partition.partitionEpoch
       demand('REP-7', knownEpoch >= before.partitionEpoch, () => {
-        return `broker ${id} joins after ${before.partitionEpoch}, the leader knows ${knownEpoch}`
+        return (
+          `broker ${id} joins the ISR after partition epoch ${before.partitionEpoch}, ` +
+          `but the leader is at ${knownEpoch}`
+        )
       })
       const seen = leader.followers.get(id)?.brokerEpoch ?? -1
       const now = image.cluster.broker(id)?.epoch ?? -1
       demand('REP-10', seen >= now, () => {
-        return `broker ${id} joins in epoch ${now}, the leader has seen it in ${seen}`
+        return `broker ${id} joins the ISR with broker epoch ${now}, but the leader saw ${seen}`
       })
     }
   }
@@ -113,7 +116,10 @@ export class MetadataChecker {
     if (!leader.minIsrSatisfied) return
     for (const id of [...isr, ...elr]) {
       demand('REP-7', leader.maximalIsr.includes(id), () => {
-        return `broker ${id} may lead ${topicId}-${index}, its leader counts ${leader.maximalIsr}`
+        return (
+          `broker ${id} is electable for ${topicId}-${index}, ` +
+          `but the maximal ISR is ${leader.maximalIsr}`
+        )
       })
     }
   }
@@ -125,7 +131,7 @@ export class MetadataChecker {
       for (const [index, { isr, elr }] of partitions.entries()) {
         const isOut = !isr.includes(brokerId) && (mayBeEligible || !elr.includes(brokerId))
         demand('REP-9', isOut, () => {
-          return `broker ${brokerId} comes back to ${name}-${index}, isr ${isr}, elr ${elr}`
+          return `broker ${brokerId} restarted in ISR ${isr} or ELR ${elr} of ${name}-${index}`
         })
       }
     }
@@ -142,7 +148,11 @@ export class MetadataChecker {
         this.#epochs.set(key, { leader, leaderEpoch, partitionEpoch, isr, eligible })
         if (before !== undefined) {
           demand('REP-5', leaderEpoch >= before.leaderEpoch, () => `${key}: the leader epoch fell`)
-          demand('REP-5', partitionEpoch > before.partitionEpoch, () => `${key}: epoch fell`)
+          demand(
+            'REP-5',
+            partitionEpoch > before.partitionEpoch,
+            () => `${key}: the partition epoch fell`,
+          )
           this.#joined(topic.id, index, before, image)
         }
         this.#mustBeCounted(topic.id, index, partition)

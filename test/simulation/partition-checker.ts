@@ -124,7 +124,7 @@ export class PartitionChecker {
     this.mustHoldCommitted(`leader ${identity}`, replica)
     const { deletedBefore } = this.#deletion
     demand('REP-16', replica.log.logStartOffset >= deletedBefore, () => {
-      const start = `begins at ${replica.log.logStartOffset}, deleted is ${deletedBefore}`
+      const start = `starts at ${replica.log.logStartOffset} after deletion up to ${deletedBefore}`
       return `${this.#options.name} of leader ${identity} ${start}`
     })
   }
@@ -138,7 +138,7 @@ export class PartitionChecker {
     const { logStartOffset: start, sizeBytes } = log
     if (start <= this.#committed.start) return
     demand('REP-16', start <= Math.min(highWatermark, this.#committed.end), () => {
-      return `${this.#where(broker)} begins at ${start}, committed is ${highWatermark}`
+      return `${this.#where(broker)} starts at ${start}, but the high watermark is ${highWatermark}`
     })
     const { retentionBytes, retentionMs } = config
     const isDeleted = config.isDeleted || this.#options.policiesChange
@@ -147,7 +147,7 @@ export class PartitionChecker {
       isDeleted && retentionMs >= 0 && this.#committed.isOlder(start, wallMs - retentionMs)
     const isAsked = this.#options.isQueue || start <= this.#deletion.askedBefore
     demand('REP-16', leader !== undefined && (isAsked || isTooMuch || isTooOld), () => {
-      return `${this.#where(broker)} begins at ${start} for no reason`
+      return `${this.#where(broker)} starts at ${start} without retention or DeleteRecords`
     })
     this.#committed.deletedBefore(start)
   }
@@ -156,7 +156,7 @@ export class PartitionChecker {
     const { logEndOffset } = replica.log
     const { end } = this.#committed
     demand('REP-1', logEndOffset >= end, () => {
-      return `${who} has ${this.#options.name} up to ${logEndOffset}, committed is ${end}`
+      return `${who} has ${this.#options.name} up to ${logEndOffset}, but ${end} is committed`
     })
     this.#mustAgree('REP-1', who, replica, 0, end)
     this.transactions.checkReplica(`${who}, ${this.#options.name}`, replica)
@@ -181,13 +181,13 @@ export class PartitionChecker {
     const { end } = this.#committed
     const isNews = highWatermark > end
     demand('REP-4', highWatermark <= log.durableEndOffset, () => {
-      return `${this.#where(broker)}: ${highWatermark} is committed, not all of it durable`
+      return `${this.#where(broker)}: high watermark ${highWatermark} is past the durable offset`
     })
     this.#mustAgree('REP-2', `broker ${broker}`, replica, before.highWatermark, highWatermark)
     if (isNews) {
       for (const batch of batchesOf(replica, end, highWatermark)) this.#newlyCommitted(batch)
       demand('REP-4', this.#committed.end === highWatermark, () => {
-        return `${this.#where(broker)}: ${highWatermark} is committed, not all of it is there`
+        return `${this.#where(broker)}: records below high watermark ${highWatermark} are missing`
       })
     }
     if (leader === undefined) return
@@ -224,7 +224,7 @@ export class PartitionChecker {
   #mustBeHeld(rule: string, broker: number, durable: StoredBatches, upTo: number): void {
     const missing = this.#missing(durable, upTo)
     demand(rule, missing === undefined, () => {
-      return `${this.#where(broker)} counts as in sync, its disk lacks ${missing}`
+      return `${this.#where(broker)} counts as in sync, but its disk lacks ${missing}`
     })
   }
 
@@ -257,7 +257,10 @@ export class PartitionChecker {
       this.transactions.isUsed && this.#deletion.askedBefore === 0 && !this.#options.isQueue
     if (isComparable) this.transactions.told(this.#where(broker), lastStableOffset)
     demand('REP-4', highWatermark >= this.#clientHighWatermark, () => {
-      return `${this.#where(broker)}: told ${this.#clientHighWatermark}, now ${highWatermark}`
+      return (
+        `${this.#where(broker)} returned high watermark ${highWatermark} ` +
+        `after ${this.#clientHighWatermark}`
+      )
     })
     this.#clientHighWatermark = highWatermark
   }
@@ -290,7 +293,7 @@ export class PartitionChecker {
   /** Checks that a record whose send was reported as not stored is not in the log. */
   refused(value: string): void {
     const offset = this.#offsetOf.get(value)
-    demand('REP-13', offset === undefined, () => `${value} was refused, and is at ${offset}`)
+    demand('REP-13', offset === undefined, () => `${value} was rejected, but is at ${offset}`)
   }
 
   /** Checks that a record delivered to a consumer is committed at that offset. */
@@ -303,7 +306,7 @@ export class PartitionChecker {
       return `a consumer of ${this.#options.name} got ${value} at ${offset}, not committed`
     })
     demand('REP-3', this.#offsetOf.get(value) === offset, () => {
-      return `a consumer got ${value} at ${offset}, it is at ${this.#offsetOf.get(value)}`
+      return `a consumer got ${value} at ${offset}, but it is at ${this.#offsetOf.get(value)}`
     })
   }
 
@@ -327,7 +330,7 @@ export class PartitionChecker {
       return `committed up to ${end}, the next batch begins at ${baseOffset}`
     })
     demand('REP-5', header.partitionLeaderEpoch >= this.#lastEpoch, () => {
-      return `batch epochs fall at ${baseOffset}`
+      return `the leader epoch of the batches decreases at offset ${baseOffset}`
     })
     this.#lastEpoch = header.partitionLeaderEpoch
     const committed = this.#committed.add(batch, this.#options.nowMs())
@@ -356,7 +359,10 @@ export class PartitionChecker {
         : last.endOffset <= this.#committed.start
     demand('IDEM-1', isNext || mayBeAny, () => {
       const found = `epoch ${producerEpoch}, sequence ${baseSequence}`
-      return `producer ${producerId}: ${found} where ${expected} of epoch ${last?.producerEpoch ?? 0} is next`
+      return (
+        `producer ${producerId}: got ${found}, ` +
+        `expected ${expected} of epoch ${last?.producerEpoch ?? 0}`
+      )
     })
     const next = addToSequence(baseSequence, lastOffsetDelta + 1)
     this.#lastSequences.set(producerId, { producerEpoch, next, endOffset })
@@ -376,7 +382,7 @@ export class PartitionChecker {
       demand('phantom', isHere && sent.topicId === topicId, () => {
         return `${value} is in another partition than it was sent to`
       })
-      demand('REP-13', !ghost.isRefused(value), () => `${value} was refused, and is at ${offset}`)
+      demand('REP-13', !ghost.isRefused(value), () => `${value} was rejected, but is at ${offset}`)
       const last = this.#lastOrder.get(sent.producer) ?? 0
       // A retry that is stored again, after the original was deleted along with its producer's
       // state, may be out of order.

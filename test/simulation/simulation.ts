@@ -60,7 +60,7 @@ export async function explain(scenario: Scenario): Promise<SimulationResult> {
   const again = await simulate(scenario, true)
   const isSame = again.traceHash === result.traceHash && again.failure !== undefined
   if (isSame) return again
-  const message = `went another way when it ran again; the first time: ${text(result.failure)}`
+  const message = `a second run had a different trace; the first failed: ${text(result.failure)}`
   return { ...again, failure: new Violation('determinism', message) }
 }
 

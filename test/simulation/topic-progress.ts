@@ -44,7 +44,11 @@ export class TopicProgress {
   delivered(member: string, partition: number, offset: number): void {
     const where = `${member} reads offset ${offset} of partition ${partition} of ${this.topicId}`
     const next = this.#next(partition)
-    demand('GRP-9', offset >= (this.#old.get(partition) ?? 0), () => `${where}, which is old`)
+    demand(
+      'GRP-9',
+      offset >= (this.#old.get(partition) ?? 0),
+      () => `${where}, which predates the subscription`,
+    )
     demand(this.#rule, offset <= next, () => `${where}; ${next} was skipped`)
     this.#delivered.set(partition, Math.max(next, offset + 1))
     this.hasDelivered = true

@@ -66,7 +66,11 @@ export class Deleting implements Program {
       const request = { topic, partitions: [{ partition, offset }] }
       const [deleted] = await this.#admin.deleteTopicRecords(request, { timeoutMs })
       const low = deleted?.lowWatermark ?? -1
-      demand('REP-16', low >= offset, () => `${name} had ${offset} deleted, and was told ${low}`)
+      demand(
+        'REP-16',
+        low >= offset,
+        () => `${name} deleted records before ${offset}, but received low watermark ${low}`,
+      )
       ghost.deletionDone(topicId, partition, offset)
       return undefined
     } catch (error) {

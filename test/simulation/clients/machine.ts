@@ -178,7 +178,10 @@ export class ClientMachine {
       // A frozen machine cannot meet the deadline, so extend it.
       const excusedUntilMs = this.#frozenUntilMs + limitMs
       if (excusedUntilMs > scheduler.nowMs) scheduler.at(excusedUntilMs, check)
-      else this.failures.push(new Violation('RES-2', `${this.name} did not close: ${timeoutMs} ms`))
+      else
+        this.failures.push(
+          new Violation('RES-2', `${this.name} did not close within ${timeoutMs} ms`),
+        )
     }
     scheduler.at(dueMs, check)
     await program.close(timeoutMs)
@@ -187,14 +190,14 @@ export class ClientMachine {
     // yielded notices the close as soon as it resumes.
     for (let turn = 0; turn < 3; turn++) await clock.sleep(0)
     const { pendingTimers } = env
-    demand('RES-2', pendingTimers === 0, () => `${this.name} left ${pendingTimers} timers`)
+    demand('RES-2', pendingTimers === 0, () => `${this.name} leaked ${pendingTimers} timers`)
     // A pending connection may still be established over a slow link, and is closed only then.
     const goneByMs = scheduler.nowMs + slowestConnectMs
     while (network.openStreamsOf(this.name) > 0 && scheduler.nowMs < goneByMs) {
       await clock.sleep(closeGraceMs)
     }
     const streams = network.openStreamsOf(this.name)
-    demand('RES-2', streams === 0, () => `${this.name} left ${streams} connections`)
+    demand('RES-2', streams === 0, () => `${this.name} leaked ${streams} connections`)
     this.#running = undefined
     this.#node.stop()
   }

@@ -84,9 +84,17 @@ export class MemberRecorder {
       const where = `partition ${partition}`
       const reading = this.#readings.get(partition) ?? { next: undefined, work: undefined }
       const isOurs = this.#readings.has(partition)
-      demand('GRP-2', isOurs, () => `${name} is given ${where}, which it does not have`)
-      demand('GRP-2', reading.work === undefined, () => `${name} is given ${where} twice at once`)
-      demand('GRP-2', !this.#paused.has(partition), () => `${name} is given ${where}, it is paused`)
+      demand('GRP-2', isOurs, () => `${name} received records of ${where}, which it does not own`)
+      demand(
+        'GRP-2',
+        reading.work === undefined,
+        () => `${name} handles ${where} twice concurrently`,
+      )
+      demand(
+        'GRP-2',
+        !this.#paused.has(partition),
+        () => `${name} received records of paused ${where}`,
+      )
       if (reading.next === undefined) ghost.found(name, this.#generation, partition, first)
       ghost.given(name, partition, first)
       reading.next ??= first
@@ -96,7 +104,11 @@ export class MemberRecorder {
         const isNext =
           offset === next ||
           (offset > next && checkers.isNeedless(topicId, partition, next, offset))
-        demand('REP-12', isNext, () => `${name} is given ${offset} of ${where}, not ${next}`)
+        demand(
+          'REP-12',
+          isNext,
+          () => `${name} received offset ${offset} of ${where}, expected ${next}`,
+        )
         checkers.consumed(topicId, partition, offset, idOf(message))
         next = offset + 1
       }
@@ -146,7 +158,11 @@ export class MemberRecorder {
     this.#added = assigned.map(({ partition }) => partition)
     for (const { partition } of assigned) {
       const { name } = this.#options
-      demand('GRP-2', !this.#readings.has(partition), () => `${name} had ${partition} already`)
+      demand(
+        'GRP-2',
+        !this.#readings.has(partition),
+        () => `${name} already owns partition ${partition}`,
+      )
       this.#readings.set(partition, { next: undefined, work: undefined })
     }
   }
@@ -180,7 +196,7 @@ export class MemberRecorder {
     const partitions = assignment.map(({ partition }) => partition)
     const hasNoOther = this.#readings.size === partitions.length
     demand('GRP-2', hasNoOther, () => {
-      return `${name} has ${[...this.#readings.keys()]}, it was assigned ${partitions}`
+      return `${name} owns ${[...this.#readings.keys()]}, but was assigned ${partitions}`
     })
     ghost.assigned({ memberId, groupInstanceId, generation: generationId }, partitions)
     for (const partition of this.#added) ghost.ownership?.acquired(memberId, partition)

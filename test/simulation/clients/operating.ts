@@ -65,7 +65,11 @@ export class Operating implements Program {
     await this.#admin.alterPartitionReassignments(partitions, patiently)
     while ((await this.#admin.listPartitionReassignments(undefined, patiently)).length > 0) {
       const tookMs = clock.monotonicMs() - startMs
-      demand('REP-14', tookMs < lastMovesMs, () => `moves do not end within ${tookMs} ms`)
+      demand(
+        'REP-14',
+        tookMs < lastMovesMs,
+        () => `reassignments did not finish within ${tookMs} ms`,
+      )
       await clock.sleep(200)
     }
   }

@@ -115,7 +115,7 @@ export class TopicChurn implements Program {
       const [described] = await this.#admin.describeTopics([topic])
       const mayLag = !this.#isCalm || clock.monotonicMs() - startMs < maxForgetMs
       demand('REP-15', mayLag || described?.topicId !== topicId, () => {
-        return `the new topic ${topicId} has the offset ${offset}`
+        return `the re-created topic ${topicId} has the committed offset ${offset}`
       })
       await clock.sleep(100)
     }
@@ -184,9 +184,17 @@ export class TopicChurn implements Program {
       const isOld = this.#options.ghost.sentRecord(id)?.topicId !== topicId
       const calmMs = this.#process.clock.monotonicMs() - this.#calmAtMs
       const mayLag = !this.#isCalm || calmMs < maxForgetMs
-      demand('REP-15', !isOld || mayLag, () => `${id} shows in the new topic ${topicId}`)
+      demand(
+        'REP-15',
+        !isOld || mayLag,
+        () => `old record ${id} appears in the re-created topic ${topicId}`,
+      )
       if (isOld) return
-      demand('REP-12', offset === next, () => `${offset} of ${topicId} where ${next} is next`)
+      demand(
+        'REP-12',
+        offset === next,
+        () => `received offset ${offset} of ${topicId}, expected ${next}`,
+      )
       this.#options.checkers.consumed(topicId, 0, offset, id)
       next += 1
       if (next === count) return

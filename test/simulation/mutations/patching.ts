@@ -25,7 +25,7 @@ export function getter<T extends object, K extends keyof T>(
 ): Undo {
   const before = descriptorOf(prototype, name)
   const { get } = before
-  if (get === undefined) throw new TypeError(`${String(name)} is no getter`)
+  if (get === undefined) throw new TypeError(`${String(name)} is not a getter`)
   Object.defineProperty(prototype, name, { ...before, get: make(get) })
   return () => Object.defineProperty(prototype, name, before)
 }
@@ -39,6 +39,7 @@ export function together(...undos: readonly Undo[]): Undo {
 
 function descriptorOf(prototype: object, name: PropertyKey): PropertyDescriptor {
   const descriptor = Object.getOwnPropertyDescriptor(prototype, name)
-  if (descriptor === undefined) throw new TypeError(`${String(name)} is not there to be changed`)
+  if (descriptor === undefined)
+    throw new TypeError(`cannot patch ${String(name)}: no such property`)
   return descriptor
 }

@@ -237,7 +237,7 @@ export class RawProducer {
     for (const [i, { error }] of answers.entries()) {
       demand('IDEM-3', !fatal.has(error) || (i > 0 && error === outOfOrder), () => {
         const { name } = this.#options
-        return `${name}, sequence ${sent[i]?.sequence}: ${error} with all before it acknowledged`
+        return `${name}, sequence ${sent[i]?.sequence}: ${error}, but all earlier ones are acked`
       })
     }
   }

@@ -85,7 +85,7 @@ export class RawReader {
     // The error is legitimate only if the offset has been deleted in the meantime.
     demand('REP-12', known < answer.logStartOffset, () => {
       const { host } = leader
-      return `${host} says that ${known} of partition ${partition} is out of range: it was known`
+      return `${host} returned OFFSET_OUT_OF_RANGE for offset ${known} of partition ${partition}`
     })
   }
 
@@ -103,7 +103,7 @@ export class RawReader {
     if (answer?.errorCode !== 0) return
     demand('REP-12', answer.offset >= known, () => {
       const { host } = leader
-      return `${host} says that partition ${partition} ends at ${answer.offset}: ${known} was known`
+      return `${host} returned end offset ${answer.offset} of partition ${partition} after ${known}`
     })
   }
 }

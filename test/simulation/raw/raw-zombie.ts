@@ -47,7 +47,7 @@ export class RawZombie {
       const coordinator = await this.#coordinator()
       const error = coordinator && (await this.#commit(coordinator, member))
       demand('GRP-4', error !== 'NONE', () => {
-        return `a commit of ${member.memberId} in generation ${member.generation} was taken`
+        return `zombie ${member.memberId} committed in generation ${member.generation} successfully`
       })
     }
   }

@@ -40,7 +40,7 @@ const quickFailover = { 'broker.session.timeout.ms': '1500', 'broker.heartbeat.i
 const faults: Record<string, (site: ScheduleCluster, from: number, to: number) => unknown> = {
   'the leader loses power': ({ cluster }, from) => cluster.crash(from, 'power'),
   'the leader is killed': ({ cluster }, from) => cluster.crash(from, 'process'),
-  'the leader stalls, and continues after its successor': ({ cluster }, from) =>
+  'the leader stalls, and resumes after it was replaced': ({ cluster }, from) =>
     cluster.node(from).freeze(600_000),
   'the leader of the target loses power': ({ cluster }, _, to) => cluster.crash(to, 'power'),
   'all brokers lose power': ({ cluster }) => {

@@ -43,7 +43,7 @@ export function indexProblem(partition: Partition): string | undefined {
   if (missing.length + extra.length === 0 && index.counts.jobs === jobs) return undefined
   const where = `${partition.topicName}-${partition.partitionIndex} on broker ${partition.brokerId}`
   const counts = `counts ${index.counts.jobs} of ${jobs} jobs`
-  return `the schedule index of ${where} ${counts}, lacks [${missing}] and has [${extra}] too many`
+  return `the schedule index of ${where} ${counts}, lacks [${missing}] and has extra [${extra}]`
 }
 
 function replay({ log }: Partition) {

@@ -169,7 +169,7 @@ export class LockChecker {
         demand(
           'SHR-2',
           isHeld,
-          () => `${member} did ${type} ${nameOf(share, offset)} without its lock`,
+          () => `${member} sent ${type} for ${nameOf(share, offset)} without its lock`,
         )
         if (lock === undefined) continue
         if (type === 'renew') lock.expiresAtMs = nowMs + this.#options.lockMs
