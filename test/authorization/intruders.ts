@@ -97,7 +97,7 @@ export async function intrude(seed: number, requests: number): Promise<Tally> {
   await scheduler.settle(lawmaking)
   await scheduler.settle(mustBeUntouched(admin, topicIds, tally))
   for (const { error } of cluster.failures) {
-    tally.violations.push(new Violation('RES-1', `a broker has ended: ${error}`))
+    tally.violations.push(new Violation('RES-1', `a broker crashed: ${error}`))
   }
   return tally
 }
@@ -141,7 +141,9 @@ async function mustBeUntouched(
   const id = topic?.value?.topicId
   const ends = id === undefined ? [] : await admin.listOffsets([{ ...start, at: 'latest' }])
   if (topicIds.get(id ?? '') === secret && ends[0]?.offset === 0) return
-  violations.push(new Violation('SEC-2', `${secret} was touched: ${JSON.stringify(topic)}`))
+  violations.push(
+    new Violation('SEC-2', `the topic ${secret} was modified: ${JSON.stringify(topic)}`),
+  )
 }
 
 const start = { topic: secret, partition: 0 }
@@ -268,10 +270,12 @@ class Intruder {
         acls => condition((...asked) => may(acls, asker, ...asked)) === wasTrue,
       )
       if (isRight) continue
-      const verdict = wasTrue ? 'was allowed' : 'was refused'
+      const verdict = wasTrue ? 'was allowed' : 'was denied'
       const asked = `${schema.name} v${version} ${JSON.stringify(body).slice(0, 1_000)}`
       const by = JSON.stringify(laws.at(-1))
-      const message = `${what} ${verdict} to ${this.#principal} at ${this.#host}, who asked ${asked}; ACLs: ${by}`
+      const message =
+        `${what} ${verdict} to ${this.#principal} at ${this.#host}; ` +
+        `request: ${asked}; ACLs: ${by}`
       tally.violations.push(new Violation('SEC-2', message))
     }
   }

@@ -10,15 +10,15 @@ interface Options {
 }
 
 const program = new Command('intrude')
-  .description('compares what clients are given and refused with what ACLs say')
-  .option('--requests <count>', 'how many', whole, 100_000)
-  .option('--seed <number>', 'the first', whole, 1)
+  .description('checks that brokers allow and deny random requests as the ACLs specify')
+  .option('--requests <count>', 'how many requests to send', whole, 100_000)
+  .option('--seed <number>', 'the first seed', whole, 1)
   .parse()
 const { requests, seed } = program.opts<Options>()
 
 function whole(text: string): number {
   if (/^\d{1,9}$/.test(text)) return Number(text)
-  throw new InvalidArgumentError('a whole number')
+  throw new InvalidArgumentError('It must be a non-negative integer.')
 }
 
 /** After this many requests, a new simulation starts with the next seed. */
@@ -30,8 +30,8 @@ for (let done = 0, next = seed; done < requests; done += requestsPerSeed, next++
   const { violations, answers, allowed, refused } = await intrude(next, count)
   wrong += violations.length
   process.stdout.write(
-    `SEED=${next} ${answers} answers, ${allowed} items allowed, ${refused} refused, ` +
-      `${violations.length} wrong\n`,
+    `SEED=${next} ${answers} responses, ${allowed} items allowed, ${refused} denied, ` +
+      `${violations.length} violations\n`,
   )
   for (const { message } of violations) process.stdout.write(`  ${message}\n`)
 }

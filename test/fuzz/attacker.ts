@@ -85,7 +85,7 @@ export class Attacker {
     const late = env.clock.sleep(patienceMs).then(() => 'late' as const)
     if ((await Promise.race([answered, late])) !== 'late') return true
     if (connection.mayWait) return false
-    const problem = `${describe(request)} was not answered within ${patienceMs} ms`
+    const problem = `${describe(request)} got no response within ${patienceMs} ms`
     tally.violations.push(new Violation('RES-1', problem))
     return false
   }
@@ -176,7 +176,9 @@ class Connection {
     tally.refused += 1
     if (!this.#isSane || this.#waiting.values().some(({ request }) => mayClose(request))) return
     const asked = [...this.#waiting.values()].map(({ request }) => describe(request))
-    tally.violations.push(new Violation('RES-1', `closed instead of an answer to ${asked}`))
+    tally.violations.push(
+      new Violation('RES-1', `the broker disconnected instead of responding to ${asked}`),
+    )
   }
 
   #answered(frame: Uint8Array, { violations }: Tally, vocabulary: Vocabulary): void {
@@ -184,7 +186,7 @@ class Connection {
     const waiting = this.#waiting.get(id)
     if (waiting === undefined) {
       if (!this.#isSane) return
-      violations.push(new Violation('RES-1', `an answer to ${id}, which nobody asked`))
+      violations.push(new Violation('RES-1', `a response has the unknown correlation id ${id}`))
       return
     }
     this.#waiting.delete(id)
@@ -197,7 +199,7 @@ class Connection {
     } catch (error) {
       // After a corrupt frame, the broker may have parsed these bytes as part of another request.
       if (!this.#isSane) return
-      const problem = `the answer to ${describe(waiting.request)}: ${error}`
+      const problem = `the response to ${describe(waiting.request)}: ${error}`
       violations.push(new Violation('RES-1', problem))
     }
   }

@@ -29,7 +29,7 @@ test('the fuzzer detects a broker that leaks request frames', async () => {
   try {
     const { violations } = await fuzz(1, 5_000)
     expect(violations.map(({ message }) => message)).toEqual([
-      expect.stringContaining('more are held'),
+      expect.stringContaining('memory use grew by'),
     ])
   } finally {
     undo()

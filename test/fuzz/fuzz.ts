@@ -90,11 +90,11 @@ export async function fuzz(seed: number, frames: number): Promise<FuzzResult> {
   work.catch(() => {})
   const grownBytes = -(await attack(warmUpShare)) + (await attack(1 - warmUpShare))
   if (grownBytes > maxGrownBytes) {
-    const problem = `${grownBytes} bytes more are held than after the first frames`
+    const problem = `memory use grew by ${grownBytes} bytes after the warm-up`
     tally.violations.push(new Violation('RES-1', problem))
   }
   for (const { error } of cluster.failures) {
-    tally.violations.push(new Violation('RES-1', `the broker has ended: ${stackOf(error)}`))
+    tally.violations.push(new Violation('RES-1', `the broker crashed: ${stackOf(error)}`))
   }
   const served = isAlive() ? await world.scheduler.settle(honest.end(work)) : 0
   return { ...tally, served, grownBytes }
@@ -164,10 +164,10 @@ class Honest {
       const { value: message } = await messages.next()
       const tookMs = clock.monotonicMs() - sentAtMs
       if (message?.value !== `${count}`) {
-        throw new Violation('REP-3', `${message?.value} came where ${count} was sent`)
+        throw new Violation('REP-3', `the consumer received ${message?.value}, expected ${count}`)
       }
       if (tookMs > honestPatienceMs && count > 0) {
-        throw new Violation('RES-1', `an honest message took ${tookMs} ms`)
+        throw new Violation('RES-1', `a message of the well-behaved client took ${tookMs} ms`)
       }
       count += 1
       await clock.sleep(500)

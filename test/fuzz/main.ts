@@ -9,15 +9,15 @@ interface Options {
 }
 
 const program = new Command('fuzz')
-  .description('sends a broker whatever frames there can be, and looks at how it bears that')
-  .option('--frames <count>', 'how many', whole, 200_000)
-  .option('--seed <number>', 'the first', whole, 1)
+  .description('sends random and malformed frames to a broker, and checks that it stays healthy')
+  .option('--frames <count>', 'how many frames to send', whole, 200_000)
+  .option('--seed <number>', 'the first seed', whole, 1)
   .parse()
 const { frames, seed } = program.opts<Options>()
 
 function whole(text: string): number {
   if (/^\d{1,9}$/.test(text)) return Number(text)
-  throw new InvalidArgumentError('a whole number')
+  throw new InvalidArgumentError('It must be a non-negative integer.')
 }
 
 /** After this many frames, a new simulation starts with the next seed. */
@@ -29,9 +29,9 @@ for (let done = 0, next = seed; done < frames; done += framesPerSeed, next++) {
   const { violations, answers, refused, acquired, served, grownBytes } = await fuzz(next, count)
   wrong += violations.length
   process.stdout.write(
-    `SEED=${next} ${count} frames, ${answers} answers, ${refused} connections refused, ` +
-      `${served} honest messages, ${Math.round(grownBytes / 1_000)} kB more held, ` +
-      `${acquired} ranges acquired, ${violations.length} wrong\n`,
+    `SEED=${next} ${count} frames, ${answers} responses, ${refused} connections refused, ` +
+      `${served} valid messages, ${Math.round(grownBytes / 1_000)} kB of memory growth, ` +
+      `${acquired} ranges acquired, ${violations.length} violations\n`,
   )
   for (const { message } of violations) process.stdout.write(`  ${message}\n`)
 }

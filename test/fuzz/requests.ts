@@ -75,7 +75,10 @@ const otherNames = [
 
 export function randomRequest(random: Random, vocabulary: Vocabulary): FuzzedRequest {
   const schema = random.pick(schemas.filter(({ key }) => vocabulary.served.has(key)))
-  const [first, last] = present(vocabulary.served.get(schema.key), 'it is served')
+  const [first, last] = present(
+    vocabulary.served.get(schema.key),
+    'the broker must support the API',
+  )
   // Produce versions before 3 are advertised for librdkafka's sake, but are not supported.
   const lowest = schema === Produce ? Math.max(first, 3) : first
   const version = lowest + random.below(last - lowest + 1)
@@ -203,7 +206,7 @@ export function damaged(random: Random, frame: Uint8Array): Uint8Array {
     case 4:
       return random.bytes(1 + random.below(200))
     default:
-      return present(random.pick(strangers), 'there are strangers')
+      return present(random.pick(strangers), 'the list of foreign frames must not be empty')
   }
 }
 
