@@ -37,6 +37,6 @@ test('throws if there are more than maxCases cases', () => {
 test('throws if the generator is not deterministic', () => {
   let calls = 0
   expect(() => exhaustive(choices => void choices.choose(++calls + 1))).toThrow(
-    'different questions',
+    'the same choices led to different options',
   )
 })

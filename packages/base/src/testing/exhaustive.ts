@@ -61,13 +61,15 @@ class Path implements Choices {
   }
 
   choose(options: number): number {
-    if (options < 1) throw new RangeError('there is something to choose from')
+    if (options < 1) throw new RangeError('choose() needs at least one option')
     let step = this.#steps[this.#position]
     if (step === undefined) {
       step = { options, answer: 0 }
       this.#steps.push(step)
     } else if (step.options !== options && !Number.isNaN(step.options)) {
-      throw new Error('the generator asks different questions after the same answers')
+      throw new Error(
+        'the generator is not deterministic: the same choices led to different options',
+      )
     }
     this.#position += 1
     return step.answer

@@ -33,7 +33,7 @@ export class ScriptCommand {
   string(key: string, otherwise?: string): string {
     const values = this.#values(key)
     if (values === undefined) return this.#missing(key, otherwise)
-    if (values.length !== 1) throw this.#error(`${key} is one value`)
+    if (values.length !== 1) throw this.#error(`${key} must be a single value`)
     return values[0] ?? ''
   }
 
@@ -48,7 +48,7 @@ export class ScriptCommand {
     if (values === undefined) return otherwise
     if (values.length === 0) return true
     const text = this.string(key)
-    if (text !== 'true' && text !== 'false') throw this.#error(`${key} is true or false`)
+    if (text !== 'true' && text !== 'false') throw this.#error(`${key} must be true or false`)
     return text === 'true'
   }
 
@@ -65,7 +65,7 @@ export class ScriptCommand {
 
   /** Throws an unknown-command error. Call it in the default branch of a handler's switch. */
   unknown(): never {
-    throw this.#error(`nobody knows the command ${this.name}`)
+    throw this.#error(`unknown command ${this.name}`)
   }
 
   /** Called by the runner when the handler is done. */
@@ -101,7 +101,8 @@ export class ScriptCommand {
 
   #toNumber(key: string, text: string): number {
     const value = Number(text)
-    if (text === '' || Number.isNaN(value)) throw this.#error(`${key} is a number, not ${text}`)
+    if (text === '' || Number.isNaN(value))
+      throw this.#error(`${key} must be a number, got ${text}`)
     return value
   }
 

@@ -63,11 +63,11 @@ test('a mistake in the script fails at its line', () => {
   const run = (line: string, handler: (command: ScriptCommand) => string): (() => void) => {
     return () => void replayScript(`\n${line}\n----\n`, handler)
   }
-  expect(run('go n=x', command => `${command.number('n')}`)).toThrow('script:2: n is a number')
+  expect(run('go n=x', command => `${command.number('n')}`)).toThrow('script:2: n must be a number')
   expect(run('go', command => command.string('n'))).toThrow('script:2: go needs n')
   expect(run('go m=1', () => '')).toThrow('script:2: go does not use m')
   expect(run('go m=1 m=2', () => '')).toThrow('m is given twice')
-  expect(run('go', command => command.unknown())).toThrow('nobody knows the command go')
+  expect(run('go', command => command.unknown())).toThrow('unknown command go')
   expect(() => replayScript('go\n', () => '')).toThrow('script:1: no ---- follows')
 })
 

@@ -51,7 +51,7 @@ export function defaultAnswer(
   context: AnswerContext,
 ): Promise<ResponseOf<ApiSchema>> {
   const respond = answers.get(schema.key)
-  if (respond === undefined) throw new Error(`the test says nothing of ${schema.name}`)
+  if (respond === undefined) throw new Error(`the test defines no response for ${schema.name}`)
   return Promise.resolve(respond(request as never, context) as ResponseOf<ApiSchema>)
 }
 

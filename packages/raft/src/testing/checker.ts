@@ -121,20 +121,20 @@ export class Checker {
         core.role === before.role
       const isVote = message.kind === 'vote' && !message.transfer
       if (message.kind === 'preVote' || (isVote && hasLeaderContact)) {
-        demand(kept, 'RAFT-13 pre-vote', () => `${describe(host)} moved on ${message.kind}`)
+        demand(kept, 'RAFT-13 pre-vote', () => `${describe(host)} changed state on ${message.kind}`)
       }
       if (message.kind === 'preVote' && hasLeaderContact) {
         demand(
           !core.packets.some(isGrantedPreVote),
           'RAFT-13 pre-vote',
-          () => `${describe(host)} helps against a leader it has just heard`,
+          () => `${describe(host)} granted a pre-vote despite recent contact with a leader`,
         )
       }
       if (isStranger && message.kind !== 'vote' && !isFromLeader(packet)) {
         demand(
           kept && core.log.commitIndex === before.commitIndex,
           'RAFT-12 membership',
-          () => `${message.kind} of ${voterKey(packet.from)} changed ${describe(host)}`,
+          () => `${message.kind} of non-member ${voterKey(packet.from)} changed ${describe(host)}`,
         )
       }
       const isForHost = sameVoter(packet.to, host.id)
@@ -220,7 +220,7 @@ export class Checker {
     const pending = core.log
       .entriesFrom(core.log.commitIndex + 1)
       .filter(other => other.kind === 'config' && other.index !== entry.index)
-    demand(pending.length === 0, 'RAFT-12 membership', () => `${describe(host)}: two changes`)
+    demand(pending.length === 0, 'RAFT-12 membership', () => `${describe(host)}: changes overlap`)
   }
 
   /**
@@ -251,7 +251,7 @@ export class Checker {
     demand(
       log.commitIndex >= watch.commitIndex && log.commitIndex <= log.lastIndex,
       'RAFT-10 monotone',
-      () => `${describe(host)} commit was ${watch.commitIndex}`,
+      () => `${describe(host)} has an invalid commit index after ${watch.commitIndex}`,
     )
     let isNew = false
     for (let index = watch.commitIndex + 1; index <= log.commitIndex; index++) {
@@ -262,7 +262,7 @@ export class Checker {
       demand(
         this.ghost.committedTerm(log.start.index) === log.start.term,
         'RAFT-15 snapshot',
-        () => `${describe(host)} starts after what was never committed`,
+        () => `${describe(host)} has a log that starts after an uncommitted entry`,
       )
     }
     watch.commitIndex = log.commitIndex
@@ -286,7 +286,7 @@ export class Checker {
     demand(
       holders * 2 > length,
       'RAFT-8 commit rule',
-      () => `${describe(host)} committed ${index} with ${holders} of ${length}`,
+      () => `${describe(host)} committed ${index} with ${holders} of ${length} voters`,
     )
   }
 
@@ -329,7 +329,7 @@ export class Checker {
     demand(
       sameVoters(core.membership.effective, expected),
       'RAFT-12 membership',
-      () => `${describe(host)} has another configuration in force than its log`,
+      () => `${describe(host)} uses a configuration that differs from the one in its log`,
     )
   }
 
@@ -344,19 +344,19 @@ export class Checker {
     demand(
       !isInstall || core.role !== 'leader',
       'RAFT-15 snapshot',
-      () => `${describe(host)} leads and loads a snapshot`,
+      () => `${describe(host)} installs a snapshot while it is the leader`,
     )
     const { index, configuration } = write.snapshot
     demand(
       sameVoters(configuration, this.ghost.configurationAt(index)),
       'RAFT-15 snapshot',
-      () => `${describe(host)} snapshot ${index} has other voters than were in force there`,
+      () => `${describe(host)} snapshot ${index} has the wrong voters for its index`,
     )
     demand(
       snapshotHash(write.snapshot) === this.ghost.appliedHash(write.snapshot.index) &&
         write.snapshot.term === this.ghost.committedTerm(write.snapshot.index),
       'RAFT-15 snapshot',
-      () => `${describe(host)} snapshot ${write.snapshot?.index} is not the state there`,
+      () => `${describe(host)} snapshot ${write.snapshot?.index} has the wrong state or term`,
     )
   }
 
@@ -385,7 +385,7 @@ export class Checker {
       demand(
         isTrue,
         'RAFT-8 commit rule',
-        () => `${describe(host)} accepted ${matchIndex} that its disk does not have`,
+        () => `${describe(host)} acknowledged entry ${matchIndex}, which is not on its disk`,
       )
     }
   }
@@ -401,7 +401,7 @@ export class Checker {
     )
     this.#diskTerms.set(key, hardState.term)
     if (hardState.votedFor !== undefined) this.ghost.voted(id, hardState.term, hardState.votedFor)
-    demand(logStart.index <= snapshot.index, 'RAFT-15 snapshot', () => `${key} has a gap`)
+    demand(logStart.index <= snapshot.index, 'RAFT-15 snapshot', () => `${key} has a log gap`)
     this.checkDurable()
   }
 
@@ -428,7 +428,7 @@ export class Checker {
     demand(
       disk.state.logStart.index >= entry.index || disk.termAt(entry.index) === entry.term,
       'RAFT-7 state machine safety',
-      () => `${describe(host)} applied ${entry.index} that its disk does not have`,
+      () => `${describe(host)} applied entry ${entry.index}, which is not on its disk`,
     )
     this.ghost.applied(entry.index, machine.hash, describe(host))
   }
@@ -456,7 +456,7 @@ export class Checker {
     demand(
       host.machine.index >= least,
       'RAFT-11 linearizable reads',
-      () => `${describe(host)} read at ${host.machine.index}, committed was ${least}`,
+      () => `${describe(host)} served a read at ${host.machine.index}, but ${least} was committed`,
     )
   }
 

@@ -205,7 +205,11 @@ export class Cluster {
       this.#events.pop()
       this.nowMs = event.atMs
       this.eventCount += 1
-      demand(this.eventCount < eventsMax, 'LIV-R2 proposals end', () => 'messages multiply')
+      demand(
+        this.eventCount < eventsMax,
+        'LIV-R2 proposals end',
+        () => 'the run exceeded its event limit',
+      )
       event.run()
     }
     this.nowMs = endMs

@@ -284,7 +284,11 @@ function checkMatching(nodes: readonly NodeState[], index: number): void {
     let agrees = false
     for (let at = Math.min(log.length, other.view.log.length) - 1; at >= 0; at--) {
       const isEqual = sameEntry(log[at]!, other.view.log[at]!)
-      demand(isEqual || !agrees, 'RAFT-5 log matching', () => `logs part before ${at + 1}`)
+      demand(
+        isEqual || !agrees,
+        'RAFT-5 log matching',
+        () => `logs diverge at ${at + 1} but match at a later index`,
+      )
       agrees ||= isEqual
     }
   }

@@ -159,7 +159,7 @@ export class Ghost {
     demand(
       known === undefined || known === hash,
       'RAFT-7 state machine safety',
-      () => `${where}: another state after ${index}`,
+      () => `${where}: the state after entry ${index} differs between nodes`,
     )
     this.#appliedHashes.set(index, hash)
   }

@@ -15,7 +15,10 @@ export class Machine {
   }
 
   restore(snapshot: Snapshot): void {
-    assert(snapshot.index > this.index || snapshot.index === 0, 'a snapshot brings news')
+    assert(
+      snapshot.index > this.index || snapshot.index === 0,
+      'a snapshot must be newer than the applied state',
+    )
     this.index = snapshot.index
     this.hash = snapshotHash(snapshot)
   }

@@ -158,7 +158,7 @@ export class ScriptEnv {
       const [packet] = this.packets.splice(next, 1)
       if (packet !== undefined) this.deliver(packet)
     }
-    throw new ScriptError('the nodes never come to rest')
+    throw new ScriptError('the nodes never stop sending messages')
   }
 
   isolate(nodeId: number): void {

@@ -95,12 +95,16 @@ function converge(cluster: Cluster): void {
   // Wait for five election timeouts, each of which is at most twice `electionTimeoutMs`.
   cluster.runUntil(cluster.nowMs + 5 * 2 * electionTimeoutMs)
   const leaders = cluster.hosts.filter(host => host.node?.status().role === 'leader')
-  demand(leaders.length === 1, 'LIV-R1 one leader', () => `there are ${leaders.length}${show()}`)
+  demand(
+    leaders.length === 1,
+    'LIV-R1 one leader',
+    () => `found ${leaders.length} leaders${show()}`,
+  )
   const leader = leaders[0]!
   let position = { term: 0, index: 0 }
   cluster.touch(leader, node => {
     const result = node.propose(new Uint8Array([1]))
-    demand(result.ok, 'LIV-R2 proposals end', () => 'the leader refuses a proposal')
+    demand(result.ok, 'LIV-R2 proposals end', () => 'the leader rejects a proposal')
     if (result.ok) position = result.position
   })
   cluster.runUntil(cluster.nowMs + 10 * electionTimeoutMs)
@@ -126,7 +130,7 @@ function converge(cluster: Cluster): void {
     demand(
       sameVoter(status.leader, leader.id),
       'LIV-R1 one leader',
-      () => `${host.nodeId} follows another${show()}`,
+      () => `${host.nodeId} does not follow the leader${show()}`,
     )
   }
 }

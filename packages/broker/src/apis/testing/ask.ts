@@ -85,7 +85,7 @@ async function answered<Needs, S extends ServedSchema>(
 ): Promise<ResponseOf<S>> {
   try {
     const response = await handleAllowed(handler, needs, context, request)
-    if (response === noResponse) throw new Error('the request has no answer')
+    if (response === noResponse) throw new Error('the handler returned no response')
     return response
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error

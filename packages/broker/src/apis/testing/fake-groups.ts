@@ -5,7 +5,7 @@ import type { GroupCoordinator } from '../../coordinator/group/group-coordinator
 /** Methods that are not given fail the test when they are called. */
 export function fakeGroups(methods: Partial<GroupCoordinator>): GroupCoordinator {
   const unexpected = (name: string) => () => {
-    throw new Error(`${name} was not to be called`)
+    throw new Error(`unexpected call of ${name}`)
   }
   return {
     partitionFor: unexpected('partitionFor'),

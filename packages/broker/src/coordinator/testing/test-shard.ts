@@ -50,8 +50,8 @@ export class Asked<Reply> implements ReplyTo<Reply> {
   }
 
   get reply(): Reply {
-    assert(this.#error === undefined, 'the request was not refused', () => `${this.#error}`)
-    assert(this.isAnswered, 'the request has been answered')
+    assert(this.#error === undefined, 'the request must not have failed', () => `${this.#error}`)
+    assert(this.isAnswered, 'the request must have a response')
     return this.#reply as Reply
   }
 

@@ -49,7 +49,7 @@ export async function storedDirectory(): Promise<string> {
     },
   })
   const logs = ['orders', 'letters'].map(name => {
-    const topic = present(image.topics.byName(name), 'the topic was made')
+    const topic = present(image.topics.byName(name), 'the topic must exist')
     return { name, log: store.log(`${topic.id}-0`) }
   })
   for (let i = 0; i < recordCount; i += 10) {

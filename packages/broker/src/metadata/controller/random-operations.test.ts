@@ -31,14 +31,14 @@ test('the same seed gives the same operations and the same metadata', () => {
 })
 
 const mutants: readonly Mutant[] = [
-  'fencing leaves the ISR alone',
-  'unfencing elects nobody',
+  'fencing a broker does not remove it from the ISR',
+  'unfencing a broker triggers no leader election',
   'an unclean restart counts as clean',
   'a lower min.insync.replicas keeps the ELR',
-  'a former incarnation counts as the present one',
-  'an empty disk counts as the old one',
-  'a lost log is told to nobody',
-  'a lost log leaves the leader what it knew of it',
+  'the controller ignores stale broker epochs in an ISR proposal',
+  'the controller mistakes a replaced disk for the old one',
+  'a broker does not report a lost log to the controller',
+  'the leader still counts a follower as caught up after it lost its log',
 ]
 
 for (const mutant of mutants) {

@@ -11,14 +11,14 @@ import { TestCluster } from './test-cluster.ts'
 
 /** A deliberately injected bug, to prove that the checks would detect it. */
 export type Mutant =
-  | 'fencing leaves the ISR alone'
-  | 'unfencing elects nobody'
+  | 'fencing a broker does not remove it from the ISR'
+  | 'unfencing a broker triggers no leader election'
   | 'an unclean restart counts as clean'
   | 'a lower min.insync.replicas keeps the ELR'
-  | 'a former incarnation counts as the present one'
-  | 'an empty disk counts as the old one'
-  | 'a lost log is told to nobody'
-  | 'a lost log leaves the leader what it knew of it'
+  | 'the controller ignores stale broker epochs in an ISR proposal'
+  | 'the controller mistakes a replaced disk for the old one'
+  | 'a broker does not report a lost log to the controller'
+  | 'the leader still counts a follower as caught up after it lost its log'
 
 /** One replica of one partition. */
 interface Copy {
@@ -201,7 +201,8 @@ export class RandomCluster {
       const hasCaughtUp = (copies.get(id)?.caughtUpEpoch ?? -1) >= 0
       return id === partition.leader || (isMember ? this.#random.chance(0.7) : hasCaughtUp)
     })
-    const isMutant = this.#mutant === 'a former incarnation counts as the present one'
+    const isMutant =
+      this.#mutant === 'the controller ignores stale broker epochs in an ISR proposal'
     const epochs = new Map<number, number>()
     for (const [id, { caughtUpEpoch }] of copies) {
       if (!partition.isr.includes(id) && !isMutant) epochs.set(id, caughtUpEpoch)
@@ -232,10 +233,11 @@ export class RandomCluster {
     if (!this.#running.has(id) || copy === undefined) return
     copy.isComplete = false
     copy.isEmpty = true
-    if (this.#mutant === 'a lost log is told to nobody') return
+    if (this.#mutant === 'a broker does not report a lost log to the controller') return
     this.#cluster.loseReplica(id, name, index)
     const after = this.#cluster.partition(name, index)
-    const isMutant = this.#mutant === 'a lost log leaves the leader what it knew of it'
+    const isMutant =
+      this.#mutant === 'the leader still counts a follower as caught up after it lost its log'
     // In a new epoch, the leader does not yet know the progress of its followers.
     if (after.leaderEpoch > partition.leaderEpoch && !isMutant) copy.caughtUpEpoch = -1
   }
@@ -267,7 +269,7 @@ export class RandomCluster {
     const cleanEpoch = this.#clean.get(id)
     const isReplaced = !isNew && this.#random.chance(0.1)
     if (isReplaced) this.#disks.set(id, (this.#disks.get(id) ?? 0) + 1)
-    const hidesDisk = this.#mutant === 'an empty disk counts as the old one'
+    const hidesDisk = this.#mutant === 'the controller mistakes a replaced disk for the old one'
     const disk = hidesDisk ? 0 : (this.#disks.get(id) ?? 0)
     const isMutant = this.#mutant === 'an unclean restart counts as clean'
     const previousBrokerEpoch = isMutant
@@ -314,8 +316,8 @@ export class RandomCluster {
     const isConfig = records.some(({ kind }) => kind === 'config')
     const isBroken =
       (this.#mutant === 'a lower min.insync.replicas keeps the ELR' && isConfig) ||
-      (this.#mutant === 'fencing leaves the ISR alone' && isFencing(true)) ||
-      (this.#mutant === 'unfencing elects nobody' && isFencing(false))
+      (this.#mutant === 'fencing a broker does not remove it from the ISR' && isFencing(true)) ||
+      (this.#mutant === 'unfencing a broker triggers no leader election' && isFencing(false))
     return isBroken ? records.filter(({ kind }) => kind !== 'partitionChange') : records
   }
 
@@ -342,13 +344,14 @@ export class RandomCluster {
 
   /** REP-8: every replica that can be elected cleanly has all committed records. */
   #violationOfModel(): string | undefined {
-    if (this.#emptyLeader !== undefined) return `${this.#emptyLeader} is led by an empty disk`
+    if (this.#emptyLeader !== undefined)
+      return `the leader of ${this.#emptyLeader} has an empty disk`
     for (const { key, name, index, partition } of this.#partitions()) {
       const copies = this.#copiesOf(key, partition)
       for (const id of [...partition.isr, ...partition.elr]) {
         // A crashed broker may stay in the ISR until the controller detects the crash.
         if (copies.get(id)?.isComplete !== false) continue
-        return `${name}-${index}: ${id} may lead and lacks committed records`
+        return `${name}-${index}: broker ${id} is electable but lacks committed records`
       }
     }
     return undefined

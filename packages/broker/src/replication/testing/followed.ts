@@ -112,7 +112,7 @@ export class ScriptedLeader {
 
   #last(): Asked {
     const last = this.asked.at(-1)
-    if (last === undefined) throw new Error('nothing was asked')
+    if (last === undefined) throw new Error('the follower has sent no request')
     return last
   }
 }

@@ -144,7 +144,7 @@ export class CrashEngine implements StorageEngine {
       await new Promise<void>(resolve => setImmediate(resolve))
       await this.#held?.promise
       if (this.#failure !== undefined) throw this.#failure
-      const own = present(this.#history.get(name), 'an open environment has a history')
+      const own = present(this.#history.get(name), 'an open environment must have a history')
       own.resolvedCount = Math.max(own.resolvedCount, number)
     }
     return environment
@@ -207,7 +207,7 @@ async function damage(
   const key = random.pick(keys)
   const environment = engine.open(name)
   const value = environment.get(key)
-  if (value === undefined) throw new StorageError('corrupt', 'a visited key is there')
+  if (value === undefined) throw new StorageError('corrupt', 'a visited key must exist')
   await environment.commit([{ key, value: change(value) }])
   await environment.close()
   return { environment: name, key }

@@ -63,14 +63,15 @@ export class StoreModel {
    */
   adopt(store: SegmentStore): string | undefined {
     for (const id of store.logIds()) {
-      if (!this.#versions.has(id)) return `log ${id} was never made`
+      if (!this.#versions.has(id)) return `log ${id} was never created`
     }
     for (const [id, versions] of this.#versions) {
       const found = store.find(id)
       const newest = versions.at(-1)?.log
       const oldest = versions.findLastIndex(({ operation }) => operation <= this.#durable)
       const version = versions.slice(oldest).find(({ log }) => isPossible(found, log, newest))
-      if (version === undefined) return `log ${id} is ${describe(found)}, which it never was`
+      if (version === undefined)
+        return `log ${id} is ${describe(found)}, which matches none of its possible versions`
       const log = found === undefined ? undefined : take(found, version.log)
       this.#versions.set(id, [{ operation: this.#operation, log }])
     }

@@ -97,7 +97,9 @@ export const malformedRecords: Readonly<Record<string, RawBatch>> = {
   'a negative header count': { records: [{ offsetDelta: 0, headersHex: '01' }] },
   'a header count without headers': { records: [{ offsetDelta: 0, headersHex: '7e' }] },
   'a header without a key': { records: [{ offsetDelta: 0, headersHex: '020101' }] },
-  'a body that is no records': { body: Buffer.from('neither compressed nor records') },
+  'a body that does not consist of records': {
+    body: Buffer.from('neither compressed nor records'),
+  },
 }
 
 function varint(value: number | bigint): Buffer {

@@ -46,7 +46,7 @@ export class AssignmentChecker {
     const partitions = partitionsOf(bytes)
     const before = owners.get(owner) ?? partitions
     demand(`${before}` === `${partitions}`, 'GRP-1', () => {
-      return `${key}: ${owner} was told ${before} and then ${partitions}`
+      return `${key}: ${owner} was assigned ${before} and then ${partitions}`
     })
     owners.set(owner, partitions)
     for (const [other, theirs] of owners) {
@@ -63,7 +63,11 @@ export class AssignmentChecker {
     const all: number[] = []
     for (const { assignment } of group.members.values()) all.push(...partitionsOf(assignment))
     const distinct = new Set(all)
-    demand(distinct.size === all.length, 'GRP-1', () => `${group.groupId} assigns ${all}`)
+    demand(
+      distinct.size === all.length,
+      'GRP-1',
+      () => `${group.groupId} assigns a partition twice: ${all}`,
+    )
     demand(!isComplete || distinct.size === partitionCount, 'GRP-1', () => {
       return `${group.groupId} is stable and assigns only ${all}`
     })
@@ -78,7 +82,7 @@ export function checkTarget(group: ConsumerGroup): void {
   demand(
     new Set(all).size === all.length,
     'GRP-1',
-    () => `${group.groupId} assigns ${all.join(' ')}`,
+    () => `${group.groupId} assigns a partition twice: ${all.join(' ')}`,
   )
 }
 
@@ -122,17 +126,21 @@ export function checkAcceptedCommit(request: OffsetCommitRequest, table: GroupTa
   if (generationId < 0 && table.handleOf(groupId).isEmpty) return
   const who = `${groupInstanceId ?? memberId} of generation ${generationId}`
   const epoch = epochOf(table, groupId, memberId)
-  demand(epoch !== undefined, 'GRP-4', () => `${who} commits and is no member`)
+  demand(epoch !== undefined, 'GRP-4', () => `${who} commits but is not a member`)
   const consumer = table.consumer.get(groupId)
   const { assigned, revoking } = consumer?.assignmentOf(memberId) ?? {}
   const held = new Map([...(assigned?.get('t') ?? []), ...(revoking?.get('t') ?? [])])
   const isHeld = request.topics[0]?.partitions.every(({ partition }) => {
     return (held.get(partition) ?? Infinity) <= generationId && generationId < (epoch ?? 0)
   })
-  demand(generationId === epoch || isHeld === true, 'GRP-4', () => `${who} commits in ${epoch}`)
+  demand(
+    generationId === epoch || isHeld === true,
+    'GRP-4',
+    () => `${who} commits, but the current epoch is ${epoch}`,
+  )
   const owner = (consumer ?? table.classic.get(groupId))?.staticMemberId(groupInstanceId ?? '')
   demand(groupInstanceId === undefined || owner === memberId, 'GRP-4', () => {
-    return `${who} commits and is fenced by ${owner}`
+    return `${who} commits although ${owner} has fenced it`
   })
 }
 
@@ -179,7 +187,7 @@ export class OffsetChecker {
       if (known.floor === 0) return
       const idleMs = nowMs - (this.#inUseMs.get(groupId) ?? Number.NEGATIVE_INFINITY)
       demand(idleMs >= this.#retentionMs, idleMs === 0 ? 'GRP-5' : 'GRP-3', () => {
-        return `${where} was at ${known.floor} and is gone ${idleMs} ms after the last member`
+        return `${where} lost committed offset ${known.floor} after ${idleMs} ms without members`
       })
       // The offset has expired, so earlier commit attempts no longer matter.
       this.#known.delete(`${groupId} ${partition}`)
@@ -188,7 +196,7 @@ export class OffsetChecker {
     const rule = offset < known.acked ? 'GRP-7' : 'GRP-3'
     demand(offset >= known.floor, rule, () => `${where} went back from ${known.floor} to ${offset}`)
     const isKnown = offset === known.floor || known.possible.has(offset)
-    demand(isKnown, 'GRP-3', () => `${where} is at ${offset}, which nobody committed`)
+    demand(isKnown, 'GRP-3', () => `${where} is at ${offset}, which no client committed`)
     this.#raise(known, offset)
   }
 

@@ -50,7 +50,7 @@ export const consumerMutants: readonly Mutant[] = [
     }),
   },
   {
-    name: 'a group that becomes a consumer group forgets what its members own',
+    name: 'converting a classic group to a consumer group loses the partitions that members own',
     rule: 'GRP-2',
     options: deciding((groups, decide) => (operation, at) => {
       const outcome = decide(operation, at)

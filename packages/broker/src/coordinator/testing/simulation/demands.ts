@@ -40,7 +40,11 @@ export function demandSameAfterLoading(shard: TestShard, groupIds: readonly stri
   for (const loaded of [shard.failOver(), shard.failOver({ compacts: true })]) {
     for (const groupId of groupIds) {
       const [before, after] = [shard, loaded].map(({ groups }) => textOf(groups, groupId))
-      demand(before === after, 'GRP-3', () => `${groupId} is ${before} and is loaded as ${after}`)
+      demand(
+        before === after,
+        'GRP-3',
+        () => `${groupId} is ${before}, but is loaded from the log as ${after}`,
+      )
     }
   }
 }

@@ -49,7 +49,7 @@ function withAnswers(outcome: GroupOutcome, change: (answer: Answer) => Answer):
 
 export const mutants: readonly Mutant[] = [
   {
-    name: 'assignments leave before they are committed',
+    name: 'the coordinator sends assignments before their record is committed',
     rule: 'GRP-1',
     options: { answersEarly: true },
   },
@@ -69,7 +69,7 @@ export const mutants: readonly Mutant[] = [
     },
   },
   {
-    name: 'the leader is not told what the others still own',
+    name: 'the group leader does not receive the partitions that members still own',
     rule: 'GRP-2',
     options: deciding((_groups, decide) => (operation, at) => {
       return withAnswers(decide(operation, at), answer => {
@@ -86,12 +86,12 @@ export const mutants: readonly Mutant[] = [
     options: { loadsPartly: true },
   },
   {
-    name: 'commits are acknowledged before they are committed',
+    name: 'offset commits are acknowledged before they are replicated',
     rule: 'GRP-7',
     options: { answersEarly: true },
   },
   {
-    name: 'a fetch is answered with commits that may yet be lost',
+    name: 'OffsetFetch returns offsets that are not replicated yet',
     rule: 'GRP-3',
     options: deciding((_groups, decide) => (operation, at) => {
       if (operation.kind !== 'fetchOffsets') return decide(operation, at)
@@ -100,7 +100,7 @@ export const mutants: readonly Mutant[] = [
     }),
   },
   {
-    name: 'a commit is taken from whoever sends it',
+    name: 'the coordinator accepts an offset commit from a non-member',
     rule: 'GRP-4',
     options: deciding((groups, decide) => (operation, at) => {
       if (operation.kind !== 'commitOffsets') return decide(operation, at)
@@ -114,7 +114,7 @@ export const mutants: readonly Mutant[] = [
     }),
   },
   {
-    name: 'the generation of a commit does not matter',
+    name: 'the coordinator ignores the generation of an offset commit',
     rule: 'GRP-4',
     options: deciding((groups, decide) => (operation, at) => {
       if (operation.kind !== 'commitOffsets') return decide(operation, at)
@@ -141,14 +141,14 @@ export const mutants: readonly Mutant[] = [
     }),
   },
   {
-    name: 'nobody notices that a member is silent',
+    name: 'the session of a member that stops heartbeating never expires',
     rule: 'GRP-6',
     options: deciding((_groups, decide) => (operation, at) => {
       return operation.kind === 'sessionExpired' ? emptyOutcome : decide(operation, at)
     }),
   },
   {
-    name: 'a rebalance that somebody misses never ends',
+    name: 'a rebalance never times out when a member does not rejoin',
     rule: 'GRP-6',
     options: deciding((_groups, decide) => (operation, at) => {
       return operation.kind === 'joinExpired' || operation.kind === 'sessionExpired'
@@ -157,7 +157,7 @@ export const mutants: readonly Mutant[] = [
     }),
   },
   {
-    name: 'an operation that could not be logged has happened all the same',
+    name: 'the coordinator applies an operation although appending it to the log failed',
     rule: 'assertion',
     options: {
       wrap: groups => {

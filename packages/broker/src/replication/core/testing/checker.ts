@@ -84,13 +84,17 @@ export class Checker {
    */
   highWatermarkAdvanced(broker: ToyBroker): void {
     const { log, highWatermark, name } = broker
-    check(highWatermark <= log.logEndOffset, 'REP-4', `the mark of ${name} is beyond its log`)
+    check(
+      highWatermark <= log.logEndOffset,
+      'REP-4',
+      `${name} has a high watermark past its log end`,
+    )
     for (const batch of log.batches) {
       if (batch.lastOffset >= highWatermark) break
       const known = this.#committed[batch.index]
       if (known === undefined) this.#committed[batch.index] = batch
       else {
-        const what = `${describe(batch)} on ${name}, committed was ${describe(known)}`
+        const what = `${name} has ${describe(batch)}, but ${describe(known)} was committed`
         check(known === batch, 'REP-2', what)
       }
     }
@@ -115,7 +119,11 @@ export class Checker {
     this.#acknowledged.set(id, baseOffset)
     const places = this.#committed.filter(batch => batch.id === id)
     const isThere = places.length === 1 && places[0]?.baseOffset === baseOffset
-    check(isThere, 'IDEM-2', `batch ${id}, told ${baseOffset}, is at ${places.map(describe)}`)
+    check(
+      isThere,
+      'IDEM-2',
+      `batch ${id} was acknowledged at ${baseOffset}, but is at ${places.map(describe)}`,
+    )
   }
 
   /**
@@ -123,13 +131,17 @@ export class Checker {
    * ever receive one.
    */
   fatal(producerId: number, error: string): void {
-    check(false, 'IDEM-3', `producer ${producerId} is told ${error} for its oldest batch`)
+    check(false, 'IDEM-3', `producer ${producerId} received ${error} for its oldest batch`)
   }
 
   truncating(broker: ToyBroker, toOffset: number): void {
     this.truncations += 1
     const { highWatermark, name } = broker
-    check(toOffset >= highWatermark, 'REP-11', `${name} cuts at ${toOffset} below ${highWatermark}`)
+    check(
+      toOffset >= highWatermark,
+      'REP-11',
+      `${name} truncates to ${toOffset}, below its high watermark ${highWatermark}`,
+    )
   }
 
   /**
@@ -138,11 +150,15 @@ export class Checker {
    */
   restarting({ highWatermark, name }: ToyBroker, logStartOffset: number): void {
     this.restarts += 1
-    check(logStartOffset >= highWatermark, 'REP-11', `${name} restarts at ${logStartOffset}`)
+    check(
+      logStartOffset >= highWatermark,
+      'REP-11',
+      `${name} resets its log to ${logStartOffset}, below its high watermark`,
+    )
   }
 
   failed({ name }: ToyBroker, reason: string): void {
-    check(false, 'REP-1', `${name} cannot follow: ${reason}`)
+    check(false, 'REP-1', `${name} cannot replicate from the leader: ${reason}`)
   }
 
   /** REP-8: every replica that may be elected durably holds all committed batches. */
@@ -172,7 +188,7 @@ export class Checker {
       check(
         log.producers.equals(log.rebuiltProducers()),
         'IDEM-2',
-        `producers of ${name} are wrong`,
+        `the producer state of ${name} is wrong`,
       )
     }
     const ids = new Set(this.#committed.map(batch => batch.id))
@@ -188,10 +204,10 @@ export class Checker {
       const held = log.batches[index - log.firstIndex]
       const isDurable = committed.lastOffset < log.durableEndOffset
       if (held === committed && isDurable) continue
-      check(false, 'REP-8', `${name} may lead and lacks ${describe(committed)}`)
+      check(false, 'REP-8', `${name} is electable but lacks ${describe(committed)}`)
     }
     const start = this.#committed[log.firstIndex]?.baseOffset ?? log.logStartOffset
-    check(start === log.logStartOffset, 'REP-8', `${name} has lost its beginning`)
+    check(start === log.logStartOffset, 'REP-8', `${name} has the wrong log start offset`)
   }
 
   /** REP-4: the high watermark that clients see never decreases, even when the leader changes. */
@@ -201,10 +217,18 @@ export class Checker {
     if (told === undefined) return
     for (const [other, { min, max }] of this.#exposed) {
       if (other < epoch) {
-        check(told >= max, 'REP-4', `epoch ${epoch} tells ${told}, epoch ${other} told ${max}`)
+        check(
+          told >= max,
+          'REP-4',
+          `epoch ${epoch} returned high watermark ${told}, but epoch ${other} returned ${max}`,
+        )
       } else if (other > epoch) {
-        check(told <= min, 'REP-4', `epoch ${epoch} tells ${told}, epoch ${other} told ${min}`)
-      } else check(told >= max, 'REP-4', `the mark of epoch ${epoch} falls to ${told}`)
+        check(
+          told <= min,
+          'REP-4',
+          `epoch ${epoch} returned high watermark ${told}, but epoch ${other} returned ${min}`,
+        )
+      } else check(told >= max, 'REP-4', `the high watermark fell to ${told} in epoch ${epoch}`)
     }
     const here = this.#exposed.get(epoch)
     if (here === undefined) this.#exposed.set(epoch, { min: told, max: told })

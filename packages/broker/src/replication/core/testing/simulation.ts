@@ -130,7 +130,8 @@ export class Simulation {
     world.runUntil(faultyMs)
     this.#heal()
     world.runUntil(faultyMs + healingMs, () => this.#isWell())
-    if (!this.#isWell()) throw new Violation(`LIV-P2: not well again: ${this.#state()}`)
+    if (!this.#isWell())
+      throw new Violation(`LIV-P2: no recovery after the faults: ${this.#state()}`)
     this.#checker.final()
     return this.#result()
   }

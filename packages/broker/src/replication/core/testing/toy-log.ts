@@ -88,8 +88,8 @@ export class ToyLog {
   }
 
   append(batch: ToyBatch): void {
-    assert(batch.baseOffset === this.logEndOffset, 'offsets are dense')
-    assert(batch.index === this.nextIndex, 'nothing is left out')
+    assert(batch.baseOffset === this.logEndOffset, 'offsets must be contiguous')
+    assert(batch.index === this.nextIndex, 'batch indexes must be contiguous')
     this.#batches.push(batch)
     this.epochs.assign(batch.partitionLeaderEpoch, batch.baseOffset)
     this.producers.applied(batch, 0)
