@@ -18,10 +18,13 @@ test('renames private fields, methods and accessors, but not text that looks lik
 })
 
 test.each([
-  ['a class may have the names of the one it extends', 'class B extends A { #x = 1 }'],
-  ['so may one without a name', 'const B = class extends A { #x = 1 }'],
-  ['it is asked whether an object has a member', 'class A { #x = 1; is(a) { return #x in a } }'],
-  ['the plain name may be taken', 'class A { #x = 1; $x = 2 }'],
+  ['a subclass may share private names with its base class', 'class B extends A { #x = 1 }'],
+  [
+    'an anonymous subclass may share private names with its base class',
+    'const B = class extends A { #x = 1 }',
+  ],
+  ['it has a private brand check (#x in a)', 'class A { #x = 1; is(a) { return #x in a } }'],
+  ['the plain name may already be in use', 'class A { #x = 1; $x = 2 }'],
 ])('leaves a file unchanged when %s', (_, text) => {
   expect(withPlainMembers(busy, text)).toBeUndefined()
 })

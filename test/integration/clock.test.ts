@@ -33,7 +33,7 @@ test('a KafkaJS consumer rejoins and resumes after a clock advance expires its s
       const [group] = await admin.describeGroups(['g'])
       return group?.members.length === 0 || undefined
     }
-    await eventually(isGone, 'the session ends')
+    await eventually(isGone, 'the session expiring')
     await eventually(async () => joins >= 2 || undefined, 'the member joins again')
     await producer.send({ topic: 't', messages: [{ value: 'after' }] })
     await eventually(async () => seen.includes('after') || undefined, 'the second message')

@@ -51,12 +51,12 @@ function bytesOf(store: Store, id: string): Uint8Array {
 
 function compareCopies(id: string, copies: ReadonlyMap<number, Uint8Array>): void {
   const [first, ...others] = copies
-  assert(first !== undefined, 'a log has a copy')
+  assert(first !== undefined, 'a log must have a replica')
   const [brokerId, bytes] = first
   for (const [otherId, other] of others) {
     const length = Math.min(bytes.length, other.length)
     const isEqual = Buffer.compare(bytes.subarray(0, length), other.subarray(0, length)) === 0
-    assert(isEqual, 'the copies of a partition are equal', () => {
+    assert(isEqual, 'the replicas of a partition must be equal', () => {
       return `${id} on brokers ${brokerId} and ${otherId}`
     })
   }
@@ -78,7 +78,7 @@ function compareCompacted(id: string, copies: ReadonlyMap<number, Uint8Array>): 
           there === undefined
             ? (other.lastOffsets.get(`${record.key}`) ?? -1) > offset
             : `${there.key}=${there.value}` === `${record.key}=${record.value}`
-        assert(isRight, 'of a key all copies have the same last record', () => {
+        assert(isRight, 'all replicas must have the same last record for a key', () => {
           return `${id} at ${offset}, which broker ${brokerId} has, on broker ${other.brokerId}`
         })
       }

@@ -110,7 +110,7 @@ async function whenWhole(): Promise<void> {
     const all = await partitions()
     const isWhole = all.length === partitionCount && all.every(({ isr }) => isr.length === 3)
     return isWhole && all.some(({ leader }) => leader === damagedBroker) ? true : undefined
-  }, 'all copies in sync')
+  }, 'all replicas in sync')
 }
 
 /** Modifies the data file that holds the records of the stopped broker. */

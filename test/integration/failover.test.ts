@@ -163,7 +163,7 @@ async function pauseAndResume(load: Load, brokerId: number): Promise<void> {
   cluster.pause(brokerId)
   await eventually(
     async () => ((await leadership()).mostLeading === brokerId ? undefined : true),
-    'others lead',
+    'a new leader',
   )
   await load.renew()
   const before = load.ackedCount
@@ -177,7 +177,7 @@ async function pauseAndResume(load: Load, brokerId: number): Promise<void> {
   const itself = cluster.brokers.filter(broker => broker.brokerId === brokerId)
   await eventually(
     async () => ((await leadership(itself)).mostLeading === brokerId ? undefined : true),
-    'the broker knows that others lead',
+    'the resumed broker learning of the new leader',
   )
 }
 

@@ -41,7 +41,7 @@ for (const mode of ['inline', 'worker', 'process'] as const) {
     await send('while the leader is cut off')
     await fault.heal()
     const isWhole = async () => (await partitionOf(observer)).isr.length === 3 || undefined
-    await eventually(isWhole, 'everybody in sync')
+    await eventually(isWhole, 'all replicas in sync')
 
     await using consumer = kafka.consumer({
       groupId: 'g',
@@ -78,7 +78,7 @@ test('moveLeader() moves a partition leader, and moveCoordinator() a group coord
   const { replicas } = await partitionOf(admin)
   const outsider = present(
     cluster.brokerIds.find(id => !replicas.includes(id)),
-    'one of three has no copy',
+    'one of the three brokers must have no replica',
   )
   await cluster.faults.moveLeader({ topic: 't', to: outsider })
   expect(await partitionOf(admin)).toMatchObject({ leaderId: outsider })

@@ -132,7 +132,7 @@ test('brokers form a cluster, admit a late broker, and re-replicate a lost disk'
     const directory = await directoryOf2()
     return directory !== undefined && directory !== lost ? true : undefined
   }
-  await eventually(votesAgain, 'the broker votes again, as another replica')
+  await eventually(votesAgain, 'the broker being a voter again, with a new directory id')
   expect(await end(1, 'SIGTERM')).toBe(0)
   await write('c')
   for (const id of [2, 3, 4]) expect(await end(id, 'SIGTERM')).toBe(0)

@@ -158,8 +158,8 @@ test('applies fromBeginning separately for each subscribe() call', async () => {
     await eventually(async () => {
       await fill(library, fresh, 1)
       return news.length > 0 ? true : undefined
-    }, 'something new')
-    await until(() => old.length >= 2, 'what was there')
+    }, 'a new message')
+    await until(() => old.length >= 2, 'the existing messages')
     await consumer.disconnect()
     return { old, isFromEnd: Number(news[0]) >= 2 }
   })
@@ -233,7 +233,7 @@ test('restarts automatically after a crash, and can be run again after stop()', 
         second.push(`${message.value}@${message.offset}`)
       },
     })
-    await until(() => second.length >= 1, 'what came meanwhile')
+    await until(() => second.length >= 1, 'a message produced in the meantime')
     await consumer.disconnect()
     return { restarts, first, second }
   })

@@ -77,8 +77,8 @@ test.each(['eachMessage', 'eachBatch'] as const)(
 
 test.each([
   ['an error', new Error('broken'), 'KafkaJSNumberOfRetriesExceeded', true],
-  ['an object that is no error', { status: 'broken' }, 'KafkaJSNumberOfRetriesExceeded', true],
-  ['what is a bug', new TypeError('broken'), 'KafkaJSNonRetriableError', false],
+  ['an object that is not an Error', { status: 'broken' }, 'KafkaJSNumberOfRetriesExceeded', true],
+  ['a TypeError', new TypeError('broken'), 'KafkaJSNonRetriableError', false],
 ] as const)(
   'a handler that throws %s crashes the consumer as in KafkaJS',
   async (_, thrown, name, restart) => {

@@ -143,7 +143,7 @@ const mismatches: readonly [string, string, Pick<KafkaOptions, 'ssl' | 'sasl'>, 
   ['SASL_SSL', 'without a login', { ssl: trusting }, 'set the option `sasl`'],
   ['PLAINTEXT', 'with a login', { sasl: scram }, 'remove the option `sasl`'],
   ['SSL', 'without a certificate', { ssl: trusting }, 'certificate required'],
-  ['SASL_SSL', 'trusting nobody', { ssl: true, sasl: scram }, 'certificate'],
+  ['SASL_SSL', 'without trusting the CA', { ssl: true, sasl: scram }, 'certificate'],
 ]
 
 for (const [listener, how, options, reason] of mismatches) {

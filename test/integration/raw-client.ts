@@ -56,7 +56,8 @@ export class RawClient implements Disposable {
   ): Promise<ResponseOf<S>> {
     const body = { ...defaultsOf(schema), ...request } as RequestOf<S>
     const frame = await this.send(...encodeRequest(schema, version, 1, 'raw', body))
-    if (frame === undefined) throw new Error(`${schema.name} v${version}: closed without an answer`)
+    if (frame === undefined)
+      throw new Error(`${schema.name} v${version}: closed without a response`)
     return decodeResponse(schema, version, frame).body
   }
 

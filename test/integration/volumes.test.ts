@@ -58,7 +58,7 @@ test('a volume grows to its maximum without errors, then rejects producers but n
       () => undefined,
       (error: Error) => error.message,
     )
-  }, 'a refusal')
+  }, 'a rejected send')
   expect(refused).toContain('the disk of the broker is full')
   expect(journal.operations).toHaveLength(2)
   const text = await cluster.metrics()

@@ -22,11 +22,11 @@ const kinds: Readonly<Record<string, (kafka: Kafka) => Opened>> = {
     const messages = [{ value: 'a' }, { value: 'b' }]
     return { client, use: signal => client.send({ topic: 't', messages }, { signal }) }
   },
-  'member of a group': kafka => {
+  'group consumer': kafka => {
     const client = kafka.consumer({ groupId: 'g', topics: ['t'], fromBeginning: true })
     return { client, use: signal => client.run({ eachMessage: () => {}, signal }) }
   },
-  'reader of partitions': kafka => {
+  'standalone consumer': kafka => {
     const partitions = [{ topic: 't', partition: 0 }]
     const client = kafka.consumer({ partitions, fromBeginning: true })
     return { client, use: signal => client.messages({ signal }).next() }
@@ -40,8 +40,8 @@ const kinds: Readonly<Record<string, (kafka: Kafka) => Opened>> = {
 /** The conditions of the cluster at the time the client is closed. */
 const states: Readonly<Record<string, (bench: ConsumerBench) => void>> = {
   working: () => {},
-  'connecting, without an answer': ({ cluster }) => cluster.on(ApiVersions, () => 'drop'),
-  'joining, without an answer': ({ cluster }) => cluster.on(JoinGroup, () => 'drop'),
+  'connecting, without a response': ({ cluster }) => cluster.on(ApiVersions, () => 'drop'),
+  'joining, without a response': ({ cluster }) => cluster.on(JoinGroup, () => 'drop'),
   'refused by all brokers': ({ cluster }) => {
     for (const id of [1, 2, 3]) cluster.kill(id, { keepLeaders: true })
   },

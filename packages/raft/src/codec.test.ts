@@ -131,15 +131,15 @@ describe('invalid packets are rejected with a RaftDecodeError:', () => {
     { name: 'a missing field', hex: `9501 0e ${voter1} ${voter2} 02` },
     { name: 'a negative term', hex: `9601 0e ${voter1} ${voter2} ff c0` },
     {
-      name: 'a term that is no whole number',
+      name: 'a term that is not an integer',
       hex: `9601 0e ${voter1} ${voter2} cb3ff8000000000000 c0`,
     },
     { name: 'a short directory id', hex: `9601 0e 9201c40101 ${voter2} 02 c0` },
     { name: 'a map', hex: '81 a95f5f70726f746f5f5f 01' },
     { name: 'a string', hex: 'a161' },
     { name: 'an extension', hex: 'd47200' },
-    { name: 'an array of four billion', hex: 'ddffffffff' },
-    { name: 'a byte string of four billion', hex: 'c6ffffffff' },
+    { name: 'an array of four billion elements', hex: 'ddffffffff' },
+    { name: 'a byte string of four billion bytes', hex: 'c6ffffffff' },
     { name: 'nothing', hex: '' },
   ]
   for (const { hex, name } of refused) {

@@ -74,8 +74,8 @@ test('a new leader with a lagging high watermark returns OFFSET_NOT_AVAILABLE (K
 })
 
 test.each([
-  ['hears nothing from the controller', false],
-  ['hears of its successor when it asks', true],
+  ['cannot reach the controller', false],
+  ['learns from the controller that it was replaced', true],
 ])('a leader that %s does not return OFFSET_OUT_OF_RANGE', async (_what, hears) => {
   const topic = await filled({}, [1, 2])
   const confirmNotFenced = async () => {
@@ -128,11 +128,11 @@ test('a waiting request fails when the broker loses leadership', async () => {
 
 test.each([
   ['an offset that is not committed', 6, {}, {}, 'OFFSET_OUT_OF_RANGE'],
-  ['no offset', -2, {}, {}, 'OFFSET_OUT_OF_RANGE'],
+  ['a negative offset', -2, {}, {}, 'OFFSET_OUT_OF_RANGE'],
   ['a topic that is only compacted', 1, {}, { 'cleanup.policy': 'compact' }, 'POLICY_VIOLATION'],
   ['an internal topic', 1, { name: '__consumer_offsets' }, {}, 'INVALID_TOPIC_EXCEPTION'],
-  ['a partition led elsewhere', 1, { index: 1 }, {}, 'NOT_LEADER_OR_FOLLOWER'],
-  ['a topic that is not there', 1, { name: 'nothing' }, {}, 'UNKNOWN_TOPIC_OR_PARTITION'],
+  ['a partition with another leader', 1, { index: 1 }, {}, 'NOT_LEADER_OR_FOLLOWER'],
+  ['an unknown topic', 1, { name: 'nothing' }, {}, 'UNKNOWN_TOPIC_OR_PARTITION'],
 ] as const)('rejects a request for %s', async (_what, offset, asked, configs, error) => {
   const topic = await filled(configs)
   const answer = await deleteBefore(topic, offset, asked)

@@ -36,7 +36,7 @@ test('returns the inner response unchanged', async () => {
 
 test.each([
   ['a broker that is not the controller', new KafkaError('NOT_CONTROLLER'), 'NOT_CONTROLLER'],
-  ['garbage of a client', new DecodeError('cut off'), 'INVALID_REQUEST'],
+  ['a malformed client request', new DecodeError('cut off'), 'INVALID_REQUEST'],
 ] as const)('%s causes an error response, not a disconnect', async (_what, failure, error) => {
   const answer = await asked(() => Promise.reject(failure))
   expect(answer).toEqual({ responseData: null, errorCode: errorCodes[error] })

@@ -7,7 +7,9 @@ import { ask, versionsOf } from './testing/ask.ts'
 
 const services = {
   producerIds: { next: async () => 4711 },
-  transactions: { initProducerId: () => Promise.reject(new Error('there is no transactional id')) },
+  transactions: {
+    initProducerId: () => Promise.reject(new Error('unexpected call of the coordinator')),
+  },
 }
 const plain = { transactionalId: null, producerId: -1, producerEpoch: -1 }
 
@@ -28,8 +30,8 @@ test('ignores an idempotent producer’s transaction timeout and previous produc
 })
 
 test.each([
-  ['an id without an epoch', { producerId: 5 }, 'INVALID_REQUEST'],
-  ['an epoch without an id', { producerEpoch: 5 }, 'INVALID_REQUEST'],
+  ['a producer id without an epoch', { producerId: 5 }, 'INVALID_REQUEST'],
+  ['an epoch without a producer id', { producerEpoch: 5 }, 'INVALID_REQUEST'],
   ['a transactional id that is empty', { transactionalId: '' }, 'INVALID_REQUEST'],
 ] as const)('rejects %s', async (_what, changes, error) => {
   const answer = await ask(initProducerId, services, { apiVersion: 5 }, { ...plain, ...changes })

@@ -125,7 +125,7 @@ test('skips a batch that compaction has emptied', async () => {
   await settled()
   const [first] = [...partition.log.batches(0, 1)]
   const [bytes] = partition.log.read(0, 1, 2, true).chunks
-  if (first === undefined || bytes === undefined) throw new Error('there are batches')
+  if (first === undefined || bytes === undefined) throw new Error('the log must have a batch')
   const emptied = filterBatch(bytes, readBatchHeader(bytes), { keeps: () => false })
   await partition.log.replace([first], [{ bytes: emptied, header: readBatchHeader(emptied) }])
   for (const timestamp of [0, -3]) {
@@ -190,10 +190,10 @@ test('a new leader with a lagging high watermark returns OFFSET_NOT_AVAILABLE (K
 })
 
 test.each([
-  ['an epoch of the past', { currentLeaderEpoch: 0 }, 'FENCED_LEADER_EPOCH'],
-  ['an epoch of the future', { currentLeaderEpoch: 2 }, 'UNKNOWN_LEADER_EPOCH'],
-  ['a partition led elsewhere', { index: 1 }, 'NOT_LEADER_OR_FOLLOWER'],
-  ['a topic that is not there', { name: 'nothing' }, 'UNKNOWN_TOPIC_OR_PARTITION'],
+  ['a stale leader epoch', { currentLeaderEpoch: 0 }, 'FENCED_LEADER_EPOCH'],
+  ['a future leader epoch', { currentLeaderEpoch: 2 }, 'UNKNOWN_LEADER_EPOCH'],
+  ['a partition with another leader', { index: 1 }, 'NOT_LEADER_OR_FOLLOWER'],
+  ['an unknown topic', { name: 'nothing' }, 'UNKNOWN_TOPIC_OR_PARTITION'],
 ] as const)('rejects a request for %s', async (_what, changes, error) => {
   const { services } = await filled()
   expect((await offsetOf(services, -1, changes))?.errorCode).toBe(errorCodes[error])

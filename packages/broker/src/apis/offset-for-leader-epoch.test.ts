@@ -54,10 +54,10 @@ test('returns end offset -1 for an undefined or future epoch', async () => {
 })
 
 test.each([
-  ['an epoch of the past', { current: 2 }, 'FENCED_LEADER_EPOCH'],
-  ['an epoch of the future', { current: 4 }, 'UNKNOWN_LEADER_EPOCH'],
-  ['a partition led elsewhere', { partition: 1 }, 'NOT_LEADER_OR_FOLLOWER'],
-  ['a topic that is not there', { topic: 'nothing' }, 'UNKNOWN_TOPIC_OR_PARTITION'],
+  ['a stale leader epoch', { current: 2 }, 'FENCED_LEADER_EPOCH'],
+  ['a future leader epoch', { current: 4 }, 'UNKNOWN_LEADER_EPOCH'],
+  ['a partition with another leader', { partition: 1 }, 'NOT_LEADER_OR_FOLLOWER'],
+  ['an unknown topic', { topic: 'nothing' }, 'UNKNOWN_TOPIC_OR_PARTITION'],
 ] as const)('rejects a request for %s', async (_what, changes, error) => {
   expect(await endOf(1, changes)).toEqual([errorCodes[error], -1, -1])
 })

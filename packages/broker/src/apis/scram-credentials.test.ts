@@ -98,8 +98,8 @@ test('rejects credentials before the cluster upgrade, as older brokers cannot re
 })
 
 test.each([
-  ['somebody may make ACLs', { root: '' }],
-  ['he can log in', { securityProtocol: 0 }],
+  ['a principal may create ACLs', { root: '' }],
+  ['a listener uses SASL', { securityProtocol: 0 }],
 ])('the first user cannot be created until %s', async (_, options) => {
   const cluster = upgraded(options)
   expect(await alter(cluster, [upsertion('a')])).toEqual([['a', errorCodes.POLICY_VIOLATION]])

@@ -148,9 +148,9 @@ test('the wait is capped at a tenth of the maximum lag time for followers, not c
 })
 
 test.each([
-  ['has no room', { follower: { ...follower, hasDiskSpace: false } }, 0],
+  ['has no disk space', { follower: { ...follower, hasDiskSpace: false } }, 0],
   ['is not in sync', { follower: { replicaId: 3, brokerEpoch: 30, hasDiskSpace: true } }, 0],
-  ['has what is not committed', { follower, fetchOffset: 1 }, 1],
+  ['has uncommitted records', { follower, fetchOffset: 1 }, 1],
 ])('a follower that %s waits at most 500 ms', async (_, asked, records) => {
   const replica = await openReplica()
   replica.partition.lead(partitionImage({ replicas: [1, 2, 3, 4], isr: [1, 2, 4] }), brokers)
@@ -346,7 +346,7 @@ test('a follower serves consumers, unless their fetch is leader-only', async () 
 test.each([
   ['a partition that does not exist', { partitionIndex: 1 }, 'UNKNOWN_TOPIC_OR_PARTITION'],
   ['an offset beyond the log', { fetchOffset: 5 }, 'OFFSET_OUT_OF_RANGE'],
-  ['an offset before it', { fetchOffset: -1 }, 'OFFSET_OUT_OF_RANGE'],
+  ['an offset below the log start', { fetchOffset: -1 }, 'OFFSET_OUT_OF_RANGE'],
 ])('%s fails the fetch immediately', async (_what, asked, error) => {
   const replica = await leading()
   const fetch = reading(replica, asked)

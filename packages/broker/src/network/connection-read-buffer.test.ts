@@ -94,12 +94,12 @@ test('requests are still served when stalled clients use up the preallocation bu
 })
 
 test.each([
-  ['its request is whole', (socket: Socket) => socket.receives(request(0, each).subarray(100))],
+  ['its request is complete', (socket: Socket) => socket.receives(request(0, each).subarray(100))],
   ['it closes', (socket: Socket) => socket.destroy()],
 ])('a connection returns its preallocation budget when %s', async (_, end) => {
   const { begins } = await broker()
   const [first] = Array.from({ length: all / each }, () => begins(each))
-  end(present(first, 'there are some'))
+  end(present(first, 'there must be a connection'))
   expect(begins(each).room).toBeDefined()
   expect(begins(each).room).toBeUndefined()
 })

@@ -88,7 +88,7 @@ test('a waiting request is sent as soon as a controller is known', async () => {
 
 test.each([
   ['a lost connection', () => Promise.reject(new NetworkError('closed', 'lost'))],
-  ['a resignation', () => Promise.reject(new KafkaError('NOT_CONTROLLER'))],
+  ['the controller resigns', () => Promise.reject(new KafkaError('NOT_CONTROLLER'))],
 ])('retries after %s', async (_what, fail) => {
   let tries = 0
   const { state, ask, wait } = channelOf(() => {

@@ -14,7 +14,7 @@ test.each([
   ['10.1.2.3:4567', '10.1.2.3'],
   ['[::ffff:10.1.2.3]:4567', '10.1.2.3'],
   ['[2001:db8::1]:4567', '2001:db8::1'],
-  ['somebody in this process', '127.0.0.1'],
+  ['an in-process client', '127.0.0.1'],
 ])('from %s', (remoteAddress, seen) => {
   const sender = fromEnvelope(toEnvelope({ principal: alice, remoteAddress }))
   expect(sender.principal).toEqual(alice)

@@ -204,8 +204,8 @@ test('a connection attempt times out after peerConnectTimeoutMs', async () => {
 
 test.each([
   ['a frame too short for a header', Uint8Array.of(0, 0, 0, 2, 1, 2)],
-  ['a length that is none', Uint8Array.of(0xff, 0xff, 0xff, 0xff)],
-  ['an answer cut off', Uint8Array.of(0, 0, 0, 6, 0, 0, 0, 1, 0, 0)],
+  ['a negative frame length', Uint8Array.of(0xff, 0xff, 0xff, 0xff)],
+  ['a truncated response', Uint8Array.of(0, 0, 0, 6, 0, 0, 0, 1, 0, 0)],
 ])('treats %s as a lost connection', async (_what, bytes) => {
   const { clock, listen, other, ask } = await channelTo()
   await listen()

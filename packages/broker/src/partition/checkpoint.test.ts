@@ -86,7 +86,7 @@ test('checkpoints high watermarks periodically and at shutdown', async () => {
   publish()
   const { log, leader, topicId: id } = partition('orders') ?? {}
   const append = async () => {
-    if (log === undefined || leader === undefined) throw new Error('it leads')
+    if (log === undefined || leader === undefined) throw new Error('the replica must be the leader')
     appendTo(log, 0)
     partition('orders')?.leaderAppended(leader)
     await settled()

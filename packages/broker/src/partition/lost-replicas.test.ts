@@ -212,6 +212,6 @@ async function leads({ cluster, begin, publish, partition }: Broker) {
 }
 
 function present<T>(value: T | undefined): T {
-  if (value === undefined) throw new Error('it is there')
+  if (value === undefined) throw new Error('the value must be defined')
   return value
 }

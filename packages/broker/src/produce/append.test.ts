@@ -95,7 +95,7 @@ test('a transactional batch without a transactional id is rejected', async () =>
 test.each([
   ['nothing', new Uint8Array()],
   ['half a header', batchOf().subarray(0, 30)],
-  ['a batch cut off', batchOf().subarray(0, -1)],
+  ['a truncated batch', batchOf().subarray(0, -1)],
   ['two batches', new Uint8Array([...batchOf(), ...batchOf()])],
   ['zeros', new Uint8Array(100)],
 ])('returns an error instead of throwing for malformed input: %s', async (_what, bytes) => {

@@ -75,10 +75,10 @@ test('also removes the old voter if it has had no contact with the leader in thi
 })
 
 test.each([
-  ['the old one is there still', { old: { lastContactMs: nowMs - 100 } }],
-  ['the new one is silent', { back: { lastContactMs: nowMs - 5_000 } }],
-  ['the new one lags', { back: { matchIndex: 100 } }],
-  ['it is not known where the new one stands', { back: { state: 'probe' } }],
+  ['the old replica still responds', { old: { lastContactMs: nowMs - 100 } }],
+  ['the new replica does not respond', { back: { lastContactMs: nowMs - 5_000 } }],
+  ['the new replica lags', { back: { matchIndex: 100 } }],
+  ['the leader is still probing the log of the new replica', { back: { state: 'probe' } }],
 ] as const)('does not replace a voter while %s', (_what, changes) => {
   expect(nextChange(leading(changes), registered(3), nowMs)).toBeUndefined()
 })

@@ -124,8 +124,8 @@ test('waits for a new log start offset to be durable before reporting it to the 
 })
 
 test.each<[string, Answer]>([
-  ['a cut', { divergingEpoch: { leaderEpoch: 1, endOffset: 2 } }],
-  ['a new beginning', { error: 'OFFSET_OUT_OF_RANGE', logStartOffset: 9 }],
+  ['a truncation', { divergingEpoch: { leaderEpoch: 1, endOffset: 2 } }],
+  ['a log reset', { error: 'OFFSET_OUT_OF_RANGE', logStartOffset: 9 }],
 ])(
   'completes %s that arrives while a new log start offset is being flushed',
   async (_what, answer) => {
@@ -143,8 +143,8 @@ test.each<[string, Answer]>([
 )
 
 test.each<[string, Answer]>([
-  ['a cut', { divergingEpoch: { leaderEpoch: 1, endOffset: 0 } }],
-  ['a new beginning', { error: 'OFFSET_OUT_OF_RANGE', logStartOffset: 9 }],
+  ['a truncation', { divergingEpoch: { leaderEpoch: 1, endOffset: 0 } }],
+  ['a log reset', { error: 'OFFSET_OUT_OF_RANGE', logStartOffset: 9 }],
 ])(
   '%s that completes in a later leader epoch does not affect the new follower',
   async (_what, answer) => {
@@ -165,8 +165,8 @@ test.each<[string, Answer]>([
 )
 
 test.each<[string, Answer]>([
-  ['a cut', { divergingEpoch: { leaderEpoch: 1, endOffset: 0 } }],
-  ['a new beginning', { error: 'OFFSET_OUT_OF_RANGE', logStartOffset: 9 }],
+  ['a truncation', { divergingEpoch: { leaderEpoch: 1, endOffset: 0 } }],
+  ['a log reset', { error: 'OFFSET_OUT_OF_RANGE', logStartOffset: 9 }],
 ])(
   '%s that completes after the replica becomes leader does not affect later appends',
   async (_what, answer) => {

@@ -106,8 +106,8 @@ test('in a session, sends only changed partitions, and refetches after an empty 
 
 test.each<[string, (leader: ScriptedLeader) => void]>([
   ['a lost connection', leader => leader.fail(new NetworkError('closed', 'lost'))],
-  ['nonsense', leader => leader.fail(new DecodeError('too short'))],
-  ['a refusal', leader => leader.answer([], 0, errorCodes.FETCH_SESSION_ID_NOT_FOUND)],
+  ['a malformed response', leader => leader.fail(new DecodeError('too short'))],
+  ['an error response', leader => leader.answer([], 0, errorCodes.FETCH_SESSION_ID_NOT_FOUND)],
 ])('after %s, retries with a full fetch after a backoff', async (_what, break_) => {
   const { partition, leader, add, wait, failures } = await fetching()
   add(partition)

@@ -40,7 +40,7 @@ function answering<S extends ServedSchema>(
   schema: S,
   response: Awaited<ReturnType<Handler<unknown, S>['handle']>>,
   refuse: Handler<unknown, S>['refuse'] = () => {
-    throw new Error('nothing was to be refused')
+    throw new Error('the request must not be denied')
   },
 ) {
   const handle = vi.fn((_needs: unknown, _context: unknown, _request: RequestOf<S>) => response)

@@ -16,7 +16,7 @@ function calling() {
   const call = new Call({
     schema: Metadata,
     body: () => {
-      throw new Error('nobody writes it')
+      throw new Error('the request must not be serialized')
     },
     maxVersion: 12,
     brokerId: 1,

@@ -147,7 +147,7 @@ test('preserves a message’s existing traceparent, and contextOf() returns it',
   ])
   const consumer = bench.consumer()
   const { value: message } = await cluster.settle(consumer.messages().next())
-  if (message === undefined) throw new Error('there is a message')
+  if (message === undefined) throw new Error('there must be a message')
   expect(trace.getSpanContext(contextOf(message))?.spanId).toBe('b7ad6b7169203331')
   await cluster.settle(producer.close())
 })

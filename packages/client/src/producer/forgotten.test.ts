@@ -28,7 +28,7 @@ function refuseOne(fake: FakeCluster): void {
 }
 
 for (const takesAnySequence of [true, false]) {
-  const kind = takesAnySequence ? 'takes any sequence' : 'wants to begin at 0'
+  const kind = takesAnySequence ? 'accepts any first sequence' : 'requires a first sequence of 0'
 
   test(`no record is lost or reordered after an idle day, if the log ${kind}`, async () => {
     await using fake = new FakeCluster({ topics: { a: 1 }, takesAnySequence })

@@ -24,7 +24,7 @@ const record = (value: string): ProducerRecord => {
  */
 function failureOf(promise: Promise<unknown>): Promise<KafkaError> {
   return promise.then(
-    () => Promise.reject(new Error('it was fulfilled')),
+    () => Promise.reject(new Error('the promise was fulfilled')),
     (error: KafkaError) => error,
   )
 }

@@ -12,7 +12,7 @@ networkContract('a socket within the process', async () => {
   const open = socketFactoryOn(network)
   const client = new SocketNetwork({
     openSocket: (address, onConnect) => {
-      if (address.kind !== 'tcp') throw new Error('only TCP addresses are asked for')
+      if (address.kind !== 'tcp') throw new Error('the address must be a TCP address')
       return open({ ...address, onConnect })
     },
   })
@@ -31,7 +31,7 @@ test('a write after the peer has closed fails instead of hanging', async () => {
     stream.handle({ onData: () => {}, onClose: () => {} })
     accepted.resolve(stream)
   })
-  if (address.kind !== 'tcp') throw new Error('it listens where it was told')
+  if (address.kind !== 'tcp') throw new Error('the listener must have a TCP address')
   const connected = Promise.withResolvers<void>()
   const socket = socketFactoryOn(network)({ ...address, onConnect: connected.resolve })
   await connected.promise

@@ -13,7 +13,7 @@ function twoNodes() {
   const nodes = [1, 2].map(() => new NodeFaults(new LocalNetwork(clock), clock))
   const faults = new Faults({
     admin: () => {
-      throw new Error('nobody is to be asked')
+      throw new Error('the admin client must not be used')
     },
     brokerIds: () => [1, 2],
     nextBrokerId: () => 3,

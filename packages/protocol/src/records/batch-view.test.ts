@@ -75,7 +75,7 @@ test.each([
 const lies = [
   { lie: 'a negative length', at: batchField.batchLength, bytes: [0xff, 0xff, 0xff, 0xff] },
   { lie: 'a length below the header', at: batchField.batchLength, bytes: [0, 0, 0, 48] },
-  { lie: 'a format of the future', at: batchField.magic, bytes: [3] },
+  { lie: 'a future format', at: batchField.magic, bytes: [3] },
   { lie: 'a negative format', at: batchField.magic, bytes: [0xff] },
   { lie: 'the oldest format', at: batchField.magic, bytes: [0], error: 'INVALID_RECORD' },
   { lie: 'an old format', at: batchField.magic, bytes: [1], error: 'INVALID_RECORD' },
@@ -92,7 +92,7 @@ const lies = [
     error: 'INVALID_RECORD',
   },
   {
-    lie: 'an offset beyond exact numbers',
+    lie: 'an offset above the safe integer range',
     at: batchField.baseOffset,
     bytes: [0x7f],
     error: 'INVALID_RECORD',

@@ -154,7 +154,7 @@ test('an LZ4 frame with checksums and content size is read, and rejected if they
 const lz4Lies = [
   { lie: 'no end mark', hex: '04224d18 60 40 82 03000080 616263' },
   { lie: 'a header and nothing else', hex: '04224d18 60 40 82' },
-  { lie: 'four bytes that are no frame', hex: 'deadbeef' },
+  { lie: 'four bytes that are not a frame', hex: 'deadbeef' },
   { lie: 'nothing', hex: '' },
   {
     lie: 'a block beyond the maximum',
@@ -164,7 +164,10 @@ const lz4Lies = [
   { lie: 'a block size that does not exist', hex: lz4OfAbc.replace('40', '30') },
   { lie: 'a dictionary', hex: lz4OfAbc.replace(' 60', ' 61') },
   { lie: 'the legacy format', hex: '02214c18 04000000 30616263' },
-  { lie: 'a match before the beginning', hex: '04224d18 60 40 82 04000000 1061 0500 00000000' },
+  {
+    lie: 'a match before the start of the output',
+    hex: '04224d18 60 40 82 04000000 1061 0500 00000000',
+  },
 ]
 for (const { lie, hex } of lz4Lies) {
   test(`LZ4: ${lie} is rejected`, () => {

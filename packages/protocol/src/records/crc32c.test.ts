@@ -40,7 +40,7 @@ test('a checksum chained over two chunks equals the checksum of the whole', () =
 test('fold() returns a short buffer with the same checksum, regardless of earlier calls', () => {
   const random = seededRandom('fold')
   const bytes = random.bytes(maxFoldBytes + 7)
-  const folder = CrcFolder.open() ?? expect.fail('there is WebAssembly here')
+  const folder = CrcFolder.open() ?? expect.fail('WebAssembly must be available')
   for (let more = 0; more < 1_000; more++) {
     for (const length of [minFoldBytes + more, maxFoldBytes - more]) {
       const [input, previous] = [bytes.subarray(7, 7 + length), random.below(2 ** 32)]

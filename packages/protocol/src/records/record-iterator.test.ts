@@ -44,8 +44,8 @@ function batchOf(recordCount: number, ...records: string[]): Uint8Array {
 }
 
 const lies = [
-  { lie: 'a record too few', batch: batchOf(1, '0c000000010100', '0c000002010100') },
-  { lie: 'a record too many', batch: batchOf(2, '0c000000010100') },
+  { lie: 'a record count that is too low', batch: batchOf(1, '0c000000010100', '0c000002010100') },
+  { lie: 'a record count that is too high', batch: batchOf(2, '0c000000010100') },
   { lie: 'more records than bytes', batch: batchOf(0x7fffffff, '0c000000010100') },
   { lie: 'a negative record count', batch: batchOf(-1, '0c000000010100') },
   { lie: 'a negative record length', batch: batchOf(1, '0b000000010100') },
@@ -56,13 +56,13 @@ const lies = [
     lie: 'a record that holds the next one',
     batch: batchOf(2, '1a000000010100', '0c000000010100'),
   },
-  { lie: 'a key length below null', batch: batchOf(1, '0c000000030100') },
-  { lie: 'a value length below null', batch: batchOf(1, '0c000000010300') },
+  { lie: 'a key length below -1', batch: batchOf(1, '0c000000030100') },
+  { lie: 'a value length below -1', batch: batchOf(1, '0c000000010300') },
   { lie: 'a key beyond the record', batch: batchOf(1, '0c0000000a0100', '0c000000010100') },
   { lie: 'a negative header count', batch: batchOf(1, '0c000000010101') },
   { lie: 'more headers than bytes', batch: batchOf(1, '0e00000001010400') },
   { lie: 'a header without a key', batch: batchOf(1, '10000000010102' + '0101') },
-  { lie: 'a header value below null', batch: batchOf(1, '10000000010102' + '0003') },
+  { lie: 'a header value length below -1', batch: batchOf(1, '10000000010102' + '0003') },
   { lie: 'a header key beyond the record', batch: batchOf(1, '10000000010102' + '0800') },
   { lie: 'a varint of six bytes', batch: batchOf(1, '8c8080808000' + '000000010100') },
   { lie: 'a varint beyond 32 bits', batch: batchOf(1, '140000' + 'ffffffff1f' + '010100') },

@@ -68,7 +68,7 @@ test.each([
   })
 })
 
-test('nobody leads', () => {
+test('returns NOT_LEADER_OR_FOLLOWER on a broker that is not the leader', () => {
   const question = { timestamp: 0, currentLeaderEpoch: -1, isolation: 'readUncommitted' as const }
   expect(listOffset(question, undefined, undefined)).toEqual({
     kind: 'error',

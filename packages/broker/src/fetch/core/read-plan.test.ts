@@ -63,8 +63,8 @@ test('a fetch with an error does not wait', () => {
 })
 
 test.each([
-  ['before the log', { fetchOffset: 9 }, 'OFFSET_OUT_OF_RANGE'],
-  ['after the log', { fetchOffset: 41 }, 'OFFSET_OUT_OF_RANGE'],
+  ['below the log start offset', { fetchOffset: 9 }, 'OFFSET_OUT_OF_RANGE'],
+  ['beyond the log end offset', { fetchOffset: 41 }, 'OFFSET_OUT_OF_RANGE'],
   ['with an old epoch', { currentLeaderEpoch: 3 }, 'FENCED_LEADER_EPOCH'],
   ['with an epoch that is not known yet', { currentLeaderEpoch: 5 }, 'UNKNOWN_LEADER_EPOCH'],
 ] as const)('a read %s is rejected', (_what, change, error) => {

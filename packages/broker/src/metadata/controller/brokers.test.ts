@@ -215,10 +215,10 @@ test('AlterPartition rejects stale broker epochs, and unknown or duplicate parti
 })
 
 test.each([
-  ['is known to have ended', Number.NEGATIVE_INFINITY, 0],
-  ['was heard of long ago', 0, 3_000],
-  ['was heard of 2 s ago', 98_000, 7_000],
-  ['was heard of just now', 100_000, 9_000],
+  ['is known to have exited', Number.NEGATIVE_INFINITY, 0],
+  ['was last seen long ago', 0, 3_000],
+  ['was last seen 2 s ago', 98_000, 7_000],
+  ['was last seen just now', 100_000, 9_000],
 ])(
   'a previous controller that %s is fenced when its remaining session ends',
   (_how, lastContactMs, leftMs) => {

@@ -84,8 +84,9 @@ const hadAll = ({ before, lost }: Case) => [...before.isr, ...before.elr].filter
 
 test('a leader is active and in the ISR, and a leaderless partition has an empty ISR', () => {
   const count = checkAll(({ after, active }) => {
-    if (after.leader === noLeader) return after.isr.length === 0 ? undefined : 'ISR, no leader'
-    if (!active.includes(after.leader)) return 'an absent leader'
+    if (after.leader === noLeader)
+      return after.isr.length === 0 ? undefined : 'a leaderless partition has an ISR'
+    if (!active.includes(after.leader)) return 'the leader is not active'
     return after.isr.includes(after.leader) ? undefined : 'the leader is not in the ISR'
   })
   expect(count).toBeGreaterThan(9_000)
@@ -106,10 +107,10 @@ test('a partition is leaderless only if no replica with all committed records is
   checkAll(checked => {
     const { after, active, isr, before, election } = checked
     if (after.leader !== noLeader) return undefined
-    if (election === 'unclean' && active.length > 0) return 'nobody was elected'
+    if (election === 'unclean' && active.length > 0) return 'no leader was elected'
     // While the ISR is not empty, only its members are candidates.
     const asked = isr.length > 0 ? isr : hadAll(checked).filter(id => !before.isr.includes(id))
-    return asked.some(id => active.includes(id)) ? 'somebody could lead' : undefined
+    return asked.some(id => active.includes(id)) ? 'an active replica is electable' : undefined
   })
 })
 
@@ -118,18 +119,21 @@ test('the ISR and ELR contain only replicas that were complete, and never a lost
     const { after, lost } = checked
     const isClean = after.leaderRecoveryState === 'recovered'
     const members = isClean ? [...after.isr, ...after.elr] : after.elr
-    if (!members.every(id => hadAll(checked).includes(id))) return 'an outsider'
-    return lost !== undefined && members.includes(lost) ? 'the lost one' : undefined
+    if (!members.every(id => hadAll(checked).includes(id))) return 'an ineligible replica was added'
+    return lost !== undefined && members.includes(lost)
+      ? 'the lost replica is still eligible'
+      : undefined
   })
 })
 
 test('the ELR is empty at or above min ISR; below it, no eligible replica is dropped', () => {
   checkAll(checked => {
     const { after, minInsyncReplicas } = checked
-    if (after.isr.length >= minInsyncReplicas) return after.elr.length === 0 ? undefined : 'an ELR'
+    if (after.isr.length >= minInsyncReplicas)
+      return after.elr.length === 0 ? undefined : 'the ELR is not empty'
     if (after.leaderRecoveryState === 'recovering') return undefined
     const kept = new Set([...after.isr, ...after.elr])
-    return hadAll(checked).every(id => kept.has(id)) ? undefined : 'an eligible one was dropped'
+    return hadAll(checked).every(id => kept.has(id)) ? undefined : 'an eligible replica was dropped'
   })
 })
 
@@ -138,12 +142,12 @@ test('the last known ELR keeps formerly complete replicas until commits can resu
     const had = [...before.isr, ...before.elr, ...before.lastKnownElr]
     const isOver = after.leader !== noLeader && !had.includes(after.leader)
     if (isOver || after.isr.length >= minInsyncReplicas) {
-      return after.lastKnownElr.length === 0 ? undefined : 'a last known ELR'
+      return after.lastKnownElr.length === 0 ? undefined : 'the last known ELR is not empty'
     }
-    if (!after.lastKnownElr.every(id => had.includes(id))) return 'an outsider'
+    if (!after.lastKnownElr.every(id => had.includes(id))) return 'an ineligible replica was added'
     if (after.leaderRecoveryState === 'recovering') return undefined
     const kept = [...after.isr, ...after.elr, ...after.lastKnownElr]
-    return had.every(id => kept.includes(id)) ? undefined : 'somebody was forgotten'
+    return had.every(id => kept.includes(id)) ? undefined : 'a replica was dropped'
   })
 })
 
@@ -151,7 +155,7 @@ test('an eligible leader is kept, except in a preferred leader election', () => 
   checkAll(({ before, isr, lost, election, after }) => {
     const canStay = isr.includes(before.leader) && before.leader !== lost
     if (!canStay || election === 'preferred') return undefined
-    return after.leader === before.leader ? undefined : 'needless change'
+    return after.leader === before.leader ? undefined : 'the leader changed needlessly'
   })
   checkAll(({ isr, election, after }) => {
     if (election !== 'preferred' || !isr.includes(1)) return undefined
@@ -176,6 +180,7 @@ test('replaying the record of a change gives the state that was decided', () => 
     if (describePartition(replayed) !== describePartition(expected)) {
       expect(replayed).toEqual(expected)
     }
-    if (after.leader !== before.leader && epochs !== 1) expect.fail('same leader epoch')
+    if (after.leader !== before.leader && epochs !== 1)
+      expect.fail('the leader epoch was not bumped')
   }
 })

@@ -23,7 +23,7 @@ function follower(epochs = new EpochCache([{ epoch: 1, startOffset: 0 }])) {
 
 function ask(machine: PartitionFollower) {
   const fetch = machine.nextFetch()
-  if (fetch === undefined) throw new Error('the follower asks nothing')
+  if (fetch === undefined) throw new Error('the follower has no fetch to send')
   return fetch
 }
 

@@ -58,7 +58,7 @@ function settle(leader: LeaderLog, follower: Log): Log | undefined {
     expect(offset).toBeLessThan(log.length)
     log = log.slice(0, offset)
   }
-  throw new Error('the follower never settles')
+  throw new Error('the truncation never converges')
 }
 
 test('a follower truncates its log to the prefix that it shares with the leader', () => {

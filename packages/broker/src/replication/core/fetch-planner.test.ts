@@ -124,7 +124,7 @@ test('the most recent call to delayed() determines when the delay ends', () => {
 
 test.each<[string, (machine: FetchPlanner) => void]>([
   ['fails', machine => machine.failed(0)],
-  ['is refused', machine => machine.completed('FETCH_SESSION_ID_NOT_FOUND', 0, 0)],
+  ['is rejected', machine => machine.completed('FETCH_SESSION_ID_NOT_FOUND', 0, 0)],
 ])('when a request %s, all partitions are sent again after the backoff', (_what, end) => {
   const machine = planner([a, b])
   request(machine)

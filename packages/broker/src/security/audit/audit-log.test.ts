@@ -57,7 +57,7 @@ function logging() {
 }
 
 function timesIn({ topicData }: RequestOf<typeof Produce>): number[] {
-  const [batch] = present(topicData[0]?.partitionData[0]?.records, 'there are records')
+  const [batch] = present(topicData[0]?.partitionData[0]?.records, 'the request must have records')
   const text = new TextDecoder().decode(batch)
   return [...text.matchAll(/\{"time":(\d+),"broker":1,"user":"User:alice"/g)].map(([, time]) => {
     return Number(time)

@@ -167,7 +167,7 @@ class History {
     this.#replacing.add(id)
     const done = log.replace(infos, batches).then(isDone => {
       this.#replacing.delete(id)
-      if (!isDone) throw new Error('the log is as it was')
+      if (!isDone) throw new Error('the batches were not replaced')
       this.replacements += 1
     })
     const rest = [model.batches.slice(0, from), batches, model.batches.slice(from + old.length)]
@@ -237,7 +237,7 @@ class History {
   }
 
   get #opened(): SegmentStore {
-    if (this.#store === undefined) throw new Error('the store is open')
+    if (this.#store === undefined) throw new Error('the store must be open')
     return this.#store
   }
 

@@ -300,7 +300,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
   test.each([
     { what: 'the log is deleted', change: (store: SegmentStore) => store.deleteLog('t-0') },
     {
-      what: 'the batch is cut off and comes again',
+      what: 'the batch is truncated and appended again',
       change(store: SegmentStore) {
         const log = store.log('t-0')
         const done = log.truncate(1)

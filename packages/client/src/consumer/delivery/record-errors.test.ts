@@ -37,8 +37,8 @@ function pickyConsumer(
 
 test.each([
   ['by default', undefined],
-  ['when told so', 'fail'],
-  ['when the function says nothing', (() => undefined) as never],
+  ["with onRecordError: 'fail'", 'fail'],
+  ['when onRecordError returns undefined', (() => undefined) as never],
 ] as const)(
   '%s, the consumer fails at an unreadable record and does not commit it',
   async (_, on) => {

@@ -46,13 +46,13 @@ test('a token authenticates its subject until it expires, allowing for clock ske
 })
 
 test.each([
-  ['of somebody else', () => signed({}, stranger.privateKey), 'signature'],
-  ['signed by nobody', async () => new UnsecuredJWT(claims({})).encode(), 'alg'],
-  ['for another service', () => signed({ aud: 'mail' }), 'aud'],
-  ['of another issuer', () => signed({ iss: 'https://other.example' }), 'iss'],
+  ['signed with an unknown key', () => signed({}, stranger.privateKey), 'signature'],
+  ['without a signature', async () => new UnsecuredJWT(claims({})).encode(), 'alg'],
+  ['for another audience', () => signed({ aud: 'mail' }), 'aud'],
+  ['from another issuer', () => signed({ iss: 'https://other.example' }), 'iss'],
   ['that has expired', () => signed({ inSeconds: -31 }), 'exp'],
-  ['about nobody', () => signed({ sub: '' }), ''],
-  ['that is none', async () => 'abc.def.ghi', 'invalid'],
+  ['with an empty subject', () => signed({ sub: '' }), ''],
+  ['that is not a JWT', async () => 'abc.def.ghi', 'invalid'],
 ])('a token %s is rejected, and the reason is logged', async (_what, token, reason) => {
   const warn = vi.fn()
   const check = bearerTokensOf(new Map(Object.entries(config)), 'X', { ...silentLogger, warn })

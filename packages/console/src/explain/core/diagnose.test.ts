@@ -75,10 +75,10 @@ test("on Apache Kafka, jitter between a share group's lag and the end offset is 
 test.each([
   ['its client id', [{ clientId: 'app' }], 'problem quota'],
   ['the default client id', [{ clientId: null }], 'problem quota'],
-  ['a user, who may be another', [{ user: 'bob' }], 'warning quota'],
+  ['a user, which may not be the consumer’s', [{ user: 'bob' }], 'warning quota'],
   ['another client id', [{ clientId: 'other' }], 'ok catching_up'],
   [
-    'the default, which its own overrides',
+    'the default client id, overridden for its own client id',
     [{ clientId: null }, { clientId: 'app', bytesPerSecond: 1e9 }],
     'ok catching_up',
   ],

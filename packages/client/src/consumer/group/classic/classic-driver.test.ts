@@ -118,9 +118,9 @@ function leading(memberId: string, { protocols }: JoinGroupRequest, skipAssignme
 }
 
 test.each([
-  ['has made it', false, [0], true],
-  ['comes back as the leader who did', true, [0], true],
-  ['comes back, and all is assigned,', true, [0, 1], false],
+  ['computed the assignment', false, [0], true],
+  ['rejoins with an incomplete assignment', true, [0], true],
+  ['rejoins with a complete assignment', true, [0, 1], false],
 ])('a leader that %s starts the second cooperative round only if needed', async (...row) => {
   const [, isBack, assigned, joinsAgain] = row
   await using bench = new ConsumerBench({ topics: { t: 2 } })

@@ -100,9 +100,9 @@ test('a group converts back only when all classic members have the latest epoch'
 test.each([
   ['the policy forbids it', { mayUpgrade: false }, {}, 0, /migration\.policy/],
   ['it is full', { maxSize: 1 }, {}, 0, /max\.size/],
-  ['it is not of consumers', {}, { protocolType: 'connect' }, 0, /not consumers/],
+  ['its protocol type is not consumer', {}, { protocolType: 'connect' }, 0, /not consumers/],
   [
-    'it is malformed',
+    'its member metadata is malformed',
     {},
     { protocols: [{ name: 'x', metadata: new Uint8Array(1) }] },
     0,
