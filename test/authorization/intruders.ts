@@ -148,13 +148,19 @@ async function mustBeUntouched(
 
 const start = { topic: secret, partition: 0 }
 
+/** Alice's salted passwords, by salt. Without this cache, PBKDF2 takes half of a run's time. */
+const saltedPasswords = new Map<string, Uint8Array>()
+
 async function logIn(connection: RawConnection, secrets: Secrets): Promise<void> {
   const mechanism = 'SCRAM-SHA-512'
   await connection.request(SaslHandshake, 1, { mechanism })
   const client = new ScramClient(mechanism, alice.name, 'nonce')
   const first = await connection.request(SaslAuthenticate, 2, { authBytes: client.first() })
   const how = client.challenged(first.authBytes)
-  const salted = await secrets.salted(scramHashes[mechanism], alice.password, how)
+  const key = `${how.iterations} ${how.salt}`
+  const salted =
+    saltedPasswords.get(key) ?? (await secrets.salted(scramHashes[mechanism], alice.password, how))
+  saltedPasswords.set(key, salted)
   await connection.request(SaslAuthenticate, 2, { authBytes: client.answer(salted) })
 }
 

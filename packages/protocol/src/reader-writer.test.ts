@@ -16,6 +16,11 @@ interface Step {
 
 const integer = (min: number, max: number) => fastCheck.integer({ min, max })
 
+/** Any code point but a surrogate. For `unit: 'binary'`, fast-check tabulates them all first. */
+const codePoint = fastCheck
+  .oneof(integer(0, 0xd7ff), integer(0xe000, 0x10ffff))
+  .map(value => String.fromCodePoint(value))
+
 const step: fastCheck.Arbitrary<Step> = fastCheck.oneof(
   integer(-0x80, 0x7f).map(value => ({
     value,
@@ -42,7 +47,7 @@ const step: fastCheck.Arbitrary<Step> = fastCheck.oneof(
     write: (w: Writer) => w.uvarint(value),
     read: (r: Reader) => r.uvarint(),
   })),
-  fastCheck.string({ unit: 'binary', maxLength: 200 }).map(value => ({
+  fastCheck.string({ unit: codePoint, maxLength: 200 }).map(value => ({
     value,
     write: (w: Writer) => w.string(value, true),
     read: (r: Reader) => r.utf8(r.uvarint() - 1),

@@ -3,10 +3,12 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeEach, expect, test } from 'vitest'
 import { learningRuns } from './compiled-code.ts'
 
 const sources = fileURLToPath(new URL('.', import.meta.url))
+/** Shared, so that Node strips the types of the source only once. Klamm's files are removed. */
+const cache = mkdtempSync(join(tmpdir(), 'klamm-compile-cache-'))
 let directory: string
 
 beforeEach(() => {
@@ -16,7 +18,12 @@ beforeEach(() => {
   file('beside.cjs', 'exports.sum = n => n + 1')
 })
 
-afterEach(() => rmSync(directory, { recursive: true }))
+afterEach(() => {
+  rmSync(directory, { recursive: true })
+  for (const { path } of keptFiles()) rmSync(path)
+})
+
+afterAll(() => rmSync(cache, { recursive: true }))
 
 test('a second run reuses the code cache of the first', () => {
   expect(run()).toBe('3')
@@ -64,7 +71,7 @@ test('a limited number of full runs replace the cache of a run that exited early
     file(
       'main.cjs',
       `const { CompiledFiles } = require('${sources}compiled-code.ts')
-      const files = new CompiledFiles('${directory}/cache/klamm/own')
+      const files = new CompiledFiles('${cache}/klamm/own')
       files.load(require.resolve('./body.cjs'))
       files.saveCache(${isWhole})`,
     )
@@ -93,7 +100,7 @@ test('of two concurrent runs, the one that compiled more code provides the cache
     'main.cjs',
     `const { CompiledFiles } = require('${sources}compiled-code.ts')
     const { execFileSync } = require('node:child_process')
-    const place = '${directory}/cache/klamm/own'
+    const place = '${cache}/klamm/own'
     const files = new CompiledFiles(place)
     const { sum } = files.load(require.resolve('./beside.cjs'))
     if (process.argv[2] === 'more') sum(1)
@@ -149,18 +156,14 @@ function file(name: string, content: string): void {
 }
 
 function run(command = 'broker', more: NodeJS.ProcessEnv = {}): string {
-  const env = { ...process.env, NODE_COMPILE_CACHE: join(directory, 'cache'), ...more }
+  const env = { ...process.env, NODE_COMPILE_CACHE: cache, ...more }
   const args = [join(directory, 'main.cjs'), command]
   return execFileSync(process.execPath, args, { env, encoding: 'utf8' }).trim()
 }
 
 /** Cache files are replaced and never modified, so a new inode number shows a rewrite. */
 function keptFiles(): readonly { readonly path: string; readonly inode: number }[] {
-  const cache = join(directory, 'cache')
-  const paths = readdirSync(directory).includes('cache')
-    ? readdirSync(cache, { recursive: true, encoding: 'utf8' })
-    : []
-  return paths
+  return readdirSync(cache, { recursive: true, encoding: 'utf8' })
     .filter(path => /klamm\/[^/]+$/.test(path))
     .map(path => join(cache, path))
     .map(path => ({ path, inode: statSync(path).ino }))

@@ -390,9 +390,8 @@ async function readAll(
     const log = store.log(id)
     expect([log.logStartOffset, log.logEndOffset]).toEqual([start, start + batches.length])
     try {
-      expect(log.read(start, 1e9, log.logEndOffset, true).chunks.flatMap(splitBatches)).toEqual(
-        batches,
-      )
+      const read = log.read(start, 1e9, log.logEndOffset, true).chunks.flatMap(splitBatches)
+      expect(read.map(hex)).toEqual(batches.map(hex))
     } catch (error) {
       expect(error).toEqual(corrupt)
       outcome = 'refused at read'
@@ -407,8 +406,13 @@ function expectOnceTrue(store: SegmentStore, before: Contents): void {
     const log = store.corruptLogs.has(id) ? undefined : store.find(id)
     if (log === undefined || isCutOff(id) || log.logEndOffset <= start) continue
     const read = log.read(start, 1e9, log.logEndOffset, true).chunks.flatMap(splitBatches)
-    expect(read).toEqual(batches.slice(0, read.length))
+    expect(read.map(hex)).toEqual(batches.slice(0, read.length).map(hex))
   }
+}
+
+/** Vitest compares strings far faster than byte arrays. */
+function hex(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString('hex')
 }
 
 /** Whether `mixed` truncated the log. */
