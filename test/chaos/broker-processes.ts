@@ -25,6 +25,8 @@ export interface BrokerHost {
   readonly disk?: Disk | undefined
   /** The checkout that the broker runs from at its next start; by default this one. */
   checkout?: string | undefined
+  /** The path of a built `klamm` command, to run in place of the checkout's source. */
+  readonly command?: string | undefined
 }
 
 interface Running {
@@ -79,9 +81,9 @@ export class BrokerProcesses implements AsyncDisposable {
     const file = join(this.#directory, `broker-${brokerId}.yaml`)
     // JSON is valid YAML.
     writeFileSync(file, JSON.stringify(this.#settings(brokerId)))
-    const variables = this.hosts.get(brokerId)?.illHost?.variables ?? []
-    const checkout = this.hosts.get(brokerId)?.checkout ?? thisCheckout
-    const main = join(checkout, 'packages/cli/src/main.ts')
+    const host = this.hosts.get(brokerId)
+    const variables = host?.illHost?.variables ?? []
+    const main = host?.command ?? join(host?.checkout ?? thisCheckout, 'packages/cli/src/main.ts')
     const words = ['env', ...variables, process.execPath, main, 'broker', '--config', file]
     const [command = '', ...args] = [...network.command(brokerId), ...words]
     const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'] })

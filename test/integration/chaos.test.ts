@@ -4,6 +4,7 @@ import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
+import { bundledCommand } from './package/bundled.ts'
 
 const main = fileURLToPath(new URL('../chaos/main.ts', import.meta.url))
 
@@ -11,7 +12,8 @@ test('no acknowledged record is lost when a broker is killed under load before a
   // Without a C compiler only `kill` is available, which kills the broker at an arbitrary moment.
   const faults = ['--fault', 'kill-before-flush', 'kill', '--minutes', '0']
   const load = ['--partitions', '2', '--send-pause-ms', '100']
-  const { stdout } = await promisify(execFile)(process.execPath, [main, ...faults, ...load])
+  const args = [main, ...faults, ...load, '--klamm', bundledCommand]
+  const { stdout } = await promisify(execFile)(process.execPath, args)
   expect(stdout).toMatch(/^round 1: kill/m)
   expect(stdout).toContain('all copies are equal')
 })

@@ -1,0 +1,217 @@
+// npm run chaos: injects real faults into real broker processes under full load. Prints the gaps
+// between acknowledgements, and whether the history that the clients recorded is consistent.
+
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { inspect } from 'node:util'
+import { type Random, seededRandom, textTable } from '@klamm/base'
+import { Kafka } from '@klamm/client'
+import { Command, InvalidArgumentError, Option } from 'commander'
+import { compareReplicas } from '../integration/compare-replicas.ts'
+import { BrokerProcesses } from './broker-processes.ts'
+import type { Fault } from './fault.ts'
+import { faults } from './faults.ts'
+import type { Gaps } from './gaps.ts'
+import { Load } from './load.ts'
+import { type Machine, missing, prepareMachine } from './machine.ts'
+
+interface Options {
+  readonly minutes?: number
+  readonly rounds: number
+  readonly seed: number
+  readonly fault: readonly string[]
+  readonly network?: 'wires' | 'proxies'
+  readonly pauseSeconds: number
+  readonly partitions: number
+  readonly sendPauseMs: number
+  readonly klamm?: string
+}
+
+interface Outcome extends Gaps {
+  readonly fault: string
+  readonly victim: string
+}
+
+const brokerIds = [1, 2, 3]
+/** The maximum pause between two faults. The actual pause depends on the seed. */
+const quietMs = 2_000
+
+const program = new Command('chaos')
+  .description('breaks the brokers of a real cluster under full load, and checks what it promised')
+  .option(
+    '--minutes <count>',
+    'in place of --rounds: no new fault begins after that; 0: one fault',
+    whole,
+  )
+  .option('--rounds <count>', 'each fault hits each victim so often', whole, 1)
+  .option('--seed <number>', 'decides the order of faults', whole, Date.now() % 1_000_000)
+  .addOption(
+    new Option(
+      '--fault <names...>',
+      faults.map(each => `${each.name}: ${each.description}`).join('; '),
+    )
+      .choices(faults.map(({ name }) => name))
+      .default(
+        faults.map(({ name }) => name),
+        'all',
+      ),
+  )
+  .addOption(
+    new Option(
+      '--network <kind>',
+      'between brokers: hosts of their own, or proxies; the first where the machine allows it',
+    ).choices(['wires', 'proxies']),
+  )
+  .option(
+    '--pause-seconds <seconds>',
+    'how long a broker stands still, or what is around it is ill',
+    whole,
+    30,
+  )
+  .option('--partitions <count>', 'that are written to', whole, 12)
+  .option('--send-pause-ms <ms>', 'how long producers wait after each send; 0: full load', whole, 0)
+  .option('--klamm <file>', 'run the brokers from this klamm.js, not from source', f => resolve(f))
+  .parse()
+// Exit explicitly, because after a failure clients may still be waiting for stopped brokers.
+process.exit(await main(program.opts<Options>()))
+
+function whole(text: string): number {
+  if (/^\d{1,9}$/.test(text)) return Number(text)
+  throw new InvalidArgumentError('a whole number')
+}
+
+async function main(options: Options): Promise<number> {
+  print(`SEED=${options.seed}`)
+  const directory = mkdtempSync(join(tmpdir(), 'klamm-chaos-'))
+  const machine = prepareMachine(directory, brokerIds, options.network)
+  const chosen = possible(machine, options.fault)
+  const hosts = machine.hosts.map(host => ({ ...host, command: options.klamm }))
+  const brokers = await BrokerProcesses.start(directory, hosts, machine.network)
+  const violations: string[] = []
+  try {
+    const { bootstrapServers } = brokers
+    const { partitions: partitionCount, seed, sendPauseMs } = options
+    const load = new Load({ bootstrapServers, partitionCount, directory, seed, sendPauseMs })
+    await load.start()
+    const outcomes = await inflictAll(brokers, load, chosen, options)
+    await load.stop()
+    print(`\n${summary(outcomes)}\n`)
+    const findings = await load.check()
+    violations.push(...findings.violations)
+    const { recordCount, eventCount } = findings
+    const compactedTopicIds = await load.compactedTopicIds()
+    print(`${load.ackedCount} records acknowledged, ${recordCount} stored, ${eventCount} events`)
+    print(`${load.transactionCount} transactions committed`)
+    for (const id of brokers.brokerIds) {
+      const end = await brokers.end(id, 'SIGTERM')
+      if (end !== '0') violations.push(`broker ${id} ended with ${end}`)
+    }
+    await compareReplicas(directory, brokers.brokerIds, compactedTopicIds)
+  } catch (error) {
+    violations.push(inspect(error))
+  } finally {
+    await brokers[Symbol.asyncDispose]()
+  }
+  for (const violation of violations) print(violation)
+  if (violations.length > 0) {
+    print(`data and logs: ${directory}`)
+    return 1
+  }
+  for (const { disk } of machine.hosts) disk?.[Symbol.dispose]()
+  rmSync(directory, { recursive: true })
+  print('all that clients were told fits together; all copies are equal')
+  return 0
+}
+
+/** Returns the named faults that this machine supports, and prints why the others are skipped. */
+function possible({ can }: Machine, names: readonly string[]): Fault[] {
+  return faults.filter(({ name, needs }) => {
+    if (!names.includes(name)) return false
+    if (needs === undefined || can.has(needs)) return true
+    print(`without ${name}: ${missing[needs]}`)
+    return false
+  })
+}
+
+async function inflictAll(
+  brokers: BrokerProcesses,
+  load: Load,
+  chosen: readonly Fault[],
+  { minutes, rounds, seed, pauseSeconds }: Options,
+): Promise<Outcome[]> {
+  const random = seededRandom(seed)
+  const victims = {
+    'leads most': async () => (await load.leaders())[0] ?? 1,
+    controller: () => load.controller(),
+  }
+  const endMs = performance.now() + (minutes ?? Number.POSITIVE_INFINITY) * 60_000
+  const plan = chosen.flatMap(fault => Object.entries(victims).map(each => ({ fault, each })))
+  const outcomes: Outcome[] = []
+  if (plan.length === 0) return outcomes
+  const pauseMs = pauseSeconds * 1_000
+  for (let round = 1; minutes !== undefined || round <= rounds; round++) {
+    for (const { fault, each } of shuffled(plan, random)) {
+      if (outcomes.length > 0 && performance.now() > endMs) return outcomes
+      const [victim, find] = each
+      await allInSync(brokers, load)
+      await sleep(random.below(quietMs))
+      const brokerId = await find()
+      const gaps = await load.watch(async () => {
+        await fault.inflict({
+          brokers,
+          brokerId,
+          kafka: new Kafka({ brokers: brokers.bootstrapServers, clientId: 'work' }),
+          random,
+          flows: () => load.flows(),
+          sleep: ms => sleep(ms),
+          pauseMs,
+        })
+        await allInSync(brokers, load)
+      })
+      outcomes.push({ ...gaps, fault: fault.name, victim })
+      print(
+        `round ${round}: ${fault.name} broker ${brokerId} (${victim}): without acknowledgement ` +
+          `for ${seconds(gaps.worstMs)} s, ${load.ackedCount} records so far`,
+      )
+    }
+  }
+  return outcomes
+}
+
+/** Waits until all replicas are in sync. Rejects if a broker exits unexpectedly. */
+async function allInSync(brokers: BrokerProcesses, load: Load): Promise<void> {
+  const end = brokers.firstEnd().then(how => Promise.reject(new Error(`ended by itself: ${how}`)))
+  await Promise.race([load.whole(), end])
+}
+
+function shuffled<T>(items: readonly T[], random: Random): T[] {
+  const left = [...items]
+  return items.flatMap(() => left.splice(random.below(left.length), 1))
+}
+
+/** One line per fault and victim. */
+function summary(outcomes: readonly Outcome[]): string {
+  const groups = Map.groupBy(outcomes, ({ fault, victim }) => `${fault}: ${victim}`)
+  const middle = (values: readonly number[]): string =>
+    seconds(values.toSorted((a, b) => a - b)[values.length >> 1] ?? 0)
+  const rows = [...groups].map(([name, group]) => [
+    name,
+    group.length,
+    middle(group.map(({ worstMs }) => worstMs)),
+    seconds(Math.max(...group.map(({ worstMs }) => worstMs))),
+    middle(group.map(({ medianMs }) => medianMs)),
+    middle(group.map(({ allMs }) => allMs)),
+  ])
+  const header = ['s without ack', 'times', 'worst partition', 'at most', 'half of them', 'all']
+  return textTable(rows, header)
+}
+
+function seconds(ms: number): string {
+  return (ms / 1_000).toFixed(2)
+}
+
+function print(line: string): void {
+  process.stdout.write(`${line}\n`)
+}
