@@ -7,12 +7,12 @@ export interface LinkState {
   /** Extra latency, in ms. */
   readonly delayMs?: number
   /** The fraction of packets that are dropped. TCP retransmits them. */
-  readonly lossShare?: number
+  readonly lossRate?: number
 }
 
 export interface BrokerNetwork extends Disposable {
   /** The fault that this implementation supports in addition to holding a link. */
-  readonly can: 'delay' | 'lose'
+  readonly capability: 'delay' | 'lose'
   /** Whether brokers connect to each other through a proxy port rather than directly. */
   readonly hasProxies: boolean
   /** The address of a broker. */

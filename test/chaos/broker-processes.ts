@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url'
 import { freePorts } from '../integration/free-ports.ts'
 import type { BrokerNetwork } from './broker-network.ts'
 import type { Disk } from './disk.ts'
-import type { IllHost } from './ill-host.ts'
+import type { HostFaults } from './host-faults.ts'
 
 const thisCheckout = fileURLToPath(new URL('../..', import.meta.url))
 const clusterId = '4kq2Jt0hQ3GmDq0mVvY0dw'
@@ -20,7 +20,7 @@ const ports = ['clients', 'peers', 'metrics', 'proxy'] as const
 export interface BrokerHost {
   readonly brokerId: number
   /** Injects disk and clock faults. Undefined if this machine does not support that. */
-  readonly illHost?: IllHost | undefined
+  readonly hostFaults?: HostFaults | undefined
   /** The broker's own file system. Undefined if this machine cannot mount one. */
   readonly disk?: Disk | undefined
   /** The checkout that the broker runs from at its next start; by default this one. */
@@ -32,7 +32,7 @@ export interface BrokerHost {
 interface Running {
   readonly child: ChildProcess
   /** Resolves with the exit code or the signal when the process exits. */
-  readonly ended: Promise<string>
+  readonly exited: Promise<string>
 }
 
 export class BrokerProcesses implements AsyncDisposable {
@@ -82,7 +82,7 @@ export class BrokerProcesses implements AsyncDisposable {
     // JSON is valid YAML.
     writeFileSync(file, JSON.stringify(this.#settings(brokerId)))
     const host = this.hosts.get(brokerId)
-    const variables = host?.illHost?.variables ?? []
+    const variables = host?.hostFaults?.variables ?? []
     const main = host?.command ?? join(host?.checkout ?? thisCheckout, 'packages/cli/src/main.ts')
     const words = ['env', ...variables, process.execPath, main, 'broker', '--config', file]
     const [command = '', ...args] = [...network.command(brokerId), ...words]
@@ -95,14 +95,14 @@ export class BrokerProcesses implements AsyncDisposable {
         if (chunk.includes('ready: broker')) ready.resolve(true)
       })
     }
-    const ended = once(child, 'close').then(([code, signal]) => {
+    const exited = once(child, 'close').then(([code, signal]) => {
       log.end()
       ready.resolve(false)
       // Close the proxy, so that connection attempts fail immediately.
       if (this.#running.get(brokerId)?.child === child) network.close(brokerId)
       return `${code ?? signal}`
     })
-    this.#running.set(brokerId, { child, ended })
+    this.#running.set(brokerId, { child, exited })
     return ready.promise
   }
 
@@ -117,32 +117,34 @@ export class BrokerProcesses implements AsyncDisposable {
   }
 
   /** Waits for the broker to exit, and resolves with its exit code or signal. */
-  async ended(brokerId: number): Promise<string> {
-    return (await this.#running.get(brokerId)?.ended) ?? 'never started'
+  async exited(brokerId: number): Promise<string> {
+    return (await this.#running.get(brokerId)?.exited) ?? 'never started'
   }
 
   /** Resolves when the first of the brokers exits, with its ID and its exit code or signal. */
-  firstEnd(): Promise<string> {
-    const ends = [...this.#running].map(async ([id, { ended }]) => `broker ${id}: ${await ended}`)
-    return Promise.race(ends)
+  firstExit(): Promise<string> {
+    const exits = [...this.#running].map(
+      async ([id, { exited }]) => `broker ${id}: ${await exited}`,
+    )
+    return Promise.race(exits)
   }
 
   /** Sends the signal, and resolves with the exit code or signal when the broker exits. */
-  async end(brokerId: number, signal: 'SIGTERM' | 'SIGKILL'): Promise<string> {
+  async stop(brokerId: number, signal: 'SIGTERM' | 'SIGKILL'): Promise<string> {
     // Close the proxy first: the other brokers reconnect immediately to check whether this broker
     // is still alive.
     if (signal === 'SIGKILL') this.network.close(brokerId)
     this.signal(brokerId, signal)
-    return this.ended(brokerId)
+    return this.exited(brokerId)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.brokerIds.map(id => this.end(id, 'SIGKILL')))
+    await Promise.all(this.brokerIds.map(id => this.stop(id, 'SIGKILL')))
     this.network[Symbol.dispose]()
   }
 
   #settings(brokerId: number): object {
-    const reachedAt = (id: number): string =>
+    const advertisedAddress = (id: number): string =>
       this.#address(id, this.network.hasProxies ? 'proxy' : 'peers')
     return {
       id: brokerId,
@@ -150,9 +152,9 @@ export class BrokerProcesses implements AsyncDisposable {
       zone: `zone-${brokerId}`,
       data: join(this.#directory, `broker-${brokerId}`),
       clients: { listen: this.#address(brokerId, 'clients') },
-      peers: { listen: this.#address(brokerId, 'peers'), advertise: reachedAt(brokerId) },
+      peers: { listen: this.#address(brokerId, 'peers'), advertise: advertisedAddress(brokerId) },
       metrics: this.#address(brokerId, 'metrics'),
-      voters: Object.fromEntries(this.brokerIds.map(id => [id, reachedAt(id)])),
+      voters: Object.fromEntries(this.brokerIds.map(id => [id, advertisedAddress(id)])),
       allowUnauthenticated: true,
       config: {
         'broker.session.timeout.ms': 3_000,

@@ -15,7 +15,7 @@ import type { Fault } from './fault.ts'
 import { faults } from './faults.ts'
 import type { Gaps } from './gaps.ts'
 import { Load } from './load.ts'
-import { type Machine, missing, prepareMachine } from './machine.ts'
+import { type Machine, prepareMachine, skipReasons } from './machine.ts'
 
 interface Options {
   readonly minutes?: number
@@ -36,17 +36,17 @@ interface Outcome extends Gaps {
 
 const brokerIds = [1, 2, 3]
 /** The maximum pause between two faults. The actual pause depends on the seed. */
-const quietMs = 2_000
+const maxIdleMs = 2_000
 
 const program = new Command('chaos')
   .description('breaks the brokers of a real cluster under full load, and checks what it promised')
   .option(
     '--minutes <count>',
     'in place of --rounds: no new fault begins after that; 0: one fault',
-    whole,
+    parseCount,
   )
-  .option('--rounds <count>', 'each fault hits each victim so often', whole, 1)
-  .option('--seed <number>', 'decides the order of faults', whole, Date.now() % 1_000_000)
+  .option('--rounds <count>', 'each fault hits each victim so often', parseCount, 1)
+  .option('--seed <number>', 'decides the order of faults', parseCount, Date.now() % 1_000_000)
   .addOption(
     new Option(
       '--fault <names...>',
@@ -67,17 +67,22 @@ const program = new Command('chaos')
   .option(
     '--pause-seconds <seconds>',
     'how long a broker stands still, or what is around it is ill',
-    whole,
+    parseCount,
     30,
   )
-  .option('--partitions <count>', 'that are written to', whole, 12)
-  .option('--send-pause-ms <ms>', 'how long producers wait after each send; 0: full load', whole, 0)
+  .option('--partitions <count>', 'that are written to', parseCount, 12)
+  .option(
+    '--send-pause-ms <ms>',
+    'how long producers wait after each send; 0: full load',
+    parseCount,
+    0,
+  )
   .option('--klamm <file>', 'run the brokers from this klamm.js, not from source', f => resolve(f))
   .parse()
 // Exit explicitly, because after a failure clients may still be waiting for stopped brokers.
 process.exit(await main(program.opts<Options>()))
 
-function whole(text: string): number {
+function parseCount(text: string): number {
   if (/^\d{1,9}$/.test(text)) return Number(text)
   throw new InvalidArgumentError('a whole number')
 }
@@ -86,7 +91,7 @@ async function main(options: Options): Promise<number> {
   print(`SEED=${options.seed}`)
   const directory = mkdtempSync(join(tmpdir(), 'klamm-chaos-'))
   const machine = prepareMachine(directory, brokerIds, options.network)
-  const chosen = possible(machine, options.fault)
+  const chosen = supportedFaults(machine, options.fault)
   const hosts = machine.hosts.map(host => ({ ...host, command: options.klamm }))
   const brokers = await BrokerProcesses.start(directory, hosts, machine.network)
   const violations: string[] = []
@@ -95,7 +100,7 @@ async function main(options: Options): Promise<number> {
     const { partitions: partitionCount, seed, sendPauseMs } = options
     const load = new Load({ bootstrapServers, partitionCount, directory, seed, sendPauseMs })
     await load.start()
-    const outcomes = await inflictAll(brokers, load, chosen, options)
+    const outcomes = await injectAll(brokers, load, chosen, options)
     await load.stop()
     print(`\n${summary(outcomes)}\n`)
     const findings = await load.check()
@@ -105,8 +110,8 @@ async function main(options: Options): Promise<number> {
     print(`${load.ackedCount} records acknowledged, ${recordCount} stored, ${eventCount} events`)
     print(`${load.transactionCount} transactions committed`)
     for (const id of brokers.brokerIds) {
-      const end = await brokers.end(id, 'SIGTERM')
-      if (end !== '0') violations.push(`broker ${id} ended with ${end}`)
+      const end = await brokers.stop(id, 'SIGTERM')
+      if (end !== '0') violations.push(`broker ${id} exited with ${end}`)
     }
     await compareReplicas(directory, brokers.brokerIds, compactedTopicIds)
   } catch (error) {
@@ -126,16 +131,16 @@ async function main(options: Options): Promise<number> {
 }
 
 /** Returns the named faults that this machine supports, and prints why the others are skipped. */
-function possible({ can }: Machine, names: readonly string[]): Fault[] {
+function supportedFaults({ capabilities }: Machine, names: readonly string[]): Fault[] {
   return faults.filter(({ name, needs }) => {
     if (!names.includes(name)) return false
-    if (needs === undefined || can.has(needs)) return true
-    print(`without ${name}: ${missing[needs]}`)
+    if (needs === undefined || capabilities.has(needs)) return true
+    print(`without ${name}: ${skipReasons[needs]}`)
     return false
   })
 }
 
-async function inflictAll(
+async function injectAll(
   brokers: BrokerProcesses,
   load: Load,
   chosen: readonly Fault[],
@@ -156,15 +161,15 @@ async function inflictAll(
       if (outcomes.length > 0 && performance.now() > endMs) return outcomes
       const [victim, find] = each
       await allInSync(brokers, load)
-      await sleep(random.below(quietMs))
+      await sleep(random.below(maxIdleMs))
       const brokerId = await find()
-      const gaps = await load.watch(async () => {
-        await fault.inflict({
+      const gaps = await load.measureGaps(async () => {
+        await fault.inject({
           brokers,
           brokerId,
           kafka: new Kafka({ brokers: brokers.bootstrapServers, clientId: 'work' }),
           random,
-          flows: () => load.flows(),
+          waitForAcks: () => load.waitForAcks(),
           sleep: ms => sleep(ms),
           pauseMs,
         })
@@ -182,8 +187,8 @@ async function inflictAll(
 
 /** Waits until all replicas are in sync. Rejects if a broker exits unexpectedly. */
 async function allInSync(brokers: BrokerProcesses, load: Load): Promise<void> {
-  const end = brokers.firstEnd().then(how => Promise.reject(new Error(`ended by itself: ${how}`)))
-  await Promise.race([load.whole(), end])
+  const end = brokers.firstExit().then(how => Promise.reject(new Error(`exited by itself: ${how}`)))
+  await Promise.race([load.waitForFullIsr(), end])
 }
 
 function shuffled<T>(items: readonly T[], random: Random): T[] {
@@ -194,15 +199,15 @@ function shuffled<T>(items: readonly T[], random: Random): T[] {
 /** One line per fault and victim. */
 function summary(outcomes: readonly Outcome[]): string {
   const groups = Map.groupBy(outcomes, ({ fault, victim }) => `${fault}: ${victim}`)
-  const middle = (values: readonly number[]): string =>
+  const median = (values: readonly number[]): string =>
     seconds(values.toSorted((a, b) => a - b)[values.length >> 1] ?? 0)
   const rows = [...groups].map(([name, group]) => [
     name,
     group.length,
-    middle(group.map(({ worstMs }) => worstMs)),
+    median(group.map(({ worstMs }) => worstMs)),
     seconds(Math.max(...group.map(({ worstMs }) => worstMs))),
-    middle(group.map(({ medianMs }) => medianMs)),
-    middle(group.map(({ allMs }) => allMs)),
+    median(group.map(({ medianMs }) => medianMs)),
+    median(group.map(({ allMs }) => allMs)),
   ])
   const header = ['s without ack', 'times', 'worst partition', 'at most', 'half of them', 'all']
   return textTable(rows, header)

@@ -11,18 +11,18 @@ export interface FaultContext {
   readonly kafka: Kafka
   readonly random: Random
   /** Resolves when every partition has acknowledged another write. */
-  readonly flows: () => Promise<void>
+  readonly waitForAcks: () => Promise<void>
   readonly sleep: (ms: number) => Promise<void>
   readonly pauseMs: number
 }
 
 /** A fault injection capability that a machine may lack. */
-export type Ability = 'delay' | 'lose' | 'disk' | 'host'
+export type Capability = 'delay' | 'lose' | 'disk' | 'host'
 
 export interface Fault {
   readonly name: string
   readonly description: string
-  readonly needs?: Ability
+  readonly needs?: Capability
   /** Injects the fault, and resolves after the fault has been removed. */
-  readonly inflict: (context: FaultContext) => Promise<void>
+  readonly inject: (context: FaultContext) => Promise<void>
 }

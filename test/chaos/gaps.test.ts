@@ -16,7 +16,7 @@ test('reports the longest gap per partition, including a gap that is still open'
     meter.acked(partition, nowMs)
   }
   expect(meter.gaps(1_600)).toEqual({ worstMs: 500, medianMs: 500, allMs: 390 })
-  expect([meter.isFlowingSince(1_099), meter.isFlowingSince(1_100)]).toEqual([true, false])
+  expect([meter.allAckedSince(1_099), meter.allAckedSince(1_100)]).toEqual([true, false])
   meter.begin(2_000)
   expect(meter.gaps(2_030)).toEqual({ worstMs: 30, medianMs: 30, allMs: 30 })
 })

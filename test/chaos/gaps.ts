@@ -36,7 +36,7 @@ export class GapMeter {
   }
 
   /** Whether every partition has had an acknowledgement after `sinceMs`. */
-  isFlowingSince(sinceMs: number): boolean {
+  allAckedSince(sinceMs: number): boolean {
     return this.#lastMs.every(lastMs => lastMs > sinceMs)
   }
 

@@ -124,17 +124,17 @@ export class Load {
   }
 
   /** Resolves with how long partitions were without an acknowledgement while `fault` ran. */
-  async watch(fault: () => Promise<void>): Promise<Gaps> {
+  async measureGaps(fault: () => Promise<void>): Promise<Gaps> {
     this.#meter.begin(performance.now())
     await fault()
     return this.#meter.gaps(performance.now())
   }
 
   /** Resolves when every partition has had a new acknowledgement since this call. */
-  async flows(): Promise<void> {
+  async waitForAcks(): Promise<void> {
     const sinceMs = performance.now()
     await eventually(
-      async () => this.#meter.isFlowingSince(sinceMs) || undefined,
+      async () => this.#meter.allAckedSince(sinceMs) || undefined,
       'an acknowledgement of every partition',
     )
   }
@@ -158,14 +158,14 @@ export class Load {
   }
 
   /** Resolves when every partition has all its replicas in sync. */
-  async whole(): Promise<void> {
+  async waitForFullIsr(): Promise<void> {
     await using admin = this.#kafka.admin()
-    const isWhole = async (): Promise<true | undefined> => {
+    const isInSync = async (): Promise<true | undefined> => {
       const [described] = await admin.describeTopics([topic])
       const partitions = described?.partitions ?? []
       return partitions.every(({ isr, replicas }) => isr.length === replicas.length) || undefined
     }
-    await eventually(isWhole, 'all replicas in sync', 300_000)
+    await eventually(isInSync, 'all replicas in sync', 300_000)
   }
 
   /** Reads all records back, and checks them against the history that the clients recorded. */

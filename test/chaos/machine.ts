@@ -4,20 +4,20 @@ import { join } from 'node:path'
 import type { BrokerNetwork } from './broker-network.ts'
 import type { BrokerHost } from './broker-processes.ts'
 import { Disk } from './disk.ts'
-import type { Ability } from './fault.ts'
-import { compileIllHost, IllHost } from './ill-host.ts'
-import { Links } from './links.ts'
-import { isOwnMachine } from './own-machine.ts'
-import { Wires } from './wires.ts'
+import type { Capability } from './fault.ts'
+import { compileHostFaults, HostFaults } from './host-faults.ts'
+import { isInNamespaces } from './namespaces.ts'
+import { ProxyNetwork } from './proxy-network.ts'
+import { VethNetwork } from './veth-network.ts'
 
 export interface Machine {
   readonly hosts: readonly BrokerHost[]
   readonly network: BrokerNetwork
-  readonly can: ReadonlySet<Ability>
+  readonly capabilities: ReadonlySet<Capability>
 }
 
 /** For each missing capability, the reason to print when a fault is skipped. */
-export const missing: Readonly<Record<Ability, string>> = {
+export const skipReasons: Readonly<Record<Capability, string>> = {
   delay: 'only --network proxies can hold packets back',
   lose: 'losing packets takes --network wires: Linux, namespaces and tc with bpf',
   disk: 'disks of their own take root, loop devices and mkfs.ext4',
@@ -33,28 +33,28 @@ export function prepareMachine(
   brokerIds: readonly number[],
   network: 'wires' | 'proxies' | undefined,
 ): Machine {
-  const library = compileIllHost(directory)
+  const library = compileHostFaults(directory)
   const hosts = brokerIds.map((brokerId): BrokerHost => {
     const place = join(directory, `broker-${brokerId}`)
-    const illHost = library === undefined ? undefined : new IllHost(library, `${place}.host`)
-    return { brokerId, illHost, disk: isOwnMachine ? Disk.mount(place) : undefined }
+    const hostFaults = library === undefined ? undefined : new HostFaults(library, `${place}.host`)
+    return { brokerId, hostFaults, disk: isInNamespaces ? Disk.mount(place) : undefined }
   })
   const links = networkOf(brokerIds, network)
-  const can = new Set<Ability>([links.can])
-  if (library !== undefined) can.add('host')
-  if (hosts.every(({ disk }) => disk !== undefined)) can.add('disk')
-  return { hosts, network: links, can }
+  const capabilities = new Set<Capability>([links.capability])
+  if (library !== undefined) capabilities.add('host')
+  if (hosts.every(({ disk }) => disk !== undefined)) capabilities.add('disk')
+  return { hosts, network: links, capabilities }
 }
 
 function networkOf(
   brokerIds: readonly number[],
   wanted: 'wires' | 'proxies' | undefined,
 ): BrokerNetwork {
-  if (wanted === 'proxies' || (wanted === undefined && !isOwnMachine)) return new Links()
+  if (wanted === 'proxies' || (wanted === undefined && !isInNamespaces)) return new ProxyNetwork()
   try {
-    return new Wires(brokerIds)
+    return new VethNetwork(brokerIds)
   } catch (error) {
     if (wanted === 'wires') throw error
-    return new Links()
+    return new ProxyNetwork()
   }
 }

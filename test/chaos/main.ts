@@ -1,8 +1,8 @@
 // npm run chaos: starts command.ts, in private namespaces if the machine allows them. The command
 // is imported only in the process that runs it, because loading the clients takes seconds.
 
-import { isOwnMachine, runInOwnMachine } from './own-machine.ts'
+import { isInNamespaces, runInNamespaces } from './namespaces.ts'
 
-const exitCode = isOwnMachine ? undefined : await runInOwnMachine()
+const exitCode = isInNamespaces ? undefined : await runInNamespaces()
 if (exitCode === undefined) await import('./command.ts')
 else process.exitCode = exitCode

@@ -13,11 +13,11 @@ import {
 } from '../../packages/broker/src/partition/testing/replica.ts'
 import { appendProduced } from '../../packages/broker/src/produce/append.ts'
 import type { SegmentStore } from '../../packages/broker/src/storage/segments/segment-store.ts'
-import { keyedBatchAt } from './written.ts'
+import { keyedBatchAt } from './test-data.ts'
 
 export interface CompactedLogOptions {
-  /** Reports which data is durable. See promises.ts. */
-  readonly say: (line: string) => void
+  /** Reports which data is durable. See guarantees.ts. */
+  readonly report: (line: string) => void
   readonly onFailure: (error: unknown) => void
 }
 
@@ -68,7 +68,7 @@ export class CompactedLog implements AsyncDisposable {
     })
     if (outcome.error !== 'NONE') throw new Error(`${outcome.error}: ${outcome.message}`)
     const { endOffset } = outcome
-    partition.whenCommitted(endOffset, () => this.#options.say(`end ${logId} ${endOffset}`))
+    partition.whenCommitted(endOffset, () => this.#options.report(`end ${logId} ${endOffset}`))
   }
 
   /**

@@ -4,7 +4,7 @@
 
 import { type NewRecord, readRecords, type StoredRecord, splitBatches } from '@klamm/protocol'
 import type { PartitionLog } from '../../packages/broker/src/storage/segments/segment-store.ts'
-import { keyedRecordAt } from './written.ts'
+import { keyedRecordAt } from './test-data.ts'
 
 /** Caches the expected records by offset, because many disk states contain the same ones. */
 const appended: NewRecord[] = []

@@ -29,8 +29,15 @@ interface NameChange {
 const sectorBytes = 512
 
 /** The ways of choosing which unflushed writes survive. */
-const moods = ['nothing', 'everything', 'aPrefix', 'someWrites', 'someSectors', 'theLast'] as const
-type Mood = (typeof moods)[number]
+const survivalModes = [
+  'nothing',
+  'everything',
+  'prefix',
+  'someWrites',
+  'someSectors',
+  'lastWrite',
+] as const
+type SurvivalMode = (typeof survivalModes)[number]
 
 export class RecordedDisk {
   readonly #names: Names = new Map([['', directory()]])
@@ -76,11 +83,11 @@ export class RecordedDisk {
     // A file system's journal keeps directory changes in order, so a prefix of them survives.
     const count = random.below(this.#nameChanges.length + 1)
     for (const { apply } of this.#nameChanges.slice(0, count)) apply(names)
-    const mood = random.pick(moods)
+    const mode = random.pick(survivalModes)
     const found = new Map<string, Uint8Array | undefined>()
     for (const [path, file] of names) {
       if (path !== '' && !names.has(parentOf(path))) continue
-      found.set(path, file.isDirectory ? undefined : contentAfter(file, mood, random))
+      found.set(path, file.isDirectory ? undefined : contentAfter(file, mode, random))
     }
     return found
   }
@@ -101,11 +108,12 @@ export class RecordedDisk {
     this.#nameChanges.push({ number, directory: of, apply })
   }
 
-  #flushed({ path, flush, isOfOne }: Extract<DiskEvent, { kind: 'flushed' }>): void {
+  #flushed({ path, flush, isSingleWrite }: Extract<DiskEvent, { kind: 'flushed' }>): void {
     const file = this.#names.get(path)
     // The file was removed during the flush.
     if (file === undefined) return
-    const isDurable = (number: number): boolean => (isOfOne ? number === flush : number < flush)
+    const isDurable = (number: number): boolean =>
+      isSingleWrite ? number === flush : number < flush
     if (file.isDirectory) {
       const of = this.#nameChanges.filter(each => each.directory === path && isDurable(each.number))
       for (const { apply } of of) apply(this.#durableNames)
@@ -135,16 +143,20 @@ function move(names: Names, from: string, to: string): void {
   }
 }
 
-function contentAfter({ content, pending }: StoredFile, mood: Mood, random: Random): Uint8Array {
+function contentAfter(
+  { content, pending }: StoredFile,
+  mode: SurvivalMode,
+  random: Random,
+): Uint8Array {
   let after: Uint8Array = content.slice()
   const share = random.float()
   const prefix = random.below(pending.length + 1)
   for (const [i, change] of pending.entries()) {
-    if (mood === 'nothing') break
-    if (mood === 'aPrefix' && i >= prefix) break
-    if (mood === 'theLast' && i < pending.length - 1) continue
-    if (mood === 'someWrites' && !random.chance(share)) continue
-    if (mood !== 'someSectors' || change.kind === 'resize') after = changed(after, change)
+    if (mode === 'nothing') break
+    if (mode === 'prefix' && i >= prefix) break
+    if (mode === 'lastWrite' && i < pending.length - 1) continue
+    if (mode === 'someWrites' && !random.chance(share)) continue
+    if (mode !== 'someSectors' || change.kind === 'resize') after = changed(after, change)
     else {
       for (const sector of sectorsOf(change)) {
         if (random.chance(share)) after = changed(after, sector)

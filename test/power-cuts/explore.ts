@@ -8,11 +8,11 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { type Random, seededRandom } from '@klamm/base'
+import type { CheckRequest, CheckResult } from './checker.ts'
 import { RecordedDisk } from './disk.ts'
-import type { Question, Verdict } from './judge.ts'
-import { heard, noPromises, type Promises } from './promises.ts'
+import { applyReport, type Guarantees, noGuarantees } from './guarantees.ts'
 import { compileRecorder, type DiskEvent, record } from './recording.ts'
-import { maxOpenFiles, saidFile } from './written.ts'
+import { maxOpenFiles, reportFile } from './test-data.ts'
 
 export interface ExploreOptions {
   readonly seed: number
@@ -22,18 +22,18 @@ export interface ExploreOptions {
   /** The number of power cuts to simulate per recording. */
   readonly statesPerRecording?: number
   /** The fraction of flushes that the disk acknowledges but does not perform. */
-  readonly lies?: number
+  readonly ignoredFlushRate?: number
   /** The name of a bug to inject into the writer. See bugs.ts. */
   readonly bug?: string
   /** Cuts the power only right after events of this kind. */
   readonly cutAfter?: DiskEvent['kind'] | undefined
-  /** A module that the writer and the judge process load first. */
+  /** A module that the writer and the checker process load first. */
   readonly preload?: URL
   /**
-   * A judge process to share between explorations, in which case `preload` is ignored. By default
-   * each exploration starts its own.
+   * A checker process to share between explorations, in which case `preload` is ignored. By
+   * default each exploration starts its own.
    */
-  readonly judge?: Judge
+  readonly checker?: Checker
   /** Stops after this many invalid states. */
   readonly maxFindings?: number
   /** Called after each state is checked, with the problem found, if any. */
@@ -46,7 +46,7 @@ const writerPath = fileURLToPath(new URL('./writer.ts', import.meta.url))
  * A module for `preload` that opens LMDB with its default options, which are unsafe after a power
  * cut.
  */
-export const trustingLmdb = new URL('./trusting-lmdb.ts', import.meta.url)
+export const unsafeLmdb = new URL('./unsafe-lmdb.ts', import.meta.url)
 
 export interface Finding {
   readonly seed: number
@@ -65,8 +65,8 @@ export async function explore(options: ExploreOptions): Promise<readonly Finding
   // Use an in-memory file system if there is one, because nothing here depends on a real disk.
   const parent = existsSync('/dev/shm') ? '/dev/shm' : tmpdir()
   const directory = mkdtempSync(join(parent, 'klamm-power-'))
-  using ownJudge = new Judge(options.preload)
-  const { judge = ownJudge } = options
+  using ownChecker = new Checker(options.preload)
+  const { checker = ownChecker } = options
   const findings: Finding[] = []
   try {
     const recorder = compileRecorder(directory)
@@ -75,9 +75,9 @@ export async function explore(options: ExploreOptions): Promise<readonly Finding
       const count = Math.min(statesPerRecording, states - done)
       const root = join(directory, `${seed}`)
       const { durability = 'fsync', bug = '' } = options
-      const writer = [...judge.nodeOptions, writerPath, root, `${seed}`, '150', durability, bug]
+      const writer = [...checker.nodeOptions, writerPath, root, `${seed}`, '150', durability, bug]
       const events = await recorded(recorder, root, writer)
-      for await (const finding of cuts(events, { ...options, seed, count }, judge, directory)) {
+      for await (const finding of cuts(events, { ...options, seed, count }, checker, directory)) {
         done += 1
         onProgress(done, finding)
         if (finding !== undefined) findings.push(finding)
@@ -104,52 +104,64 @@ async function recorded(
 
 async function* cuts(
   events: readonly DiskEvent[],
-  { seed, count, lies = 0, durability, cutAfter }: ExploreOptions & { readonly count: number },
-  judge: Judge,
+  {
+    seed,
+    count,
+    ignoredFlushRate = 0,
+    durability,
+    cutAfter,
+  }: ExploreOptions & { readonly count: number },
+  checker: Checker,
   directory: string,
 ): AsyncGenerator<Finding | undefined> {
   const random = seededRandom(`cuts ${seed}`)
   const disk = new RecordedDisk()
-  const promises = noPromises()
+  const guarantees = noGuarantees()
   const allowed = [...events.keys()].filter(i => !cutAfter || events[i - 1]?.kind === cutAfter)
   const points = Array.from({ length: count }, () => random.pick(allowed)).sort((a, b) => a - b)
   let next = 0
   for (const point of points) {
-    for (; next < point; next++) happen(events[next] as DiskEvent, disk, promises, random, lies)
+    for (; next < point; next++)
+      replay(events[next] as DiskEvent, disk, guarantees, random, ignoredFlushRate)
     const root = join(directory, 'after')
-    lay(root, disk.survivors(random))
+    writeState(root, disk.survivors(random))
     // Also cover an operator who changes the durability setting at the restart after the power cut.
     const reopenAs = durability === 'os' && point % 2 === 0 ? 'os' : 'fsync'
     // Use the writer's low limit only for some states, because it makes reading the logs reopen
     // files constantly, which is slow.
     const limit = { maxOpenFiles: point % 5 === 0 ? maxOpenFiles : 100 }
-    const problem = await judge.ask({ directory: root, promises, durability: reopenAs, ...limit })
+    const problem = await checker.check({
+      directory: root,
+      guarantees,
+      durability: reopenAs,
+      ...limit,
+    })
     rmSync(root, { recursive: true })
     yield problem === undefined ? undefined : { seed, event: point, problem }
   }
 }
 
-function happen(
+function replay(
   event: DiskEvent,
   disk: RecordedDisk,
-  promises: Promises,
+  guarantees: Guarantees,
   random: Random,
-  lies: number,
+  ignoredFlushRate: number,
 ): void {
-  if (event.path === `/${saidFile}`) {
+  if (event.path === `/${reportFile}`) {
     if (event.kind !== 'write') return
     for (const line of new TextDecoder().decode(event.bytes).trim().split('\n')) {
-      heard(promises, line)
+      applyReport(guarantees, line)
     }
     return
   }
   // Ignore lock files, because their owner does not survive a power cut.
   if (event.path.startsWith('/.lock') || event.path === '/.klamm.lock') return
-  if (event.kind === 'flushed' && random.chance(lies)) return
+  if (event.kind === 'flushed' && random.chance(ignoredFlushRate)) return
   disk.apply(event)
 }
 
-function lay(root: string, files: ReadonlyMap<string, Uint8Array | undefined>): void {
+function writeState(root: string, files: ReadonlyMap<string, Uint8Array | undefined>): void {
   mkdirSync(root)
   for (const [path, content] of files) {
     if (content === undefined) mkdirSync(root + path, { recursive: true })
@@ -164,26 +176,26 @@ function lay(root: string, files: ReadonlyMap<string, Uint8Array | undefined>): 
  * The process that opens and checks each disk state. It is started on demand, and again after a
  * crash.
  */
-export class Judge implements Disposable {
+export class Checker implements Disposable {
   readonly nodeOptions: readonly string[]
   #process: ChildProcess | undefined
 
-  /** `preload` is a module that the judge process and the writer load first. */
+  /** `preload` is a module that the checker process and the writer load first. */
   constructor(preload?: URL) {
     this.nodeOptions = preload === undefined ? [] : [`--import=${preload}`]
   }
 
-  async ask(question: Question): Promise<string | undefined> {
+  async check(request: CheckRequest): Promise<string | undefined> {
     const execArgv = [...this.nodeOptions]
-    this.#process ??= fork(fileURLToPath(new URL('./judge.ts', import.meta.url)), { execArgv })
-    const judge = this.#process
+    this.#process ??= fork(fileURLToPath(new URL('./checker.ts', import.meta.url)), { execArgv })
+    const checker = this.#process
     const settled = new AbortController()
     const { signal } = settled
-    judge.send(question)
+    checker.send(request)
     const [answer, by] = (await Promise.race([
-      once(judge, 'message', { signal }),
-      once(judge, 'exit', { signal }),
-    ])) as [Verdict | number | null, string | undefined]
+      once(checker, 'message', { signal }),
+      once(checker, 'exit', { signal }),
+    ])) as [CheckResult | number | null, string | undefined]
     settled.abort()
     if (answer !== null && typeof answer === 'object') return answer.problem
     this.#process = undefined

@@ -12,15 +12,15 @@ interface Options {
 
 const program = new Command('power-cuts')
   .description('opens what power cuts may leave on the disk of a broker, and checks it')
-  .option('--states <count>', 'how many', whole, 5_000)
-  .option('--seed <number>', 'of the first process whose power is cut', whole, 1)
+  .option('--states <count>', 'how many', parseCount, 5_000)
+  .option('--seed <number>', 'of the first process whose power is cut', parseCount, 1)
   .addOption(
     new Option('--durability <level>', 'of that process').choices(['fsync', 'os']).default('fsync'),
   )
   .parse()
 const { states, seed, durability } = program.opts<Options>()
 
-function whole(text: string): number {
+function parseCount(text: string): number {
   if (/^\d{1,9}$/.test(text)) return Number(text)
   throw new InvalidArgumentError('a whole number')
 }

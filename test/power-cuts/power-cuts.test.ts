@@ -6,17 +6,17 @@ import { seededRandom } from '@klamm/base'
 import { afterAll, expect, test } from 'vitest'
 import { bugs } from './bugs.ts'
 import { RecordedDisk } from './disk.ts'
-import { explore, Judge, trustingLmdb } from './explore.ts'
+import { Checker, explore, unsafeLmdb } from './explore.ts'
 import type { DiskEvent } from './recording.ts'
 
 const canRecord = process.platform === 'linux' && spawnSync('cc', ['--version']).status === 0
 const states = Number(process.env.POWER_CUTS ?? 60)
 
-const judge = new Judge()
-afterAll(() => judge[Symbol.dispose]())
+const checker = new Checker()
+afterAll(() => checker[Symbol.dispose]())
 
 test.runIf(canRecord)('detects data loss on a disk that ignores flushes', async () => {
-  const findings = await explore({ judge, seed: 1, states: 20, lies: 0.5 })
+  const findings = await explore({ checker, seed: 1, states: 20, ignoredFlushRate: 0.5 })
   expect(findings?.length).toBeGreaterThan(5)
 })
 
@@ -24,25 +24,25 @@ test.runIf(canRecord).each(bugs)(
   'a power cut reveals the bug $name',
   async ({ name, durability, cutAfter }) => {
     // With each bug, at least one state in ten is invalid.
-    const options = { judge, seed: 1, states: 250, statesPerRecording: 50, maxFindings: 1 }
+    const options = { checker, seed: 1, states: 250, statesPerRecording: 50, maxFindings: 1 }
     expect(await explore({ ...options, bug: name, durability, cutAfter })).toHaveLength(1)
   },
 )
 
 // These tests run after the bug tests, so they also show that an earlier finding does not cause
-// false reports from the shared judge.
+// false reports from the shared checker.
 test.runIf(canRecord)('no acknowledged write is lost in a power cut', async () => {
-  expect(await explore({ judge, seed: 1, states })).toEqual([])
+  expect(await explore({ checker, seed: 1, states })).toEqual([])
 })
 
 test.runIf(canRecord)("with durability 'os', no flushed write is lost", async () => {
-  expect(await explore({ judge, seed: 1, states: states / 2, durability: 'os' })).toEqual([])
+  expect(await explore({ checker, seed: 1, states: states / 2, durability: 'os' })).toEqual([])
 })
 
 test.runIf(canRecord)("detects data loss with LMDB's default options", async () => {
   // About one state in twenty shows the data loss.
   const options = { seed: 1, states: 1_000, statesPerRecording: 50, maxFindings: 1 }
-  expect(await explore({ ...options, preload: trustingLmdb })).toHaveLength(1)
+  expect(await explore({ ...options, preload: unsafeLmdb })).toHaveLength(1)
 })
 
 type Event = DiskEvent extends infer E ? (E extends DiskEvent ? Omit<E, 'number'> : never) : never
@@ -70,19 +70,19 @@ test('flushed writes survive, and unflushed writes survive in part', () => {
   const created: Event[] = [
     { kind: 'create', path: '/a' },
     { kind: 'flush', path: '' },
-    { kind: 'flushed', path: '', flush: 2, isOfOne: false },
+    { kind: 'flushed', path: '', flush: 2, isSingleWrite: false },
     { kind: 'write', path: '/a', offset: 0, bytes: bytes('x') },
     { kind: 'write', path: '/a', offset: 2, bytes: bytes('y') },
   ]
   expect(leftAfter(created)).toEqual(new Set(['/a=', '/a=x', '/a=..y', '/a=x.y']))
   const flushed: Event[] = [
     ...created,
-    { kind: 'flushed', path: '/a', flush: 5, isOfOne: false },
+    { kind: 'flushed', path: '/a', flush: 5, isSingleWrite: false },
     { kind: 'write', path: '/a', offset: 1, bytes: bytes('z') },
   ]
   expect(leftAfter(flushed)).toEqual(new Set(['/a=x', '/a=xz', '/a=x.y', '/a=xzy']))
-  const ofOne: Event = { kind: 'flushed', path: '/a', flush: 5, isOfOne: true }
-  expect(leftAfter([...created, ofOne])).toEqual(new Set(['/a=..y', '/a=x.y']))
+  const singleWrite: Event = { kind: 'flushed', path: '/a', flush: 5, isSingleWrite: true }
+  expect(leftAfter([...created, singleWrite])).toEqual(new Set(['/a=..y', '/a=x.y']))
 })
 
 test('directory changes survive in order, and are durable once the directory is flushed', () => {
@@ -93,6 +93,6 @@ test('directory changes survive in order, and are durable once the directory is 
     { kind: 'remove', path: '/d/b' },
   ]
   expect(leftAfter(events)).toEqual(new Set(['', '/d=', '/d= /d/a=', '/d= /d/b=']))
-  const flushed: Event = { kind: 'flushed', path: '/d', flush: 4, isOfOne: false }
+  const flushed: Event = { kind: 'flushed', path: '/d', flush: 4, isSingleWrite: false }
   expect(leftAfter([...events, flushed])).toEqual(new Set(['', '/d= /d/b=', '/d=']))
 })

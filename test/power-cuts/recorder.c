@@ -1,6 +1,6 @@
-// Loaded before a program (LD_PRELOAD), it writes down what that does to the files below
-// $RECORD_ROOT: every write with its bytes, every flush, every name that comes or goes. Of a flush
-// both ends are told, since only what was written before it began is durable when it returns.
+// An LD_PRELOAD library that records a program's operations on the files below $RECORD_ROOT: every
+// write with its bytes, every flush and every directory change. It records both the start and the
+// end of a flush, because a flush covers only the writes that preceded its start.
 // `recording.ts` reads the file $RECORD_FILE.
 
 #define _GNU_SOURCE
@@ -39,7 +39,7 @@ __attribute__((constructor)) static void begin(void) {
   if (!file || !below || !realpath(below, root)) return;
   root_bytes = strlen(root);
   record_fd = syscall(SYS_openat, AT_FDCWD, file, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
-  // Children are others.
+  // Do not record child processes.
   unsetenv("LD_PRELOAD");
 }
 
@@ -62,7 +62,7 @@ static int path_of(int fd, char *path) {
   return is_below(path);
 }
 
-// Relative paths are none of ours: Klamm is given an absolute directory.
+// Relative paths are not recorded: Klamm is given an absolute directory.
 static uint64_t record(int kind, uint64_t about, const char *path, uint64_t offset,
                        const struct iovec *data, int count) {
   struct iovec parts[2 + count];
@@ -82,7 +82,7 @@ static uint64_t record(int kind, uint64_t about, const char *path, uint64_t offs
   return number;
 }
 
-// A descriptor with O_DSYNC flushes what it has written by itself.
+// With O_DSYNC, each write flushes its own data.
 #define WRITTEN(fd, offset, data, count, call) \
   char path[PATH_MAX]; \
   if (!path_of(fd, path)) return call; \

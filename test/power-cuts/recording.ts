@@ -14,10 +14,10 @@ export type DiskEvent = { readonly number: number; readonly path: string } & (
   | { readonly kind: 'resize'; readonly length: number }
   | { readonly kind: 'flush' | 'create' | 'makeDirectory' | 'remove' }
   /**
-   * A flush has completed: all writes before the event numbered `flush` are durable. If `isOfOne`
-   * is true, only the write with that number is.
+   * A flush has completed: all writes before the event numbered `flush` are durable. If
+   * `isSingleWrite` is true, only the write with that number is.
    */
-  | { readonly kind: 'flushed'; readonly flush: number; readonly isOfOne: boolean }
+  | { readonly kind: 'flushed'; readonly flush: number; readonly isSingleWrite: boolean }
   | { readonly kind: 'rename'; readonly to: string }
 )
 
@@ -80,7 +80,7 @@ export function readRecording(recorded: Uint8Array): readonly DiskEvent[] {
     else if (kind === 'resize') events.push({ ...event, kind, length: offset })
     else if (kind === 'rename') events.push({ ...event, kind, to: text.decode(bytes) })
     else if (kind === 'flushed')
-      events.push({ ...event, kind, flush: about, isOfOne: offset === 1 })
+      events.push({ ...event, kind, flush: about, isSingleWrite: offset === 1 })
     else events.push({ ...event, kind })
   }
   return events

@@ -3,12 +3,12 @@
 
 import type { StorageEngine } from '@klamm/base/env'
 
-type Say = (line: string) => void
+type Report = (line: string) => void
 
-export function sayingWhenFlushed(
+export function reportingWhenFlushed(
   engine: StorageEngine,
-  sayNow: Say,
-): { readonly engine: StorageEngine; readonly say: Say } {
+  reportNow: Report,
+): { readonly engine: StorageEngine; readonly report: Report } {
   /** The held-back lines, each with the newest segment that it may refer to. */
   const held = new Set<{ readonly segment: string; line: string }>()
   let segment = ''
@@ -27,14 +27,14 @@ export function sayingWhenFlushed(
     environment.sync = async () => {
       const covered = [...held].filter(each => each.segment <= name)
       await sync()
-      for (const each of covered) if (held.delete(each)) sayNow(each.line)
+      for (const each of covered) if (held.delete(each)) reportNow(each.line)
     }
     return environment
   }
-  const say: Say = line => {
+  const report: Report = line => {
     const [what = '', id, offset] = line.split(' ')
     if (!what.endsWith('Soon')) held.add({ segment, line })
-    else sayNow(line)
+    else reportNow(line)
     if (what !== 'cutSoon') return
     for (const each of held) {
       const [kind, of, end] = each.line.split(' ')
@@ -42,5 +42,5 @@ export function sayingWhenFlushed(
         each.line = `end ${id} ${offset}`
     }
   }
-  return { engine, say }
+  return { engine, report }
 }

@@ -18,26 +18,29 @@ import {
   raftHistory,
 } from '../../packages/broker/src/storage/testing/raft-writes.ts'
 import { CompactedLog } from './compacted-log.ts'
-import { sayingWhenFlushed } from './when-flushed.ts'
-import { batchAt, logIds, maxOpenFiles, saidFile, storeOptions } from './written.ts'
+import { batchAt, logIds, maxOpenFiles, reportFile, storeOptions } from './test-data.ts'
+import { reportingWhenFlushed } from './when-flushed.ts'
 
 const [, , directory = '', seed = '1', rounds = '100', durability = 'fsync', bug = ''] =
   process.argv
 if (bug !== '') (await import('./bugs.ts')).bugNamed(bug).apply()
-const said = openSync(join(directory, saidFile), 'a')
-const sayNow = (line: string): number => writeSync(said, `${line}\n`)
+const reports = openSync(join(directory, reportFile), 'a')
+const reportNow = (line: string): number => writeSync(reports, `${line}\n`)
 
 const fail = (error: unknown): never => {
   throw error
 }
 const random = seededRandom(`writer ${seed}`)
-const { engine, say } =
+const { engine, report } =
   durability === 'os'
-    ? sayingWhenFlushed(
+    ? reportingWhenFlushed(
         openLmdbEngine({ directory, durability, maxOpenFiles, bootId: 'before the cut' }),
-        sayNow,
+        reportNow,
       )
-    : { engine: openLmdbEngine({ directory, durability: 'fsync', maxOpenFiles }), say: sayNow }
+    : {
+        engine: openLmdbEngine({ directory, durability: 'fsync', maxOpenFiles }),
+        report: reportNow,
+      }
 const clock = new TestClock()
 const raft = openRaftStore(engine, 'raft')
 raft.load()
@@ -46,8 +49,8 @@ const options = { log: silentLogger, clock, onFailure: fail, ...storeOptions }
 const store = await openSegmentStore(engine, options)
 const epochs = new Map(logIds.map(id => [id, 1]))
 const logs = logIds.map(id => store.log(id))
-for (const log of logs) log.onDurable = end => say(`end ${log.id} ${end}`)
-const compacted = await CompactedLog.open(store, { say, onFailure: fail })
+for (const log of logs) log.onDurable = end => report(`end ${log.id} ${end}`)
+const compacted = await CompactedLog.open(store, { report, onFailure: fail })
 
 const history = raftHistory()
 for (let round = 1; round <= Number(rounds); round++) {
@@ -56,8 +59,8 @@ for (let round = 1; round <= Number(rounds); round++) {
   compacted.tick()
   clock.advance(150)
   const log = random.pick(logs)
-  if (random.chance(0.05)) cut(log, random)
-  if (random.chance(0.1)) advance(log, random)
+  if (random.chance(0.05)) truncate(log, random)
+  if (random.chance(0.1)) advanceLogStart(log, random)
   if (random.chance(0.2)) await store.reclaim(random.chance(0.3) ? 1e9 : undefined)
   writeRaft(round)
   if (random.chance(0.5)) await log.whenDurable(log.logEndOffset).catch(() => {})
@@ -79,25 +82,27 @@ function append(log: PartitionLog, count: number): void {
 }
 
 /** Truncates the log, as a follower does when it has records that its new leader lacks. */
-function cut(log: PartitionLog, random: Random): void {
+function truncate(log: PartitionLog, random: Random): void {
   const { logStartOffset, logEndOffset } = log
   const from = log.batchAt(logStartOffset + random.below(logEndOffset - logStartOffset + 1))
   if (from === undefined || from.baseOffset < logStartOffset) return
   const epoch = (epochs.get(log.id) ?? 1) + 1
   epochs.set(log.id, epoch)
-  say(`cutSoon ${log.id} ${from.baseOffset}`)
-  log.truncate(from.baseOffset).then(() => say(`cut ${log.id} ${from.baseOffset} ${epoch}`), fail)
+  report(`cutSoon ${log.id} ${from.baseOffset}`)
+  log
+    .truncate(from.baseOffset)
+    .then(() => report(`cut ${log.id} ${from.baseOffset} ${epoch}`), fail)
 }
 
-function advance(log: PartitionLog, random: Random): void {
+function advanceLogStart(log: PartitionLog, random: Random): void {
   const { logStartOffset, durableEndOffset } = log
   if (durableEndOffset <= logStartOffset) return
   const offset = logStartOffset + random.below(durableEndOffset - logStartOffset)
-  say(`startSoon ${log.id} ${offset}`)
-  log.setLogStartOffset(offset).then(() => say(`start ${log.id} ${offset}`), fail)
+  report(`startSoon ${log.id} ${offset}`)
+  log.setLogStartOffset(offset).then(() => report(`start ${log.id} ${offset}`), fail)
 }
 
 function writeRaft(number: number): void {
-  sayNow(`soon raft ${number}`)
-  raft.write(history.next().value.write).then(() => sayNow(`done raft ${number}`), fail)
+  reportNow(`soon raft ${number}`)
+  raft.write(history.next().value.write).then(() => reportNow(`done raft ${number}`), fail)
 }

@@ -12,7 +12,7 @@ import { seededRandom } from '@klamm/base'
 import { KafkaError } from '@klamm/client'
 import { Command } from 'commander'
 import { type BrokerHost, BrokerProcesses } from '../../chaos/broker-processes.ts'
-import { Links } from '../../chaos/links.ts'
+import { ProxyNetwork } from '../../chaos/proxy-network.ts'
 import { HistoryFile, readHistory } from '../../history/history-file.ts'
 import { MixedLoad } from '../../history/mixed-load.ts'
 import { Recorder } from '../../history/recorder.ts'
@@ -53,7 +53,7 @@ try {
 
 async function run(checkout: string): Promise<void> {
   const hosts: BrokerHost[] = [1, 2, 3].map(brokerId => ({ brokerId, checkout }))
-  await using brokers = await BrokerProcesses.start(directory, hosts, new Links())
+  await using brokers = await BrokerProcesses.start(directory, hosts, new ProxyNetwork())
   const { bootstrapServers } = brokers
   const klamm = async (...args: readonly string[]): Promise<string> => {
     const all = [cli, ...args, '-b', bootstrapServers.join(',')]
@@ -76,7 +76,7 @@ async function run(checkout: string): Promise<void> {
     for (const name of ['transaction.version', 'share.version']) {
       await assert.rejects(site.admin.updateFeatures({ updates: [{ name, level: 2 }] }), KafkaError)
     }
-    assert.equal(await brokers.end(host.brokerId, 'SIGTERM'), '0')
+    assert.equal(await brokers.stop(host.brokerId, 'SIGTERM'), '0')
     host.checkout = undefined
     assert.ok(await brokers.start(host.brokerId), `broker ${host.brokerId} must start`)
     await klamm('cluster', 'health', '--wait')

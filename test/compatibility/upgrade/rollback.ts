@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Kafka, string } from '@klamm/client'
 import { type BrokerHost, BrokerProcesses } from '../../chaos/broker-processes.ts'
-import { Links } from '../../chaos/links.ts'
+import { ProxyNetwork } from '../../chaos/proxy-network.ts'
 
 const partitionCount = 200
 /** Each round writes one batch to each partition. A store gets an index after 65,536 batches. */
@@ -18,11 +18,11 @@ type Contents = Map<string, string[][]>
 export async function rollBackAndUpgrade(directory: string, checkout: string): Promise<void> {
   mkdirSync(directory)
   const host: BrokerHost = { brokerId: 1, checkout }
-  await using brokers = await BrokerProcesses.start(directory, [host], new Links())
+  await using brokers = await BrokerProcesses.start(directory, [host], new ProxyNetwork())
   const kafka = new Kafka({ brokers: brokers.bootstrapServers })
   const expected: Contents = new Map()
   const restartAs = async (next: string | undefined, signal: 'SIGTERM' | 'SIGKILL') => {
-    await brokers.end(1, signal)
+    await brokers.stop(1, signal)
     host.checkout = next
     assert.ok(await brokers.start(1), 'the broker must start')
     for (const [topic, partitions] of expected) {

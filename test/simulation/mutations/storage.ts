@@ -8,7 +8,7 @@ import { RaftStore } from '../../../packages/broker/src/storage/raft/raft-store.
 import { BatchChunk } from '../../../packages/broker/src/storage/segments/batch-chunk.ts'
 import { LogState } from '../../../packages/broker/src/storage/segments/log-state.ts'
 import { StoredLog } from '../../../packages/broker/src/storage/segments/stored-log.ts'
-import { explore, trustingLmdb } from '../../power-cuts/explore.ts'
+import { explore, unsafeLmdb } from '../../power-cuts/explore.ts'
 import { getter, type Mutation, method, together } from './mutation.ts'
 
 export const storageMutations: readonly Mutation[] = [
@@ -95,7 +95,7 @@ export const storageMutations: readonly Mutation[] = [
     // processes that write to a real LMDB file.
     apply: () => together(),
     hunt: async seed => {
-      const [finding] = (await explore({ seed, states: 50, preload: trustingLmdb })) ?? []
+      const [finding] = (await explore({ seed, states: 50, preload: unsafeLmdb })) ?? []
       return finding === undefined ? undefined : new Error(finding.problem)
     },
   },

@@ -4,88 +4,88 @@
 import { randomBytes, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import type { Fault, FaultContext } from './fault.ts'
-import type { Step } from './ill-host.ts'
+import type { CrashPoint } from './host-faults.ts'
 
-interface Death {
+interface CrashFault {
   readonly name: string
   readonly description: string
-  readonly step: Omit<Step, 'count'>
+  readonly crashPoint: Omit<CrashPoint, 'count'>
   /** The broker is killed at a random occurrence of the step, from the first up to this one. */
-  readonly atMost: number
+  readonly maxCount: number
   /** Drives the broker to the step. Runs until `signal` reports that the broker has exited. */
-  readonly work?: (context: FaultContext, signal: AbortSignal) => Promise<void>
-  /** Reverts the changes made by `work`, after the broker has restarted. */
+  readonly workload?: (context: FaultContext, signal: AbortSignal) => Promise<void>
+  /** Reverts the changes made by `workload`, after the broker has restarted. */
   readonly undo?: (context: FaultContext) => Promise<void>
 }
 
 /** How long to wait for a broker to reach its crash point. */
-const patienceMs = 180_000
+const crashTimeoutMs = 180_000
 
 /** The size of a record value. The values are random bytes, so they cannot be compressed. */
 const recordBytes = 100_000
 
-const duringWork: readonly Death[] = [
+const crashesUnderLoad: readonly CrashFault[] = [
   {
     name: 'kill-in-write',
     description: 'half of some records is written',
-    step: { kind: 'write', about: '/segment-' },
-    atMost: 50,
+    crashPoint: { kind: 'write', pathPart: '/segment-' },
+    maxCount: 50,
   },
   {
     name: 'kill-before-flush',
     description: 'records are appended and not flushed',
-    step: { kind: 'flush', about: '/segment-' },
-    atMost: 50,
+    crashPoint: { kind: 'flush', pathPart: '/segment-' },
+    maxCount: 50,
   },
   {
     name: 'kill-after-flush',
     description: 'records are flushed, and nobody was told',
-    step: { kind: 'flushed', about: '/segment-' },
-    atMost: 50,
+    crashPoint: { kind: 'flushed', pathPart: '/segment-' },
+    maxCount: 50,
   },
   {
     name: 'kill-in-metadata',
     description: 'a change of the metadata is half written',
-    step: { kind: 'write', about: '/raft/' },
-    atMost: 20,
-    work: changeMetadata,
+    crashPoint: { kind: 'write', pathPart: '/raft/' },
+    maxCount: 20,
+    workload: changeMetadata,
   },
   {
     name: 'kill-in-compaction',
     description: 'what a compaction has left over is about to take the place of what was there',
-    step: { kind: 'flush', about: '/segment-' },
-    atMost: 200,
-    work: writeTheSameKeys,
+    crashPoint: { kind: 'flush', pathPart: '/segment-' },
+    maxCount: 200,
+    workload: writeTheSameKeys,
   },
   {
     name: 'kill-in-removal',
     description: 'a segment is about to be removed',
-    step: { kind: 'remove', about: '/.dropped-segment-' },
-    atMost: 2,
-    work: wasteRoom,
-    undo: context => reserve(context, null),
+    crashPoint: { kind: 'remove', pathPart: '/.dropped-segment-' },
+    maxCount: 2,
+    workload: forceSegmentRemoval,
+    undo: context => setMinFreeBytes(context, null),
   },
 ]
 
-export const deaths: readonly Fault[] = [
-  ...duringWork.map(
-    (death): Fault => ({
-      name: death.name,
-      description: death.description,
+export const crashFaults: readonly Fault[] = [
+  ...crashesUnderLoad.map(
+    (crash): Fault => ({
+      name: crash.name,
+      description: crash.description,
       needs: 'host',
-      inflict: context => inflict(context, death),
+      inject: context => inject(context, crash),
     }),
   ),
   {
     name: 'kill-in-election',
     description: 'a vote is stored and not sent; the controller has just been killed',
     needs: 'host',
-    async inflict({ brokers, brokerId, random, sleep }) {
+    async inject({ brokers, brokerId, random, sleep }) {
       const voter = random.pick(brokers.brokerIds.filter(id => id !== brokerId))
-      const host = brokers.hosts.get(voter)?.illHost
-      host?.killAt({ kind: 'flushed', about: '/raft/', count: 1 + random.below(2) })
-      await brokers.end(brokerId, 'SIGKILL')
-      await Promise.race([brokers.ended(voter), sleep(patienceMs)])
+      const host = brokers.hosts.get(voter)?.hostFaults
+      host?.killAt({ kind: 'flushed', pathPart: '/raft/', count: 1 + random.below(2) })
+      await brokers.stop(brokerId, 'SIGKILL')
+      await Promise.race([brokers.exited(voter), sleep(crashTimeoutMs)])
       host?.killAt(undefined)
       if (!brokers.isRunning(voter)) await brokers.start(voter)
       await brokers.start(brokerId)
@@ -95,12 +95,12 @@ export const deaths: readonly Fault[] = [
     name: 'kill-in-snapshot',
     description: 'it was down for so long that it gets the metadata as a whole, and stores half',
     needs: 'host',
-    async inflict(context) {
+    async inject(context) {
       const { brokers, brokerId, random } = context
-      await brokers.end(brokerId, 'SIGKILL')
-      await outgrowMetadataLog(context)
-      const host = brokers.hosts.get(brokerId)?.illHost
-      host?.killAt({ kind: 'write', about: '/raft/', count: 1 + random.below(8) })
+      await brokers.stop(brokerId, 'SIGKILL')
+      await forceMetadataSnapshot(context)
+      const host = brokers.hosts.get(brokerId)?.hostFaults
+      host?.killAt({ kind: 'write', pathPart: '/raft/', count: 1 + random.below(8) })
       if (await brokers.start(brokerId)) {
         host?.killAt(undefined)
         return
@@ -110,24 +110,27 @@ export const deaths: readonly Fault[] = [
   },
 ]
 
-async function inflict(context: FaultContext, { step, atMost, work, undo }: Death): Promise<void> {
-  const { brokers, brokerId, random, flows, sleep } = context
-  const host = brokers.hosts.get(brokerId)?.illHost
-  const over = new AbortController()
-  host?.killAt({ ...step, count: 1 + random.below(atMost) })
+async function inject(
+  context: FaultContext,
+  { crashPoint, maxCount, workload, undo }: CrashFault,
+): Promise<void> {
+  const { brokers, brokerId, random, waitForAcks, sleep } = context
+  const host = brokers.hosts.get(brokerId)?.hostFaults
+  const stopWorkload = new AbortController()
+  host?.killAt({ ...crashPoint, count: 1 + random.below(maxCount) })
   // Requests that are in flight when the broker is killed may fail.
-  const working = work?.(context, over.signal).then(
+  const working = workload?.(context, stopWorkload.signal).then(
     () => undefined,
     (error: unknown) => error,
   )
-  await Promise.race([brokers.ended(brokerId), sleep(patienceMs)])
+  await Promise.race([brokers.exited(brokerId), sleep(crashTimeoutMs)])
   host?.killAt(undefined)
-  over.abort()
+  stopWorkload.abort()
   const failure = await working
   if (brokers.isRunning(brokerId)) {
-    throw new Error(`broker ${brokerId} never came to ${step.kind}`, { cause: failure })
+    throw new Error(`broker ${brokerId} never came to ${crashPoint.kind}`, { cause: failure })
   }
-  await flows()
+  await waitForAcks()
   await brokers.start(brokerId)
   await undo?.(context)
 }
@@ -161,7 +164,7 @@ async function writeTheSameKeys({ kafka }: FaultContext, signal: AbortSignal): P
  * Deletes a topic and makes the disk look almost full, so that the broker reclaims the topic's disk
  * space.
  */
-async function wasteRoom(context: FaultContext, signal: AbortSignal): Promise<void> {
+async function forceSegmentRemoval(context: FaultContext, signal: AbortSignal): Promise<void> {
   const { kafka } = context
   await using admin = kafka.admin()
   await using producer = kafka.producer()
@@ -172,12 +175,15 @@ async function wasteRoom(context: FaultContext, signal: AbortSignal): Promise<vo
     await producer.send({ topic, messages })
   }
   await admin.deleteTopics({ topics: [topic] })
-  await reserve(context, 2 ** 50)
+  await setMinFreeBytes(context, 2 ** 50)
   if (!signal.aborted) await once(signal, 'abort')
 }
 
 /** Sets the broker's minimum free disk space. Null restores the default. */
-async function reserve({ kafka, brokerId }: FaultContext, bytes: number | null): Promise<void> {
+async function setMinFreeBytes(
+  { kafka, brokerId }: FaultContext,
+  bytes: number | null,
+): Promise<void> {
   await using admin = kafka.admin()
   const configs = { 'log.dir.min.free.bytes': bytes }
   await admin.alterConfigs({ resources: [{ type: 'broker', name: `${brokerId}`, configs }] })
@@ -187,7 +193,7 @@ async function reserve({ kafka, brokerId }: FaultContext, bytes: number | null):
  * Makes enough metadata changes that a broker that missed them must fetch a snapshot. The snapshot
  * threshold is set in broker-processes.ts.
  */
-async function outgrowMetadataLog({ kafka }: FaultContext): Promise<void> {
+async function forceMetadataSnapshot({ kafka }: FaultContext): Promise<void> {
   await using admin = kafka.admin()
   for (let i = 0; i < 250; i++) {
     const value = Array.from({ length: 100 }, (_, partition) => `${partition}:${i}`).join(',')

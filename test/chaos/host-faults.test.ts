@@ -1,19 +1,19 @@
-// Tests the disk and clock faults and the crash points that `IllHost` injects into a process.
+// Tests the disk and clock faults and the crash points that `HostFaults` injects into a process.
 
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { compileIllHost, IllHost } from './ill-host.ts'
+import { compileHostFaults, HostFaults } from './host-faults.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'klamm-ill-host-'))
+const directory = mkdtempSync(join(tmpdir(), 'klamm-host-faults-'))
 afterAll(() => rmSync(directory, { recursive: true }))
-const library = compileIllHost(directory)
+const library = compileHostFaults(directory)
 const file = join(directory, 'written')
 
 /** Runs a script with the host's faults. The script can use the variables `fs` and `file`. */
-function run(host: IllHost, program: string) {
+function run(host: HostFaults, program: string) {
   const variables = host.variables.map(variable => variable.split('='))
   const env = { ...process.env, ...Object.fromEntries(variables) }
   const script = `const fs = require('node:fs'); const file = ${JSON.stringify(file)}; ${program}`
@@ -22,7 +22,7 @@ function run(host: IllHost, program: string) {
 }
 
 test.skipIf(library === undefined)('injects flush failures and clock skew on request', () => {
-  const host = new IllHost(library ?? '', join(directory, 'orders'))
+  const host = new HostFaults(library ?? '', join(directory, 'settings'))
   const program = `
     const descriptor = fs.openSync(file, 'w')
     let flushed = 'flushed'
@@ -38,7 +38,7 @@ test.skipIf(library === undefined)('injects flush failures and clock skew on req
 })
 
 test.skipIf(library === undefined)('kills a process at the configured file operation', () => {
-  const host = new IllHost(library ?? '', join(directory, 'orders'))
+  const host = new HostFaults(library ?? '', join(directory, 'settings'))
   const program = `
     const descriptor = fs.openSync(file, 'w')
     for (let i = 1; i < 4; i++) {
@@ -47,12 +47,12 @@ test.skipIf(library === undefined)('kills a process at the configured file opera
     }
     console.log('alive')`
   const page = (offset: number) => readFileSync(file)[offset]
-  host.killAt({ kind: 'write', about: '/another', count: 1 })
+  host.killAt({ kind: 'write', pathPart: '/another', count: 1 })
   expect(run(host, program)).toEqual({ stdout: 'alive', signal: null })
-  host.killAt({ kind: 'flush', about: '/written', count: 2 })
+  host.killAt({ kind: 'flush', pathPart: '/written', count: 2 })
   expect(run(host, program)).toEqual({ stdout: '', signal: 'SIGKILL' })
   expect([page(0), page(8_191)]).toEqual([2, 2])
-  host.killAt({ kind: 'write', about: '/written', count: 2 })
+  host.killAt({ kind: 'write', pathPart: '/written', count: 2 })
   expect(run(host, program).signal).toBe('SIGKILL')
   expect([page(0), page(8_191)]).toEqual([2, 1])
 })

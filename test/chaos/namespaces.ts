@@ -5,15 +5,15 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 
-const marker = 'KLAMM_OWN_MACHINE'
+const marker = 'KLAMM_IN_NAMESPACES'
 
-export const isOwnMachine = process.env[marker] !== undefined
+export const isInNamespaces = process.env[marker] !== undefined
 
 /**
  * Runs this program again inside the namespaces and returns its exit code. Returns undefined if the
  * namespaces cannot be created.
  */
-export async function runInOwnMachine(): Promise<number | undefined> {
+export async function runInNamespaces(): Promise<number | undefined> {
   const rights = process.getuid?.() === 0 ? [] : ['--map-root-user']
   const unshare = ['--net', '--mount', ...rights, 'sh', '-c']
   // Mount a private /run, because `ip netns` stores the names of network namespaces there.

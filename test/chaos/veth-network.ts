@@ -1,14 +1,14 @@
 // Runs each broker in its own network namespace, and routes all packets between brokers through
 // this process's namespace. Faults drop real packets, so the kernel's TCP stack decides what
 // happens to connections: they stall until its next retransmission. Requires a private network
-// namespace; see own-machine.ts.
+// namespace; see namespaces.ts.
 
 import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import type { BrokerNetwork, LinkState } from './broker-network.ts'
 
-export class Wires implements BrokerNetwork {
-  readonly can = 'lose'
+export class VethNetwork implements BrokerNetwork {
+  readonly capability = 'lose'
   readonly hasProxies = false
   readonly #filters = new Set<string>()
 
@@ -16,16 +16,16 @@ export class Wires implements BrokerNetwork {
   constructor(brokerIds: readonly number[]) {
     writeFileSync('/proc/sys/net/ipv4/ip_forward', '1')
     for (const id of brokerIds) {
-      const [there, inside] = [`broker-${id}`, ['-n', `broker-${id}`]]
-      ip('netns', 'add', there)
-      ip('link', 'add', wire(id), 'type', 'veth', 'peer', 'name', 'eth0', 'netns', there)
-      ip('addr', 'add', `${this.#gateway(id)}/24`, 'dev', wire(id))
-      ip('link', 'set', wire(id), 'up')
+      const [namespace, inside] = [`broker-${id}`, ['-n', `broker-${id}`]]
+      ip('netns', 'add', namespace)
+      ip('link', 'add', vethName(id), 'type', 'veth', 'peer', 'name', 'eth0', 'netns', namespace)
+      ip('addr', 'add', `${this.#gateway(id)}/24`, 'dev', vethName(id))
+      ip('link', 'set', vethName(id), 'up')
       ip(...inside, 'addr', 'add', `${this.host(id)}/24`, 'dev', 'eth0')
       ip(...inside, 'link', 'set', 'eth0', 'up')
       ip(...inside, 'link', 'set', 'lo', 'up')
       ip(...inside, 'route', 'add', 'default', 'via', this.#gateway(id))
-      tc('qdisc', 'add', 'dev', wire(id), 'clsact')
+      tc('qdisc', 'add', 'dev', vethName(id), 'clsact')
     }
     const [first = 1, second = 2] = brokerIds
     this.set(first, second, { isHeld: true })
@@ -44,12 +44,12 @@ export class Wires implements BrokerNetwork {
 
   close(): void {}
 
-  set(from: number, to: number, { isHeld = false, lossShare = 0 }: LinkState): void {
-    const filter = ['dev', wire(to), 'egress', 'pref', `${from}`]
+  set(from: number, to: number, { isHeld = false, lossRate = 0 }: LinkState): void {
+    const filter = ['dev', vethName(to), 'egress', 'pref', `${from}`]
     const key = filter.join(' ')
     if (this.#filters.delete(key)) tc('filter', 'del', ...filter)
-    if (!isHeld && lossShare === 0) return
-    const program = dropping(this.host(from), isHeld ? 1 : lossShare)
+    if (!isHeld && lossRate === 0) return
+    const program = dropFilter(this.host(from), isHeld ? 1 : lossRate)
     tc('filter', 'add', ...filter, 'bpf', 'direct-action', 'bytecode', program)
     this.#filters.add(key)
   }
@@ -67,14 +67,14 @@ export class Wires implements BrokerNetwork {
   }
 }
 
-function wire(brokerId: number): string {
+function vethName(brokerId: number): string {
   return `wire-${brokerId}`
 }
 
 /** A BPF program that drops the given fraction of the packets from an address. */
-function dropping(address: string, share: number): string {
+function dropFilter(address: string, rate: number): string {
   const source = address.split('.').reduce((sum, byte) => sum * 256 + Number(byte), 0)
-  const below = Math.min(Math.floor(share * 2 ** 32), 2 ** 32 - 1)
+  const below = Math.min(Math.floor(rate * 2 ** 32), 2 ** 32 - 1)
   const instructions = [
     '32 0 0 26', // load the source address, after 14 bytes of Ethernet and 12 of IP header
     `21 0 3 ${source}`, // a different source: jump to the end

@@ -14,33 +14,33 @@ import {
 import { raftHistory } from '../../packages/broker/src/storage/testing/raft-writes.ts'
 import { RebuildLog } from '../../packages/broker/src/storage/testing/rebuild-log.ts'
 import { checkCompacted } from './compacted-records.ts'
-import type { LogPromise, Promises } from './promises.ts'
-import { batchAt, keyedBatchAt, storeOptions } from './written.ts'
+import type { Guarantees, LogGuarantee } from './guarantees.ts'
+import { batchAt, keyedBatchAt, storeOptions } from './test-data.ts'
 
-export interface Question {
+export interface CheckRequest {
   readonly directory: string
-  readonly promises: Promises
+  readonly guarantees: Guarantees
   readonly durability: 'fsync' | 'os'
   readonly maxOpenFiles: number
 }
 
-export interface Verdict {
+export interface CheckResult {
   /** Undefined if the state is valid. */
   readonly problem: string | undefined
 }
 
-process.on('message', async (question: Question) => {
-  const verdict: Verdict = { problem: await problemWith(question) }
-  process.send?.(verdict)
+process.on('message', async (request: CheckRequest) => {
+  const result: CheckResult = { problem: await problemWith(request) }
+  process.send?.(result)
 })
 
-async function problemWith(question: Question): Promise<string | undefined> {
-  const { directory, promises, durability, maxOpenFiles } = question
+async function problemWith(request: CheckRequest): Promise<string | undefined> {
+  const { directory, guarantees, durability, maxOpenFiles } = request
   try {
     const engine = openLmdbEngine({ directory, durability, maxOpenFiles })
     try {
-      checkRaft(promises, openRaftStore(engine, 'raft').load())
-      await checkLogs(promises, engine)
+      checkRaft(guarantees, openRaftStore(engine, 'raft').load())
+      await checkLogs(guarantees, engine)
     } finally {
       await engine.close()
     }
@@ -50,21 +50,21 @@ async function problemWith(question: Question): Promise<string | undefined> {
   }
 }
 
-function checkRaft({ raft, raftSoon }: Promises, state: unknown): void {
+function checkRaft({ raft, raftPending }: Guarantees, state: unknown): void {
   // The store may be unformatted until the writer has announced its first Raft write.
-  if (state === undefined && raftSoon === 0) return
+  if (state === undefined && raftPending === 0) return
   let number = 0
   for (const { after } of raftHistory()) {
     number += 1
-    if (number > raftSoon) break
+    if (number > raftPending) break
     if (number >= raft && isDeepStrictEqual(state, after)) return
   }
   if (raft === 0) return
-  throw new Error(`the raft state is none of those after write ${raft} to ${raftSoon}`)
+  throw new Error(`the raft state is none of those after write ${raft} to ${raftPending}`)
 }
 
 async function checkLogs(
-  promises: Promises,
+  guarantees: Guarantees,
   engine: Parameters<typeof openSegmentStore>[0],
 ): Promise<void> {
   for (const start of ['after the cut', 'after a shutdown', 'without the index']) {
@@ -85,27 +85,27 @@ async function checkLogs(
     if (store.lostTail !== undefined) throw store.lostTail
     for (const [id, error] of store.corruptLogs)
       throw new Error(`${id} is corrupt`, { cause: error })
-    for (const [id, promise] of Object.entries(promises.logs)) checkLog(store, id, promise)
+    for (const [id, guarantee] of Object.entries(guarantees.logs)) checkLog(store, id, guarantee)
     // Records appended after the recovery must survive the following restarts too.
-    if (start === 'after the cut') await goOn(store, promises)
+    if (start === 'after the cut') await appendAfterRecovery(store, guarantees)
   }
 }
 
-async function goOn(store: SegmentStore, { logs }: Promises): Promise<void> {
-  for (const [id, promise] of Object.entries(logs)) {
+async function appendAfterRecovery(store: SegmentStore, { logs }: Guarantees): Promise<void> {
+  for (const [id, guarantee] of Object.entries(logs)) {
     const log = store.log(id)
     const { logEndOffset } = log
     const isCompacted = id === compactedLogId
     const batch = isCompacted ? keyedBatchAt(logEndOffset) : batchAt(id, logEndOffset, 1_000)
     log.append(batch.bytes, batch.header)
     await log.whenDurable(log.logEndOffset)
-    promise.end = log.logEndOffset
+    guarantee.end = log.logEndOffset
   }
 }
 
-function checkLog(store: SegmentStore, id: string, promise: LogPromise): void {
+function checkLog(store: SegmentStore, id: string, guarantee: LogGuarantee): void {
   const log = store.find(id)
-  const { start, latestStart, end, cuts } = promise
+  const { start, latestStart, end, truncations } = guarantee
   if (log === undefined) {
     if (end > 0) throw new Error(`${id} is gone, with everything before ${end}`)
     return
@@ -121,8 +121,8 @@ function checkLog(store: SegmentStore, id: string, promise: LogPromise): void {
     return
   }
   for (const { baseOffset, epoch } of read(log)) {
-    const cut = cuts.find(({ from }) => baseOffset >= from)
-    if (cut === undefined || epoch >= cut.epoch) continue
+    const truncation = truncations.find(({ from }) => baseOffset >= from)
+    if (truncation === undefined || epoch >= truncation.epoch) continue
     throw new Error(`${id} has ${baseOffset} of epoch ${epoch} again, which was cut off`)
   }
 }

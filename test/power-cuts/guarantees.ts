@@ -4,7 +4,7 @@
 
 import { present } from '@klamm/base'
 
-export interface LogPromise {
+export interface LogGuarantee {
   /**
    * The acknowledged end offset. All earlier records must be present. A truncation lowers this
    * value.
@@ -17,33 +17,34 @@ export interface LogPromise {
    * The completed truncations. Batches that start at or after `from` must have the leader epoch
    * `epoch` or a later one.
    */
-  cuts: { readonly from: number; readonly epoch: number }[]
+  truncations: { readonly from: number; readonly epoch: number }[]
 }
 
-export interface Promises {
-  readonly logs: Record<string, LogPromise>
+export interface Guarantees {
+  readonly logs: Record<string, LogGuarantee>
   /**
-   * The stored Raft state must be the state after n writes, for some n from `raft` to `raftSoon`.
+   * The stored Raft state must be the state after n writes, for some n from `raft` to
+   * `raftPending`.
    */
   raft: number
-  raftSoon: number
+  raftPending: number
 }
 
-export function noPromises(): Promises {
-  return { logs: {}, raft: 0, raftSoon: 0 }
+export function noGuarantees(): Guarantees {
+  return { logs: {}, raft: 0, raftPending: 0 }
 }
 
-/** Updates `promises` from one line of the writer, in the format `what id numbers…`. */
-export function heard(promises: Promises, line: string): void {
+/** Updates `guarantees` from one line of the writer, in the format `what id numbers…`. */
+export function applyReport(guarantees: Guarantees, line: string): void {
   const [what, id = '', first = '', second = ''] = line.split(' ')
   const number = Number(first)
   if (id === 'raft') {
-    if (what === 'soon') promises.raftSoon = number
-    else promises.raft = number
+    if (what === 'soon') guarantees.raftPending = number
+    else guarantees.raft = number
     return
   }
-  promises.logs[id] ??= { end: 0, start: 0, latestStart: 0, cuts: [] }
-  const log = present(promises.logs[id], 'a log that was spoken of is known')
+  guarantees.logs[id] ??= { end: 0, start: 0, latestStart: 0, truncations: [] }
+  const log = present(guarantees.logs[id], 'a log that was spoken of is known')
   switch (what) {
     case 'end':
       log.end = Math.max(log.end, number)
@@ -52,8 +53,8 @@ export function heard(promises: Promises, line: string): void {
       log.end = Math.min(log.end, number)
       break
     case 'cut':
-      log.cuts = log.cuts.filter(({ from }) => from < number)
-      log.cuts.push({ from: number, epoch: Number(second) })
+      log.truncations = log.truncations.filter(({ from }) => from < number)
+      log.truncations.push({ from: number, epoch: Number(second) })
       break
     case 'startSoon':
       log.latestStart = number
@@ -62,6 +63,6 @@ export function heard(promises: Promises, line: string): void {
       log.start = number
       break
     default:
-      throw new Error(`the writer said: ${line}`)
+      throw new Error(`the writer reports: ${line}`)
   }
 }

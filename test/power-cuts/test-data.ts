@@ -1,5 +1,5 @@
 // Generates the writer's data. Each batch is a deterministic function of its log and position, so
-// the judge process can recompute what must be stored.
+// the checker process can recompute what must be stored.
 
 import { seededRandom } from '@klamm/base'
 import { BatchBuilder, type NewRecord, patchBatchStart } from '@klamm/protocol'
@@ -20,7 +20,7 @@ export const storeOptions = {
 export const maxOpenFiles = 2
 
 /** The file in which the writer reports durable writes. It is not part of the simulated disk. */
-export const saidFile = '.said'
+export const reportFile = '.reports'
 
 /** The batch that a leader of this epoch appends at an offset. */
 export function batchAt(id: string, baseOffset: number, leaderEpoch: number): MadeBatch {

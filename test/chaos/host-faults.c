@@ -1,7 +1,6 @@
-// Loaded before a broker (LD_PRELOAD), it makes the host of that broker ill, as the file $ILL_HOST
-// says at each moment: flushes fail or take long, the clock is wrong, or the process is killed at
-// a step of what it does to its files. The product knows nothing of it. `ill-host.ts` writes the
-// file; its layout is `struct orders`.
+// An LD_PRELOAD library that injects faults into a broker without its knowledge: failing or slow
+// flushes, clock skew, or a kill at a file operation. The current settings are in the file
+// $HOST_FAULTS_FILE, which `host-faults.ts` writes; its layout is `struct settings`.
 
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -24,27 +23,27 @@
 
 enum step { NONE, WRITE, FLUSH, FLUSHED, REMOVE, RENAMED };
 
-struct orders {
+struct settings {
   int64_t clock_ahead_ms;
   uint32_t flush_delay_ms;
   uint32_t flush_error;
-  // The process is killed at the so-manieth step of this kind with a path that `about` is part of.
+  // The process is killed at the `count`th step of this kind whose path contains `path_part`.
   uint32_t step;
   uint32_t count;
-  char about[40];
+  char path_part[40];
 };
 
-static struct orders healthy;
-static volatile struct orders *orders = &healthy;
+static struct settings healthy;
+static volatile struct settings *settings = &healthy;
 
-__attribute__((constructor)) static void begin(void) {
-  const char *file = getenv("ILL_HOST");
+__attribute__((constructor)) static void init(void) {
+  const char *file = getenv("HOST_FAULTS_FILE");
   int fd = file ? syscall(SYS_openat, AT_FDCWD, file, O_RDWR | O_CLOEXEC, 0) : -1;
   void *mapped = mmap(NULL, sizeof healthy, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
   if (fd < 0 || mapped == MAP_FAILED) abort();
   close(fd);
-  orders = mapped;
-  // Children are others.
+  settings = mapped;
+  // Do not inject faults into child processes.
   unsetenv("LD_PRELOAD");
 }
 
@@ -53,19 +52,19 @@ __attribute__((constructor)) static void begin(void) {
   if (!real) real = (__typeof__(&name)) dlsym(RTLD_NEXT, #name)
 
 static int is_due(enum step step, const char *path) {
-  if (orders->step != step || !strstr(path, (const char *) orders->about)) return 0;
-  return __atomic_sub_fetch(&orders->count, 1, __ATOMIC_SEQ_CST) == 0;
+  if (settings->step != step || !strstr(path, (const char *) settings->path_part)) return 0;
+  return __atomic_sub_fetch(&settings->count, 1, __ATOMIC_SEQ_CST) == 0;
 }
 
 static void die(void) {
-  orders->step = NONE;
+  settings->step = NONE;
   syscall(SYS_kill, getpid(), SIGKILL);
   for (;;) pause();
 }
 
 static int is_due_for(enum step step, int fd) {
   char link[64], path[PATH_MAX];
-  if (orders->step != step) return 0;
+  if (settings->step != step) return 0;
   snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
   ssize_t length = readlink(link, path, PATH_MAX - 1);
   if (length < 0) return 0;
@@ -73,11 +72,11 @@ static int is_due_for(enum step step, int fd) {
   return is_due(step, path);
 }
 
-// What a flush does before the real one: 0, or the error that it ends with instead.
+// Runs before the real flush. Returns 0, or the errno that the flush must fail with.
 static int flushing(int fd) {
   if (is_due_for(FLUSH, fd)) die();
-  if (orders->flush_delay_ms) usleep(orders->flush_delay_ms * 1000);
-  return orders->flush_error;
+  if (settings->flush_delay_ms) usleep(settings->flush_delay_ms * 1000);
+  return settings->flush_error;
 }
 
 #define FLUSHER(name) \
@@ -92,16 +91,16 @@ static int flushing(int fd) {
 FLUSHER(fsync)
 FLUSHER(fdatasync)
 
-// Of a write that is killed the first half of its pages is in the file: a page goes as a whole.
+// A kill during a write leaves the first half of its pages in the file. Pages are never torn.
 ssize_t pwrite64(int fd, const void *bytes, size_t count, off64_t offset) {
   REAL(pwrite64);
   if (is_due_for(WRITE, fd)) {
     real(fd, bytes, count / 2 / 4096 * 4096, offset);
     die();
   }
-  // With O_DSYNC a write is its own flush; LMDB ends its commits with such a one.
-  int flushes = (orders->flush_error || orders->step == FLUSHED) && fcntl(fd, F_GETFL) & O_DSYNC;
-  if (flushes && orders->flush_error) { errno = orders->flush_error; return -1; }
+  // With O_DSYNC a write is its own flush; LMDB ends each commit with such a write.
+  int flushes = (settings->flush_error || settings->step == FLUSHED) && fcntl(fd, F_GETFL) & O_DSYNC;
+  if (flushes && settings->flush_error) { errno = settings->flush_error; return -1; }
   ssize_t result = real(fd, bytes, count, offset);
   if (flushes && is_due_for(FLUSHED, fd)) die();
   return result;
@@ -133,9 +132,9 @@ int rename(const char *from, const char *to) {
   return result;
 }
 
-// The time of day, and waits until a time of day, which begins in 1970 and not with the machine.
+// Skews the wall clock, and wait deadlines that count from 1970 rather than from boot.
 
-static void move(struct timespec *time, int64_t ms) {
+static void shift(struct timespec *time, int64_t ms) {
   int64_t ns = time->tv_nsec + ms % 1000 * 1000000;
   time->tv_sec += ms / 1000 + (ns >= 1000000000) - (ns < 0);
   time->tv_nsec = (ns + 1000000000) % 1000000000;
@@ -145,7 +144,7 @@ int clock_gettime(clockid_t clock, struct timespec *time) {
   REAL(clock_gettime);
   int result = real(clock, time);
   int is_wall = clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE;
-  if (is_wall && result == 0) move(time, orders->clock_ahead_ms);
+  if (is_wall && result == 0) shift(time, settings->clock_ahead_ms);
   return result;
 }
 
@@ -164,21 +163,21 @@ time_t time(time_t *result) {
   return now.tv_sec;
 }
 
-static struct timespec truly(const struct timespec *until) {
+static struct timespec real_deadline(const struct timespec *until) {
   struct timespec time = *until;
-  if (time.tv_sec > 1000000000) move(&time, -orders->clock_ahead_ms);
+  if (time.tv_sec > 1000000000) shift(&time, -settings->clock_ahead_ms);
   return time;
 }
 
 int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *mutex,
                            const struct timespec *until) {
   REAL(pthread_cond_timedwait);
-  struct timespec time = truly(until);
+  struct timespec time = real_deadline(until);
   return real(condition, mutex, &time);
 }
 
 int sem_timedwait(sem_t *semaphore, const struct timespec *until) {
   REAL(sem_timedwait);
-  struct timespec time = truly(until);
+  struct timespec time = real_deadline(until);
   return real(semaphore, &time);
 }

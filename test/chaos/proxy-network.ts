@@ -8,10 +8,10 @@ import type { BrokerNetwork, LinkState } from './broker-network.ts'
 /** The proxy stops reading from a sender once it has buffered more than this many bytes. */
 const maxHeldBytes = 4 * 1024 * 1024
 
-const well: LinkState = {}
+const healthy: LinkState = {}
 
-export class Links implements BrokerNetwork {
-  readonly can = 'delay'
+export class ProxyNetwork implements BrokerNetwork {
+  readonly capability = 'delay'
   readonly hasProxies = true
   readonly #servers = new Map<number, Server>()
   readonly #sockets = new Set<Socket>()
@@ -66,21 +66,21 @@ export class Links implements BrokerNetwork {
     }
     // The connecting broker sends its ID first; see greeting.ts in packages/cluster.
     let from: number | undefined
-    const there = new Pipe(caller, callee, () => this.#stateOf(from, to))
-    const back = new Pipe(callee, caller, () => this.#stateOf(to, from))
+    const outbound = new Pipe(caller, callee, () => this.#stateOf(from, to))
+    const inbound = new Pipe(callee, caller, () => this.#stateOf(to, from))
     caller.on('data', (chunk: Buffer) => {
       from ??= Number(/"brokerId":(\d+)/.exec(chunk.toString('latin1'))?.[1])
-      there.push(chunk)
+      outbound.push(chunk)
     })
-    callee.on('data', (chunk: Buffer) => back.push(chunk))
-    for (const pipe of [there, back]) {
+    callee.on('data', (chunk: Buffer) => inbound.push(chunk))
+    for (const pipe of [outbound, inbound]) {
       this.#pipes.add(pipe)
-      pipe.whenOver(() => this.#pipes.delete(pipe))
+      pipe.onClose(() => this.#pipes.delete(pipe))
     }
   }
 
   #stateOf(from: number | undefined, to: number | undefined): LinkState {
-    return this.#states.get(`${from}-${to}`) ?? well
+    return this.#states.get(`${from}-${to}`) ?? healthy
   }
 }
 
@@ -93,7 +93,7 @@ class Pipe {
   readonly #queue: { readonly chunk: Buffer | undefined; readonly atMs: number }[] = []
   #queuedBytes = 0
   #timer: NodeJS.Timeout | undefined
-  #onOver = (): void => undefined
+  #onClosed = (): void => undefined
 
   constructor(source: Socket, target: Socket, state: () => LinkState) {
     this.#source = source
@@ -103,8 +103,8 @@ class Pipe {
     target.on('drain', () => source.resume())
   }
 
-  whenOver(run: () => void): void {
-    this.#onOver = run
+  onClose(run: () => void): void {
+    this.#onClosed = run
   }
 
   push(chunk: Buffer | undefined): void {
@@ -127,12 +127,12 @@ class Pipe {
       this.#queue.shift()
       if (next.chunk === undefined) {
         this.#target.destroy()
-        this.#onOver()
+        this.#onClosed()
         return
       }
       this.#queuedBytes -= next.chunk.length
-      const hasRoom = this.#target.write(next.chunk)
-      if (hasRoom) this.#source.resume()
+      const canWriteMore = this.#target.write(next.chunk)
+      if (canWriteMore) this.#source.resume()
       else this.#source.pause()
     }
   }
