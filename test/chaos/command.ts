@@ -39,18 +39,28 @@ const brokerIds = [1, 2, 3]
 const maxIdleMs = 2_000
 
 const program = new Command('chaos')
-  .description('breaks the brokers of a real cluster under full load, and checks what it promised')
+  .description('injects faults into a real cluster under load, and checks its guarantees')
   .option(
     '--minutes <count>',
-    'in place of --rounds: no new fault begins after that; 0: one fault',
+    'inject faults for this long, ignoring --rounds; 0 injects a single fault',
     parseCount,
   )
-  .option('--rounds <count>', 'each fault hits each victim so often', parseCount, 1)
-  .option('--seed <number>', 'decides the order of faults', parseCount, Date.now() % 1_000_000)
+  .option(
+    '--rounds <count>',
+    'how many times to inject each fault into each target: the controller, and the busiest leader',
+    parseCount,
+    1,
+  )
+  .option(
+    '--seed <number>',
+    'the random seed, which determines the order of the faults',
+    parseCount,
+    Date.now() % 1_000_000,
+  )
   .addOption(
     new Option(
       '--fault <names...>',
-      faults.map(each => `${each.name}: ${each.description}`).join('; '),
+      `the faults to inject. ${faults.map(each => `${each.name}: ${each.description}`).join('; ')}`,
     )
       .choices(faults.map(({ name }) => name))
       .default(
@@ -61,19 +71,20 @@ const program = new Command('chaos')
   .addOption(
     new Option(
       '--network <kind>',
-      'between brokers: hosts of their own, or proxies; the first where the machine allows it',
+      'how brokers are connected: by veth pairs between network namespaces (wires), or through ' +
+        'TCP proxies (proxies); the default is wires if this machine supports it',
     ).choices(['wires', 'proxies']),
   )
   .option(
     '--pause-seconds <seconds>',
-    'how long a broker stands still, or what is around it is ill',
+    'the duration of a pause, a network fault, a full or slow disk, or clock skew',
     parseCount,
     30,
   )
-  .option('--partitions <count>', 'that are written to', parseCount, 12)
+  .option('--partitions <count>', 'the number of partitions of the main test topic', parseCount, 12)
   .option(
     '--send-pause-ms <ms>',
-    'how long producers wait after each send; 0: full load',
+    'how long producers wait after each send; 0 is full load',
     parseCount,
     0,
   )
@@ -84,7 +95,7 @@ process.exit(await main(program.opts<Options>()))
 
 function parseCount(text: string): number {
   if (/^\d{1,9}$/.test(text)) return Number(text)
-  throw new InvalidArgumentError('a whole number')
+  throw new InvalidArgumentError('must be an integer from 0 to 999999999')
 }
 
 async function main(options: Options): Promise<number> {
@@ -107,11 +118,14 @@ async function main(options: Options): Promise<number> {
     violations.push(...findings.violations)
     const { recordCount, eventCount } = findings
     const compactedTopicIds = await load.compactedTopicIds()
-    print(`${load.ackedCount} records acknowledged, ${recordCount} stored, ${eventCount} events`)
+    print(
+      `${load.ackedCount} records acknowledged, ${recordCount} stored, ${eventCount} history events`,
+    )
     print(`${load.transactionCount} transactions committed`)
     for (const id of brokers.brokerIds) {
       const end = await brokers.stop(id, 'SIGTERM')
-      if (end !== '0') violations.push(`broker ${id} exited with ${end}`)
+      if (end !== '0')
+        violations.push(`graceful shutdown of broker ${id} failed: it exited with ${end}`)
     }
     await compareReplicas(directory, brokers.brokerIds, compactedTopicIds)
   } catch (error) {
@@ -121,12 +135,12 @@ async function main(options: Options): Promise<number> {
   }
   for (const violation of violations) print(violation)
   if (violations.length > 0) {
-    print(`data and logs: ${directory}`)
+    print(`FAILED; data and log files are in ${directory}`)
     return 1
   }
   for (const { disk } of machine.hosts) disk?.[Symbol.dispose]()
   rmSync(directory, { recursive: true })
-  print('all that clients were told fits together; all copies are equal')
+  print('ok: the client history is consistent, and all replicas match')
   return 0
 }
 
@@ -135,7 +149,7 @@ function supportedFaults({ capabilities }: Machine, names: readonly string[]): F
   return faults.filter(({ name, needs }) => {
     if (!names.includes(name)) return false
     if (needs === undefined || capabilities.has(needs)) return true
-    print(`without ${name}: ${skipReasons[needs]}`)
+    print(`skipping fault ${name}: ${skipReasons[needs]}`)
     return false
   })
 }
@@ -148,7 +162,7 @@ async function injectAll(
 ): Promise<Outcome[]> {
   const random = seededRandom(seed)
   const victims = {
-    'leads most': async () => (await load.leaders())[0] ?? 1,
+    'busiest leader': async () => (await load.leaders())[0] ?? 1,
     controller: () => load.controller(),
   }
   const endMs = performance.now() + (minutes ?? Number.POSITIVE_INFINITY) * 60_000
@@ -177,8 +191,8 @@ async function injectAll(
       })
       outcomes.push({ ...gaps, fault: fault.name, victim })
       print(
-        `round ${round}: ${fault.name} broker ${brokerId} (${victim}): without acknowledgement ` +
-          `for ${seconds(gaps.worstMs)} s, ${load.ackedCount} records so far`,
+        `round ${round}: ${fault.name} on broker ${brokerId} (${victim}): longest gap between ` +
+          `acks ${seconds(gaps.worstMs)} s, ${load.ackedCount} records so far`,
       )
     }
   }
@@ -187,7 +201,9 @@ async function injectAll(
 
 /** Waits until all replicas are in sync. Rejects if a broker exits unexpectedly. */
 async function allInSync(brokers: BrokerProcesses, load: Load): Promise<void> {
-  const end = brokers.firstExit().then(how => Promise.reject(new Error(`exited by itself: ${how}`)))
+  const end = brokers
+    .firstExit()
+    .then(how => Promise.reject(new Error(`unexpected exit of ${how}`)))
   await Promise.race([load.waitForFullIsr(), end])
 }
 
@@ -209,7 +225,14 @@ function summary(outcomes: readonly Outcome[]): string {
     median(group.map(({ medianMs }) => medianMs)),
     median(group.map(({ allMs }) => allMs)),
   ])
-  const header = ['s without ack', 'times', 'worst partition', 'at most', 'half of them', 'all']
+  const header = [
+    'median gap between acks, s',
+    'runs',
+    'worst partition',
+    'worst (max)',
+    'median partition',
+    'all partitions',
+  ]
   return textTable(rows, header)
 }
 

@@ -27,39 +27,39 @@ const recordBytes = 100_000
 const crashesUnderLoad: readonly CrashFault[] = [
   {
     name: 'kill-in-write',
-    description: 'half of some records is written',
+    description: 'kill -9 in the middle of a write to a segment',
     crashPoint: { kind: 'write', pathPart: '/segment-' },
     maxCount: 50,
   },
   {
     name: 'kill-before-flush',
-    description: 'records are appended and not flushed',
+    description: 'kill -9 after records are appended, before they are flushed',
     crashPoint: { kind: 'flush', pathPart: '/segment-' },
     maxCount: 50,
   },
   {
     name: 'kill-after-flush',
-    description: 'records are flushed, and nobody was told',
+    description: 'kill -9 after records are flushed, before they are acknowledged',
     crashPoint: { kind: 'flushed', pathPart: '/segment-' },
     maxCount: 50,
   },
   {
     name: 'kill-in-metadata',
-    description: 'a change of the metadata is half written',
+    description: 'kill -9 in the middle of a write to the metadata log',
     crashPoint: { kind: 'write', pathPart: '/raft/' },
     maxCount: 20,
     workload: changeMetadata,
   },
   {
     name: 'kill-in-compaction',
-    description: 'what a compaction has left over is about to take the place of what was there',
+    description: 'kill -9 before a segment is flushed, while a topic is being compacted',
     crashPoint: { kind: 'flush', pathPart: '/segment-' },
     maxCount: 200,
     workload: writeTheSameKeys,
   },
   {
     name: 'kill-in-removal',
-    description: 'a segment is about to be removed',
+    description: 'kill -9 just before a segment file is deleted',
     crashPoint: { kind: 'remove', pathPart: '/.dropped-segment-' },
     maxCount: 2,
     workload: forceSegmentRemoval,
@@ -78,7 +78,8 @@ export const crashFaults: readonly Fault[] = [
   ),
   {
     name: 'kill-in-election',
-    description: 'a vote is stored and not sent; the controller has just been killed',
+    description:
+      'kill -9 of the broker, then of another voter just after it flushes its Raft state',
     needs: 'host',
     async inject({ brokers, brokerId, random, sleep }) {
       const voter = random.pick(brokers.brokerIds.filter(id => id !== brokerId))
@@ -93,7 +94,7 @@ export const crashFaults: readonly Fault[] = [
   },
   {
     name: 'kill-in-snapshot',
-    description: 'it was down for so long that it gets the metadata as a whole, and stores half',
+    description: 'kill -9 while a restarted broker catches up from a metadata snapshot',
     needs: 'host',
     async inject(context) {
       const { brokers, brokerId, random } = context
@@ -128,7 +129,8 @@ async function inject(
   stopWorkload.abort()
   const failure = await working
   if (brokers.isRunning(brokerId)) {
-    throw new Error(`broker ${brokerId} never came to ${crashPoint.kind}`, { cause: failure })
+    const message = `broker ${brokerId} did not reach the crash point '${crashPoint.kind}'`
+    throw new Error(`${message} within ${crashTimeoutMs} ms`, { cause: failure })
   }
   await waitForAcks()
   await brokers.start(brokerId)
@@ -149,7 +151,7 @@ async function writeTheSameKeys({ kafka }: FaultContext, signal: AbortSignal): P
   await using admin = kafka.admin()
   const configs = { 'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': 0.01 }
   const topics = [{ topic, numPartitions: 1, replicationFactor: 3, configs }]
-  await admin.createTopics({ topics }).catch(() => 'it is there since the last time')
+  await admin.createTopics({ topics }).catch(() => 'the topic exists from an earlier round')
   await using producer = kafka.producer()
   while (!signal.aborted) {
     const messages = Array.from({ length: 10 }, (_, i) => ({

@@ -11,7 +11,7 @@ const clockErrorMs = 50 * 60_000
 export const faults: readonly Fault[] = [
   {
     name: 'kill',
-    description: 'kill -9, and a new start once the others have taken over',
+    description: 'kill -9, then a restart after failover',
     async inject({ brokers, brokerId, waitForAcks }) {
       await brokers.stop(brokerId, 'SIGKILL')
       await waitForAcks()
@@ -20,7 +20,7 @@ export const faults: readonly Fault[] = [
   },
   {
     name: 'pause',
-    description: 'SIGSTOP, and SIGCONT after a while: it believes that it leads still',
+    description: 'SIGSTOP, then SIGCONT, so that the broker resumes as a stale leader',
     async inject({ brokers, brokerId, sleep, pauseMs }) {
       brokers.signal(brokerId, 'SIGSTOP')
       await sleep(pauseMs)
@@ -29,34 +29,34 @@ export const faults: readonly Fault[] = [
   },
   {
     name: 'isolate',
-    description: 'no link to the other brokers; clients reach it, and it answers what it believes',
+    description: 'a network partition from the other brokers, while clients can still connect',
     inject: context => withLinks(context, { isHeld: true }, { isHeld: true }),
   },
   {
     name: 'mute',
-    description: 'it hears the other brokers, and they hear nothing of it',
+    description: 'a one-way partition that blocks traffic to the other brokers',
     inject: context => withLinks(context, { isHeld: true }, {}),
   },
   {
     name: 'deaf',
-    description: 'the other brokers hear it, and it hears nothing of them',
+    description: 'a one-way partition that blocks traffic from the other brokers',
     inject: context => withLinks(context, {}, { isHeld: true }),
   },
   {
     name: 'slow',
-    description: 'what it says to other brokers, and they to it, takes 200 ms more',
+    description: '200 ms of extra latency to and from the other brokers',
     needs: 'delay',
     inject: context => withLinks(context, { delayMs: 200 }, { delayMs: 200 }),
   },
   {
     name: 'lossy',
-    description: 'every tenth packet between it and the other brokers is lost',
+    description: '10% packet loss to and from the other brokers',
     needs: 'lose',
     inject: context => withLinks(context, { lossRate: 0.1 }, { lossRate: 0.1 }),
   },
   {
     name: 'full-disk',
-    description: 'somebody fills its disk to the last byte, and empties it after a while',
+    description: 'an unrelated file fills the disk completely, and is deleted later',
     needs: 'disk',
     async inject({ brokers, brokerId, sleep, pauseMs }) {
       const disk = brokers.hosts.get(brokerId)?.disk
@@ -69,13 +69,13 @@ export const faults: readonly Fault[] = [
   },
   {
     name: 'slow-disk',
-    description: 'every flush takes half a second more',
+    description: '500 ms of extra latency for every flush',
     needs: 'host',
     inject: context => withHost(context, { flushDelayMs: 500 }),
   },
   {
     name: 'broken-disk',
-    description: 'flushes fail: it has to end, and is started again on a good disk',
+    description: 'flushes fail with EIO until the broker exits, then it restarts on a healthy disk',
     needs: 'host',
     async inject({ brokers, brokerId }) {
       const host = brokers.hosts.get(brokerId)?.hostFaults
@@ -87,13 +87,13 @@ export const faults: readonly Fault[] = [
   },
   {
     name: 'clock-ahead',
-    description: 'its time of day jumps 50 minutes ahead, and back after a while',
+    description: 'the wall clock jumps 50 minutes ahead, and is corrected later',
     needs: 'host',
     inject: context => withHost(context, { clockAheadMs: clockErrorMs }),
   },
   {
     name: 'clock-behind',
-    description: 'its time of day jumps 50 minutes back, and ahead after a while',
+    description: 'the wall clock jumps 50 minutes back, and is corrected later',
     needs: 'host',
     inject: context => withHost(context, { clockAheadMs: -clockErrorMs }),
   },

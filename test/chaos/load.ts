@@ -135,7 +135,7 @@ export class Load {
     const sinceMs = performance.now()
     await eventually(
       async () => this.#meter.allAckedSince(sinceMs) || undefined,
-      'an acknowledgement of every partition',
+      'waiting for an acknowledgement on every partition',
     )
   }
 
@@ -165,7 +165,7 @@ export class Load {
       const partitions = described?.partitions ?? []
       return partitions.every(({ isr, replicas }) => isr.length === replicas.length) || undefined
     }
-    await eventually(isInSync, 'all replicas in sync', 300_000)
+    await eventually(isInSync, 'waiting for all replicas to be in sync', 300_000)
   }
 
   /** Reads all records back, and checks them against the history that the clients recorded. */
@@ -176,7 +176,7 @@ export class Load {
     this.#file[Symbol.dispose]()
     const { eventCount, explanations } = await verdictOf(() => readHistory(this.#file.path))
     const failures = [...this.#load.givenUp, ...this.#compacted.givenUp]
-    const givenUp = failures.map(error => `a call was given up: ${error}`)
+    const givenUp = failures.map(error => `a send failed in Klamm's client: ${error}`)
     return { recordCount, eventCount, violations: [...explanations, ...givenUp] }
   }
 }

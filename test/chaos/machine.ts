@@ -18,10 +18,10 @@ export interface Machine {
 
 /** For each missing capability, the reason to print when a fault is skipped. */
 export const skipReasons: Readonly<Record<Capability, string>> = {
-  delay: 'only --network proxies can hold packets back',
-  lose: 'losing packets takes --network wires: Linux, namespaces and tc with bpf',
-  disk: 'disks of their own take root, loop devices and mkfs.ext4',
-  host: 'ill hosts take Linux and a C compiler (cc)',
+  delay: 'added latency requires --network proxies',
+  lose: 'packet loss requires --network wires, which needs Linux namespaces and tc with BPF',
+  disk: 'a dedicated disk per broker requires root, loop devices and mkfs.ext4',
+  host: 'disk faults, clock skew and crash points require Linux and a C compiler (cc)',
 }
 
 /**

@@ -15,5 +15,5 @@ test('no acknowledged record is lost when a broker is killed under load before a
   const args = [main, ...faults, ...load, '--klamm', bundledCommand]
   const { stdout } = await promisify(execFile)(process.execPath, args)
   expect(stdout).toMatch(/^round 1: kill/m)
-  expect(stdout).toContain('all copies are equal')
+  expect(stdout).toContain('the client history is consistent, and all replicas match')
 })

@@ -53,7 +53,7 @@ export async function clients(scenario: Scenario): Promise<string> {
       assert.deepEqual(
         events,
         expectedRuns[kindOf(n)],
-        `the runs of job ${n} on ${name}: ${events}`,
+        `unexpected runs of job ${n} on ${name}: ${events}`,
       )
     }
     const letters = await queue.deadLetters.list({ limit: numbers.length })

@@ -7,7 +7,7 @@ test.each<[JobKind, string, boolean, string?]>([
   ['failing', 'release 10', false, 'was lost'],
   ['plain', 'accept 9', false, 'ran before it was due'],
   ['plain', 'accept 10, confirmed 11, accept 12', false, 'ran after its completion was confirmed'],
-  ['flaky', 'release 10', true, 'is a dead letter after 1 runs of 5'],
+  ['flaky', 'release 10', true, 'was dead-lettered after 1 of 5 attempts'],
 ])('checks a %s job due at time 10 (events: %s; dead: %s)', (kind, lines, isDead, problem) => {
   const events = lines.split(', ').map(line => {
     const [event = '', time] = line.split(' ')

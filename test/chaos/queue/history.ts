@@ -40,7 +40,7 @@ export function violations({ added, events, dead, attempts }: History): string[]
         confirmedMs !== undefined && runs.some(({ timeMs }) => timeMs > confirmedMs),
       // A job has far more attempts than the test injects faults, so faults alone cannot
       // dead-letter it.
-      [`is a dead letter after ${runs.length} runs of ${attempts}`]: dead.has(n) && !mustFail,
+      [`was dead-lettered after ${runs.length} of ${attempts} attempts`]: dead.has(n) && !mustFail,
     }
     return Object.keys(problems)
       .filter(problem => problems[problem])

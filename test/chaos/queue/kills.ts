@@ -107,7 +107,11 @@ export async function takeover(scenario: Scenario): Promise<string> {
   for (let round = 1; round <= scenario.rounds; round++) {
     workers.start(`worker-${round}`, scenario.own)
     await workers.until('the next worker is ready', () => eventsOf(round, 'ready').length > 0)
-    assert.deepEqual(eventsOf(round, 'hold'), [], 'jobs that another worker still holds')
+    assert.deepEqual(
+      eventsOf(round, 'hold'),
+      [],
+      'a job was delivered while another worker held it',
+    )
     const killMs = Date.now()
     await workers.kill(`worker-${round - 1}`)
     await holdsAll(round)

@@ -26,17 +26,25 @@ interface Options {
 const options = new Command('chaos:queue')
   .description('tests job queues while workers and brokers are killed, and with many jobs')
   .addOption(
-    new Option('--scenario <names...>')
+    new Option('--scenario <names...>', 'the scenarios to run')
       .choices(Object.keys(scenarios))
       .default(Object.keys(scenarios)),
   )
   .addOption(
-    new Option('--client <names...>', "the workers of `kills` and `clients`, beside Klamm's own")
+    new Option(
+      '--client <names...>',
+      "the client libraries that run workers in `kills` and `clients`, in addition to Klamm's",
+    )
       .choices(clientNames)
       .default(['java']),
   )
-  .option('--brokers <count>', 'the brokers of `kills`, `takeover` and `passing`', count, 3)
-  .option('--rounds <count>', 'how often a worker is killed', count, 6)
+  .option(
+    '--brokers <count>',
+    'the number of brokers in `kills`, `takeover` and `passing`',
+    count,
+    3,
+  )
+  .option('--rounds <count>', 'how many times a worker is killed', count, 6)
   .option('--libs <directory>', "use these jars, such as a Kafka distribution's, instead of Maven")
   .parse()
   .opts<Options>()

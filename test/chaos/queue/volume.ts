@@ -57,7 +57,7 @@ export async function passing(scenario: Scenario): Promise<string> {
   await addMany(queue, count, 100)
   await completeAll(queue, count)
   const seconds = ((performance.now() - startMs) / 1_000).toFixed(1)
-  return `${count} jobs passed one that is delayed for a week, in ${seconds} s`
+  return `${count} jobs overtook a job that is delayed for a week, in ${seconds} s`
 }
 
 /**
@@ -77,7 +77,10 @@ export async function disk(scenario: Scenario): Promise<string> {
   const count = 16_000
   await addMany(queue, count, 64 * 1024)
   const before = await usage()
-  assert.ok(before.files > maxFilesMiB, `the jobs take only ${before.files} MiB`)
+  assert.ok(
+    before.files > maxFilesMiB,
+    `the jobs must fill more than ${maxFilesMiB} MiB of files, got ${before.files} MiB`,
+  )
   await completeAll(queue, count)
   let after = before
   await eventually(

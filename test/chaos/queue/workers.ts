@@ -47,7 +47,8 @@ export class Workers implements AsyncDisposable {
   async until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
     await eventually(async () => {
       for (const [worker, { exitCode, signalCode }] of this.#running) {
-        if ((exitCode ?? signalCode) !== null) throw new Error(`${worker} exited before ${what}`)
+        if ((exitCode ?? signalCode) !== null)
+          throw new Error(`${worker} exited unexpectedly; waiting for: ${what}`)
       }
       return (await condition()) || undefined
     }, what)
