@@ -77,7 +77,7 @@ export const bugs: readonly Bug[] = [
   },
   {
     name: 'sto-checkpoint-misses-cuts',
-    what: 'an index checkpoint does not record that rows were cut from a saved page',
+    what: 'an index checkpoint does not record that rows were truncated from a saved page',
     apply: () =>
       method(IndexPages.prototype, 'changed', original => {
         return function (chunk, index) {
@@ -107,6 +107,6 @@ export const bugs: readonly Bug[] = [
 export function bugNamed(name: string): Mutation {
   return present(
     bugs.find(each => each.name === name),
-    'a bug has the name that it is asked for by',
+    `the bug '${name}' must be defined in bugs.ts`,
   )
 }

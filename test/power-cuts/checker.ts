@@ -60,14 +60,14 @@ function checkRaft({ raft, raftPending }: Guarantees, state: unknown): void {
     if (number >= raft && isDeepStrictEqual(state, after)) return
   }
   if (raft === 0) return
-  throw new Error(`the raft state is none of those after write ${raft} to ${raftPending}`)
+  throw new Error(`the Raft state matches no state after writes ${raft} to ${raftPending}`)
 }
 
 async function checkLogs(
   guarantees: Guarantees,
   engine: Parameters<typeof openSegmentStore>[0],
 ): Promise<void> {
-  for (const start of ['after the cut', 'after a shutdown', 'without the index']) {
+  for (const start of ['after the power cut', 'after a shutdown', 'without the index']) {
     if (start === 'without the index') await engine.drop(indexName)
     const log = new RebuildLog()
     const store = await openSegmentStore(engine, {
@@ -80,14 +80,14 @@ async function checkLogs(
     // Close the store even if a check fails, because a background checkpoint must not outlive the
     // engine.
     await using _closing = { [Symbol.asyncDispose]: () => store.close() }
-    const [reason] = start === 'after the cut' ? log.unexpectedAfterCrash : log.reasons
+    const [reason] = start === 'after the power cut' ? log.unexpectedAfterCrash : log.reasons
     if (reason !== undefined) throw new Error(`the index was rebuilt ${start}: ${reason}`)
     if (store.lostTail !== undefined) throw store.lostTail
     for (const [id, error] of store.corruptLogs)
       throw new Error(`${id} is corrupt`, { cause: error })
     for (const [id, guarantee] of Object.entries(guarantees.logs)) checkLog(store, id, guarantee)
     // Records appended after the recovery must survive the following restarts too.
-    if (start === 'after the cut') await appendAfterRecovery(store, guarantees)
+    if (start === 'after the power cut') await appendAfterRecovery(store, guarantees)
   }
 }
 
@@ -107,14 +107,14 @@ function checkLog(store: SegmentStore, id: string, guarantee: LogGuarantee): voi
   const log = store.find(id)
   const { start, latestStart, end, truncations } = guarantee
   if (log === undefined) {
-    if (end > 0) throw new Error(`${id} is gone, with everything before ${end}`)
+    if (end > 0) throw new Error(`${id} is missing, but was acknowledged up to offset ${end}`)
     return
   }
   const { logStartOffset, logEndOffset } = log
-  const range = `${id} is [${logStartOffset}, ${logEndOffset})`
-  if (logEndOffset < end) throw new Error(`${range}, and was acknowledged up to ${end}`)
+  const range = `${id} has offsets [${logStartOffset}, ${logEndOffset})`
+  if (logEndOffset < end) throw new Error(`${range}, but was acknowledged up to offset ${end}`)
   if (logStartOffset < start || logStartOffset > latestStart) {
-    throw new Error(`${range}, and began in [${start}, ${latestStart}]`)
+    throw new Error(`${range}, but its log start offset must be in [${start}, ${latestStart}]`)
   }
   if (id === compactedLogId) {
     checkCompacted(log)
@@ -123,7 +123,7 @@ function checkLog(store: SegmentStore, id: string, guarantee: LogGuarantee): voi
   for (const { baseOffset, epoch } of read(log)) {
     const truncation = truncations.find(({ from }) => baseOffset >= from)
     if (truncation === undefined || epoch >= truncation.epoch) continue
-    throw new Error(`${id} has ${baseOffset} of epoch ${epoch} again, which was cut off`)
+    throw new Error(`${id}: the truncated batch at offset ${baseOffset}, epoch ${epoch} reappeared`)
   }
 }
 
@@ -146,12 +146,12 @@ function* read(log: PartitionLog): Generator<{ baseOffset: number; epoch: number
   let offset = log.logStartOffset
   while (offset < log.logEndOffset) {
     const info = log.batchAt(offset)
-    if (info === undefined) throw new Error(`${log.id} has a gap at ${offset}`)
+    if (info === undefined) throw new Error(`${log.id} has a gap at offset ${offset}`)
     const { baseOffset, partitionLeaderEpoch: epoch } = info
     const { chunks, nextOffset } = log.read(offset, 1, log.logEndOffset, true)
     const bytes = appendedAt(log.id, baseOffset, epoch)
     if (chunks.length !== 1 || Buffer.compare(chunks[0] as Uint8Array, bytes) !== 0) {
-      throw new Error(`${log.id} has something else at ${baseOffset} than was appended`)
+      throw new Error(`${log.id}: the batch at offset ${baseOffset} differs from the one appended`)
     }
     yield { baseOffset, epoch }
     offset = nextOffset

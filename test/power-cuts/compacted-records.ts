@@ -16,14 +16,16 @@ export function checkCompacted(log: PartitionLog): void {
   let nextOffset = logStartOffset
   for (const record of recordsOf(log)) {
     const { offset } = record
-    if (offset < nextOffset) throw new Error(`${id} has ${offset} after ${nextOffset - 1}`)
+    if (offset < nextOffset)
+      throw new Error(`${id}: offset ${offset} is out of order, after offset ${nextOffset - 1}`)
     nextOffset = offset + 1
-    if (!isAsAppended(record)) throw new Error(`${id} has another record at ${offset}`)
+    if (!isAsAppended(record))
+      throw new Error(`${id}: the record at offset ${offset} differs from the one appended`)
     const key = textOf(record.key)
     const before = found.get(key)
     if (before !== undefined && offset < cleanEndOffset) {
-      const what = `has ${key} at ${before} and at ${offset}`
-      throw new Error(`${id} ${what}, and says that it is compacted up to ${cleanEndOffset}`)
+      const what = `has key '${key}' at offsets ${before} and ${offset}`
+      throw new Error(`${id} ${what}, but is marked as compacted up to offset ${cleanEndOffset}`)
     }
     found.set(key, offset)
   }
@@ -36,7 +38,8 @@ export function checkCompacted(log: PartitionLog): void {
     // A tombstone is eventually removed, but never before the records that it deletes.
     const isDeleted = last === undefined && appendedAt(offset).value === null
     if (last === offset || isDeleted) continue
-    throw new Error(`${id} has lost ${offset}, the last of ${key}; before it there is ${last}`)
+    const lost = `${id} lost offset ${offset}, the latest record of key '${key}'`
+    throw new Error(`${lost}; the latest offset found for that key is ${last}`)
   }
 }
 

@@ -100,7 +100,7 @@ export class RecordedDisk {
   }
 
   #file(path: string): StoredFile {
-    return present(this.#names.get(path), 'what is written to was created')
+    return present(this.#names.get(path), 'a file must be created before it is written to')
   }
 
   #rename(number: number, of: string, apply: (names: Names) => void): void {
@@ -179,7 +179,7 @@ function* sectorsOf(write: Extract<Change, { kind: 'write' }>): Generator<Change
 function changed(content: Uint8Array, change: Change): Uint8Array {
   if (change.kind === 'resize') return resized(content, change.length)
   const { offset, bytes } = change
-  assert(offset >= 0, 'a write is within a file')
+  assert(offset >= 0, 'the offset of a write must not be negative')
   const all =
     content.length < offset + bytes.length ? resized(content, offset + bytes.length) : content
   all.set(bytes, offset)

@@ -199,7 +199,7 @@ export class Checker implements Disposable {
     settled.abort()
     if (answer !== null && typeof answer === 'object') return answer.problem
     this.#process = undefined
-    return `whoever opened it ended with ${answer ?? by}`
+    return `the checker process crashed on this disk state: it exited with ${answer ?? by}`
   }
 
   [Symbol.dispose](): void {

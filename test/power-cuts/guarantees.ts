@@ -44,7 +44,7 @@ export function applyReport(guarantees: Guarantees, line: string): void {
     return
   }
   guarantees.logs[id] ??= { end: 0, start: 0, latestStart: 0, truncations: [] }
-  const log = present(guarantees.logs[id], 'a log that was spoken of is known')
+  const log = present(guarantees.logs[id], 'a reported log must have an entry')
   switch (what) {
     case 'end':
       log.end = Math.max(log.end, number)
@@ -63,6 +63,6 @@ export function applyReport(guarantees: Guarantees, line: string): void {
       log.start = number
       break
     default:
-      throw new Error(`the writer reports: ${line}`)
+      throw new Error(`unknown report from the writer process: ${line}`)
   }
 }

@@ -11,27 +11,35 @@ interface Options {
 }
 
 const program = new Command('power-cuts')
-  .description('opens what power cuts may leave on the disk of a broker, and checks it')
-  .option('--states <count>', 'how many', parseCount, 5_000)
-  .option('--seed <number>', 'of the first process whose power is cut', parseCount, 1)
+  .description("simulates power cuts while a broker's stores write, and checks recovery")
+  .option(
+    '--states <count>',
+    'the number of disk states to check, one per power cut',
+    parseCount,
+    5_000,
+  )
+  .option('--seed <number>', 'the random seed of the first recorded workload', parseCount, 1)
   .addOption(
-    new Option('--durability <level>', 'of that process').choices(['fsync', 'os']).default('fsync'),
+    new Option('--durability <level>', 'the durability setting of the stores')
+      .choices(['fsync', 'os'])
+      .default('fsync'),
   )
   .parse()
 const { states, seed, durability } = program.opts<Options>()
 
 function parseCount(text: string): number {
   if (/^\d{1,9}$/.test(text)) return Number(text)
-  throw new InvalidArgumentError('a whole number')
+  throw new InvalidArgumentError('must be an integer from 0 to 999999999')
 }
 
 const onProgress = (done: number, finding: Finding | undefined): void => {
   if (process.stdout.isTTY) process.stdout.write(`\r${done}/${states}`)
   if (finding === undefined) return
   const { seed: of, event, problem } = finding
-  process.stdout.write(`\nSEED=${of}, before event ${event}: ${problem}\n`)
+  process.stdout.write(`\nSEED=${of}, power cut before event ${event}: ${problem}\n`)
 }
 const findings = await explore({ states, seed, durability, onProgress })
-if (findings === undefined) process.stdout.write('this takes Linux and a C compiler (cc)\n')
-else process.stdout.write(`\n${states} states, ${findings.length} wrong\n`)
+if (findings === undefined)
+  process.stdout.write('cannot build the recorder: it requires Linux and a C compiler (cc)\n')
+else process.stdout.write(`\n${states} disk states checked, ${findings.length} failed\n`)
 process.exitCode = findings?.length === 0 ? 0 : 1

@@ -55,7 +55,7 @@ export async function record(
     stdio: ['ignore', 'inherit', 'inherit'],
   })
   const code = await new Promise(resolve => child.once('exit', (...how) => resolve(how.join(' '))))
-  if (code !== '0 ') throw new Error(`${args.join(' ')} ended with ${code}`)
+  if (code !== '0 ') throw new Error(`node ${args.join(' ')} exited with ${code}`)
   return readRecording(readFileSync(file))
 }
 
@@ -75,7 +75,7 @@ export function readRecording(recorded: Uint8Array): readonly DiskEvent[] {
     const bytes = recorded.subarray(at, at + length)
     at += length
     const event = { number: events.length + 1, path }
-    if (kind === undefined) throw new Error(`event ${event.number} is of no kind`)
+    if (kind === undefined) throw new Error(`recorded event ${event.number} has an unknown kind`)
     if (kind === 'write') events.push({ ...event, kind, offset, bytes })
     else if (kind === 'resize') events.push({ ...event, kind, length: offset })
     else if (kind === 'rename') events.push({ ...event, kind, to: text.decode(bytes) })

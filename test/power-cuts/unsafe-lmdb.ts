@@ -15,7 +15,10 @@ registerHooks({
     if (!url.endsWith('/lmdb-environment.ts')) return loaded
     let source = `${loaded.source}`
     for (const [safe, harmful] of changes) {
-      if (!source.includes(safe)) throw new Error(`LMDB is not opened with ${safe}`)
+      if (!source.includes(safe))
+        throw new Error(
+          `cannot patch lmdb-environment.ts: '${safe}' not found; update unsafe-lmdb.ts`,
+        )
       source = source.replace(safe, harmful)
     }
     return { ...loaded, source }
