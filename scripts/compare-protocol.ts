@@ -151,7 +151,7 @@ function compareKeys(messages: readonly KafkaMessage[]): string[] {
     }
     const isForPeers = row?.allowedCallers === 'peer'
     if (!isForPeers && kafka.listeners?.includes('broker') !== true) {
-      differences.push(`${name} is asked by peers only`)
+      differences.push(`${name}: we allow clients, but Kafka has it on no broker listener`)
     }
   }
   for (const name of ours.keys()) differences.push(`Kafka has no API ${name}`)

@@ -43,7 +43,7 @@ function brokerPath(): Comparison {
     name: 'a produced batch of 100 records',
     variants: [
       // The reference is not our code; otherwise speeding it up would make all others look slower.
-      { name: "the library's checksum", run: () => crc32cNative(batch) },
+      { name: 'native CRC-32C', run: () => crc32cNative(batch) },
       {
         name: 'check and stamp it, as the broker does',
         run: () => {

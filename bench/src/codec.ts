@@ -46,7 +46,7 @@ function produce(): Comparison {
   return {
     name: 'Produce request, 10 partitions of 16 KiB',
     variants: [
-      { name: 'one copy of its bytes', run: () => Buffer.from(frame) },
+      { name: 'buffer copy', run: () => Buffer.from(frame) },
       { name: 'encode', run: encode },
       {
         name: 'decode',
@@ -87,7 +87,7 @@ function fetch(): Comparison {
   return {
     name: 'Fetch response, 10 partitions of 16 KiB',
     variants: [
-      { name: 'one copy of its bytes', run: () => Buffer.from(frame) },
+      { name: 'buffer copy', run: () => Buffer.from(frame) },
       { name: 'encode', run: encode },
       { name: 'decode', run: () => decodeResponse(Fetch, version, frame) },
     ],

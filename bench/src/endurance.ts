@@ -64,7 +64,7 @@ export async function benchEndurance(): Promise<void> {
     ]
   })
   console.log(
-    textTable(rows, ['up to', '× plain files', '× one that keeps nothing', 'event loop p99 ms']),
+    textTable(rows, ['appended', '× plain files', '× truncated file', 'event loop p99 ms']),
   )
 }
 

@@ -85,7 +85,9 @@ const results: GroupResult[] = []
 for (const group of names) {
   const load = groups[group]
   if (load === undefined) {
-    console.error(`there is no group ${group}; there are ${Object.keys(groups).join(', ')}`)
+    console.error(
+      `unknown benchmark group '${group}'; the groups are ${Object.keys(groups).join(', ')}`,
+    )
     process.exit(2)
   }
   const { comparisons } = await load()
@@ -105,7 +107,7 @@ console.log(values.json ? JSON.stringify(results, undefined, 2) : `\n${reportTab
 const machine = machineClass()
 const baseline = readBaseline(machine)
 if (values.keep) keepBaseline(machine, results)
-else if (baseline === undefined) console.error(`nothing was kept for ${machine}: see --keep`)
+else if (baseline === undefined) console.error(`no baseline for ${machine}; record one with --keep`)
 else {
   const slower = regressions(results, baseline)
   for (const sentence of slower) console.error(sentence)

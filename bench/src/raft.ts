@@ -34,7 +34,7 @@ export function comparisons(): Comparison[] {
     {
       name: `agree on ${groupEntries} entries of ${entryBytes} bytes`,
       variants: [
-        { name: 'copy them', run: () => structuredClone(group) },
+        { name: 'structuredClone of the entries', run: () => structuredClone(group) },
         agreeing(1),
         agreeing(3),
         agreeing(5),

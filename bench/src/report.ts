@@ -24,7 +24,7 @@ export function reportTable(groups: readonly GroupResult[]): string {
       }
     }
   }
-  return textTable(rows, ['task', 'variant', 'times as fast', 'range', 'one run, here'])
+  return textTable(rows, ['task', 'variant', 'relative speed', 'range', 'time per run'])
 }
 
 function ratioText(ratio: number): string {

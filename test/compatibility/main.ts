@@ -16,7 +16,7 @@ import { surfaceText } from './surface.ts'
 const [name = ''] = process.argv.slice(2)
 const release = join(import.meta.dirname, 'releases', name)
 if (!/^\w[\w.-]*$/.test(name) || existsSync(release)) {
-  throw new Error(`give the name of a release that is not recorded yet, got '${name}'`)
+  throw new Error(`the argument must name a release that is not recorded yet, got '${name}'`)
 }
 
 const scratch = mkdtempSync(join(tmpdir(), 'klamm-release-'))

@@ -63,7 +63,7 @@ describe.each(readdirSync(releases))('release %s', release => {
     ])
   })
 
-  test.each(['fsync', 'os'] as const)('its %s data directory opens whole', async durability => {
+  test.each(['fsync', 'os'] as const)('its %s data directory opens intact', async durability => {
     const directory = join(scratch, durability)
     expect(await klamm('log', 'check', directory)).toMatchObject({ code: 0 })
     // Without the users in the spec, they can only come from the data.

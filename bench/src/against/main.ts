@@ -82,7 +82,7 @@ function chosenRows(other: System): string[] {
   const optional = rows.filter(({ isOptional }) => isOptional).map(({ name }) => name)
   const names = values.rows?.split(',') ?? known.filter(name => !optional.includes(name))
   const unknown = names.find(name => !known.includes(name))
-  if (unknown !== undefined) fail(`--rows must name ${known.join(', ')}; got '${unknown}'`)
+  if (unknown !== undefined) fail(`--rows must be among ${known.join(', ')}; got '${unknown}'`)
   return names.filter(name => {
     const row = rows.find(each => each.name === name)
     const reason = row && refusal(other, row)
@@ -108,7 +108,7 @@ async function installAll(other: System): Promise<string[]> {
     const printed = execFileSync('kcat', ['-V'], { encoding: 'utf8' })
     return [...versions, ...(/librdkafka [\d.]+/.exec(printed) ?? [])]
   } catch (error) {
-    fail(`kcat is missing here; install it with \`apt-get install kcat\`: ${error}`)
+    fail(`cannot run kcat; install it with \`apt-get install kcat\`: ${error}`)
   }
 }
 
@@ -116,7 +116,7 @@ async function install(system: System): Promise<string> {
   try {
     return await system.install()
   } catch (error) {
-    fail(`${system.name} is missing here: ${error instanceof Error ? error.message : error}`)
+    fail(`cannot set up ${system.name}: ${error instanceof Error ? error.message : error}`)
   }
 }
 

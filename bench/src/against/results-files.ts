@@ -18,7 +18,8 @@ export async function writePages(directory: string): Promise<string[]> {
   const runs = globSync('results*.json', { cwd: directory }).map(
     name => JSON.parse(readFileSync(join(directory, name), 'utf8')) as Run,
   )
-  if (runs.length === 0) throw new Error(`${directory} has no results*.json of an earlier run`)
+  if (runs.length === 0)
+    throw new Error(`${directory} has no results*.json; run the benchmark with --out first`)
   const checkout = runs.find(({ other }) => other === 'checkout')
   const files = new Map(runs.map(run => [`RESULTS${suffixOf(run)}.md`, resultsPage(run, checkout)]))
   const main = runs.find(({ other }) => other === 'kafka')

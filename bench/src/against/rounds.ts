@@ -38,7 +38,8 @@ export async function runRounds(plan: Plan): Promise<void> {
     for (let round = 0, tookMs = 0; round < plan.rounds; round++) {
       const beginMs = performance.now()
       if (round > 0 && beginMs + tookMs > plan.endMs) {
-        console.error(`no time for round ${round + 1} of ${rows.map(row => row.name).join(', ')}`)
+        const names = rows.map(row => row.name).join(', ')
+        console.error(`skipping round ${round + 1} of ${names}: it would exceed the time limit`)
         break
       }
       // Reverse the order, so that no system always runs first.
@@ -72,7 +73,8 @@ async function runRows(
   const session = new Session(cluster, timing, await firstRecord(cluster))
   let isMeasuring = false
   for (const { name, measure } of rows) {
-    if (isMeasuring) throw new Error(`the load of an earlier row still runs, so ${name} is skipped`)
+    if (isMeasuring)
+      throw new Error(`skipping ${name}: the load of an earlier row is still running`)
     await attempt(`${name} on ${system.name}`, async () => {
       const key = { system: system.name, row: name, round }
       const wasCold = session.warmUp === undefined

@@ -31,7 +31,10 @@ async function turn({ load, topic }: Task): Promise<Turn> {
     const reader = await client.reader(topic)
     const result = await measured(async () => {
       const bytes = await reader.read(load.records)
-      if (bytes !== load.records * load.valueBytes) throw new Error(`${bytes} bytes were read`)
+      if (bytes !== load.records * load.valueBytes)
+        throw new Error(
+          `the consumer read ${bytes} bytes, expected ${load.records * load.valueBytes}`,
+        )
     })
     await reader.close()
     return result

@@ -73,7 +73,7 @@ function tableOf(
 function titleOf(load: Load): string {
   const what = `${load.kind} ${sizeText(load.valueBytes)}, ${load.codec}`
   if (load.kind === 'consume' || load.recordsPerSend > 1) return what
-  return `${what}, one per send, ${load.sendsAtOnce} at once`
+  return `${what}, one per send, ${load.sendsAtOnce} in flight`
 }
 
 function sizeText(bytes: number): string {

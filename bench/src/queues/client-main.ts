@@ -152,7 +152,7 @@ async function run(request: Request): Promise<Timing> {
 
 serve((request: Request) => {
   const { promise, resolve, reject } = Promise.withResolvers<Timing>()
-  const late = new Error(`${name}: ${JSON.stringify(request)} did not end within ${stepLimitMs} ms`)
+  const late = new Error(`${name}: ${JSON.stringify(request)} timed out after ${stepLimitMs} ms`)
   const timer = setTimeout(reject, stepLimitMs, late)
   run(request).then(resolve, reject)
   return promise.finally(() => clearTimeout(timer))

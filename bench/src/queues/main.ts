@@ -35,7 +35,7 @@ const endMs = values.quick ? 50_000 : 225_000
 
 const versions = [`Node ${process.version}`]
 for (const server of new Set(chosen.map(each => each.server))) {
-  const missing = (error: Error) => fail(`${server.name} is missing here: ${error.message}`)
+  const missing = (error: Error) => fail(`cannot set up ${server.name}: ${error.message}`)
   versions.push(await server.install().catch(missing))
 }
 if (chosen.some(({ server }) => server !== klamm)) {
@@ -68,7 +68,7 @@ function choose<T extends { readonly name: string }>(
   const known = all.map(({ name }) => name)
   const names = values[option]?.split(',') ?? known
   const unknown = names.find(name => !known.includes(name))
-  if (unknown !== undefined) fail(`--${option} must name ${known.join(', ')}; got '${unknown}'`)
+  if (unknown !== undefined) fail(`--${option} must be among ${known.join(', ')}; got '${unknown}'`)
   return all.filter(({ name }) => names.includes(name))
 }
 

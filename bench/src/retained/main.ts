@@ -25,14 +25,14 @@ const rows: string[][] = []
 for (const partitions of numbersOf('partitions')) {
   for (const millions of numbersOf('millions')) rows.push(measure(partitions, millions))
 }
-const memory = ['MiB writing', 'MiB started', 'MiB after reading']
-const times = ['start, CPU ms', 'of it logs', 'after a kill', 'rebuild']
+const memory = ['MiB after writing', 'MiB after start', 'MiB after reading']
+const times = ['start, CPU ms', 'opening logs', 'start after kill', 'start with rebuild']
 process.stdout.write(`${textTable(rows, ['partitions', 'batches', ...memory, ...times])}\n`)
 
 function numbersOf(option: 'millions' | 'partitions'): number[] {
   const numbers = values[option].split(',').map(Number)
   if (numbers.every(number => number > 0)) return numbers
-  throw new Error(`--${option} must be positive numbers with commas, got '${values[option]}'`)
+  throw new Error(`--${option} must be comma-separated positive numbers, got '${values[option]}'`)
 }
 
 function measure(partitions: number, millions: number): string[] {

@@ -101,7 +101,7 @@ export const dimensions: Readonly<Record<string, Dimension>> = {
     send: ({ admin }, size, n) => commit(admin, (n * stride) % (size / offsetsPerGroup), 1, n),
   },
   producers: {
-    request: 'acks=all to the partition that they wrote to',
+    request: 'acks=all to the partition that holds the producer state',
     sizes: [10_000, 100_000],
     unit: 'producer id',
     unitsPerSize: 1,

@@ -36,7 +36,7 @@ export async function benchScale(names: readonly string[], options: ScaleOptions
     const dimension = dimensions[name]
     if (dimension === undefined) {
       const known = Object.keys(dimensions).join(', ')
-      throw new Error(`there is no dimension ${name}; there are ${known}`)
+      throw new Error(`unknown dimension '${name}'; the dimensions are ${known}`)
     }
     console.log(`\n${dimension.request}\n${await measure(name, dimension, options)}`)
   }

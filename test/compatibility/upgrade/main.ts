@@ -47,7 +47,7 @@ try {
   rmSync(directory, { recursive: true })
 } catch (error) {
   console.error(error)
-  console.error(`FAILED; the logs are in ${directory}`)
+  console.error(`FAILED; the log files are in ${directory}`)
   process.exit(1)
 }
 

@@ -94,6 +94,7 @@ async function publish(
   ]
   const { stdout } = await run(join(programs, 'nats'), args, { timeout: timeoutMs })
   const perSecond = /([\d,]+) msgs\/sec/.exec(stdout)?.[1]?.replaceAll(',', '')
-  if (perSecond === undefined) throw new Error(`nats bench: ${stdout.slice(-500)}`)
+  if (perSecond === undefined)
+    throw new Error(`no throughput in the output of nats bench: ${stdout.slice(-500)}`)
   return Number(perSecond)
 }

@@ -60,7 +60,8 @@ export const redis: System = {
         ...['XADD', 'records', 'MAXLEN', '~', `${records}`, '*', 'value', 'x'.repeat(recordBytes)],
       ])
       const perSecond = /([\d.]+) requests per second/.exec(stdout)?.[1]
-      if (perSecond === undefined) throw new Error(`redis-benchmark: ${stdout.slice(-500)}`)
+      if (perSecond === undefined)
+        throw new Error(`no throughput in the output of redis-benchmark: ${stdout.slice(-500)}`)
       return Number(perSecond)
     },
   },

@@ -69,7 +69,7 @@ export class RunningCluster implements AsyncDisposable {
     for (const [i, { exitCode, signalCode }] of this.#processes.entries()) {
       if (exitCode === null && signalCode === null) continue
       const said = readFileSync(join(this.directory, `broker-${i + 1}.log`), 'utf8')
-      throw new Error(`broker ${i + 1} ended (${signalCode ?? exitCode}): ${said.slice(-2_000)}`)
+      throw new Error(`broker ${i + 1} exited (${signalCode ?? exitCode}): ${said.slice(-2_000)}`)
     }
   }
 
