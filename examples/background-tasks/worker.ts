@@ -24,7 +24,7 @@ webhooks.worker(
     if (ok) return { attempts: attemptsMade + 1 }
     // Any error leads to a retry, except UnrecoverableError.
     const isFinal = status >= 400 && status < 500 && status !== 408 && status !== 429
-    throw new (isFinal ? UnrecoverableError : Error)(`the receiver answered ${status}`)
+    throw new (isFinal ? UnrecoverableError : Error)(`the receiver returned HTTP ${status}`)
   },
   { concurrency: 50, timeout: 10_000 },
 )

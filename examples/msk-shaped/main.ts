@@ -56,18 +56,18 @@ try {
     const { operations = [] } = (await cluster.status()) ?? {}
     grown = operations.filter(({ kind, state }) => kind === 'expand' && state === 'done').length
   }
-  console.log('the volumes have grown twice')
+  console.log('the volumes were auto-expanded twice')
   valueBytes = 1_000
 
   await cluster.cutZone('zone-b', 5_000)
-  console.log('zone-b was cut off, and has everything again')
+  console.log('zone-b was isolated, and its replicas are back in sync')
 
   const config = { 'connections.max.reauth.ms': 3_600_000 }
   await cluster.apply({ ...spec, config })
-  console.log('every broker was restarted with a new config')
+  console.log('a rolling restart applied a new config')
 
   await cluster.apply({ ...spec, config, brokersPerZone: 3 })
-  console.log(`there are ${(await cluster.status())?.brokers.length} brokers now`)
+  console.log(`scaled out to ${(await cluster.status())?.brokers.length} brokers`)
 
   isOver = true
   await writing
@@ -86,7 +86,7 @@ try {
   })
   await everything.promise
   await consumer.disconnect()
-  console.log('everything that was written is there')
+  console.log('the consumer read every record that was produced')
 } finally {
   await cluster.destroy()
   await rm(home, { recursive: true, force: true })

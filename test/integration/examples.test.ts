@@ -137,8 +137,8 @@ test('background tasks: a webhook is delivered, retried, rejected or abandoned',
   expect(await Promise.all(places.map(place => outcome(service, place)))).toMatchObject([
     { state: 'completed', result: { attempts: 1 } },
     { state: 'completed', result: { attempts: 3 } },
-    { state: 'dead', attemptsMade: 1, error: expect.stringContaining('answered 410') },
-    { state: 'dead', attemptsMade: 4, error: expect.stringContaining('answered 500') },
+    { state: 'dead', attemptsMade: 1, error: expect.stringContaining('returned HTTP 410') },
+    { state: 'dead', attemptsMade: 4, error: expect.stringContaining('returned HTTP 500') },
   ])
   await program.stop()
 })
