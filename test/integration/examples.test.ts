@@ -47,7 +47,8 @@ class Program {
   printed(pattern: RegExp, times = 1): Promise<string> {
     return eventually(async () => {
       const { exitCode } = this.child
-      if (exitCode !== null) throw new Error(`ended with ${exitCode}: ${this.out}${this.err}`)
+      if (exitCode !== null)
+        throw new Error(`the example exited with ${exitCode}: ${this.out}${this.err}`)
       const found = [...this.out.matchAll(new RegExp(pattern, 'gm'))]
       return found.length < times ? undefined : found.at(-1)?.[1]
     }, `${pattern} on standard output`)
@@ -118,7 +119,7 @@ function outcome(service: string, path: string): Promise<object> {
     expect(response.status).toBe(200)
     const status = (await response.json()) as { readonly state: string }
     return status.state === 'completed' || status.state === 'dead' ? status : undefined
-  }, `the end of ${path}`)
+  }, `waiting for the job ${path} to be completed or dead`)
 }
 
 test('background tasks: a webhook is delivered, retried, rejected or abandoned', async () => {

@@ -148,11 +148,11 @@ test('a broker with a full disk leaves the ISR, and rejoins when it has free spa
       await producer.send({ topic: 'orders', messages: [{ value: 'urgent', partition }] })
     }
     return (await inSync()).includes(true) ? undefined : true
-  }, 'ISRs without the full broker')
+  }, 'removing the broker with the full disk from the ISRs')
   await setReserve(null)
   await eventually(async () => {
     return (await inSync()).includes(false) ? undefined : true
-  }, 'whole ISRs')
+  }, 'waiting for the broker to rejoin all ISRs')
   expect(cluster.failures).toEqual([])
 })
 
@@ -180,7 +180,7 @@ test.skipIf(disk === undefined)(
     await sent
     await eventually(async () => {
       return (await health(cluster)).status === 'healthy' ? true : undefined
-    }, 'health')
+    }, 'waiting for the cluster to be healthy')
     expect(cluster.failures).toEqual([])
   },
 )
@@ -250,5 +250,5 @@ async function untilRefused(cluster: Cluster, topic: string, value: string | Buf
       expect(error).toMatchObject({ cause: { type: 'KAFKA_STORAGE_ERROR' } })
       return true
     }
-  }, 'a refusal')
+  }, 'waiting for a send to fail with KAFKA_STORAGE_ERROR')
 }

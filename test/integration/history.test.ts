@@ -103,7 +103,7 @@ const harms: readonly Harm[] = [
     rule: 'double-owner',
     apply: () => {
       const mutation = groupMutations.find(({ name }) => name === 'grp-double-owner')
-      if (mutation === undefined) throw new Error('the bug has another name')
+      if (mutation === undefined) throw new Error('mutation grp-double-owner not found')
       return mutation.apply()
     },
   },
@@ -162,14 +162,17 @@ async function run(options: RunOptions = {}): Promise<readonly HistoryEvent[]> {
   const questionCount = () => {
     return history.filter(each => each.event === 'invoke' && each.asksEnds).length
   }
-  await eventually(hasCommitted, () => `commits of ${clients}, not only ${commitCounts()}`)
+  await eventually(
+    hasCommitted,
+    () => `waiting for ${enoughCommits} commits each from ${clients}, got ${commitCounts()}`,
+  )
   const isShorter = async () => (await firstOffset(cluster)) > 0 || undefined
   if (isCompacted) await eventually(isShorter, 'the first record is compacted away')
   // The topic now has records. Wait until the auditor has received the end offsets at least twice
   // more.
   const enoughQuestions = questionCount() + 3
   const hasAsked = async () => questionCount() >= enoughQuestions || undefined
-  await eventually(hasAsked, 'questions of the auditor')
+  await eventually(hasAsked, 'waiting for the auditor to request end offsets')
   await load.stop()
   expect(load.givenUp).toEqual([])
   await load.readAll()

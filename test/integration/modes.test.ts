@@ -78,7 +78,10 @@ test.each(['worker', 'process'] as const)(
       return new Set(topic?.partitions.map(({ leaderId }) => leaderId))
     }
     cluster.pause(2)
-    await eventually(async () => ((await leaders()).has(2) ? undefined : true), 'others lead')
+    await eventually(
+      async () => ((await leaders()).has(2) ? undefined : true),
+      'moving leadership off broker 2',
+    )
     await using producer = kafka.producer()
     await write(producer, 'a')
     cluster.resume(2)
@@ -86,7 +89,7 @@ test.each(['worker', 'process'] as const)(
       const [topic] = await admin.describeTopics(['letters'])
       return topic?.partitions.every(({ isr }) => isr.length === 3) === true ? true : undefined
     }
-    await eventually(inSync, 'all in sync')
+    await eventually(inSync, 'waiting for all replicas to be in sync')
     await write(producer, 'b')
     expect(await readAll(kafka)).toEqual([...'aaabbb'])
   },
@@ -121,7 +124,7 @@ const mortal = {
         commit: (puts: Parameters<typeof commit>[0]) => {
           if (!isBroken) return commit(puts)
           isBroken = false
-          return Promise.reject(new StorageError('io', 'a test says so'))
+          return Promise.reject(new StorageError('io', 'injected I/O error'))
         },
       })
     })
@@ -156,11 +159,17 @@ test.each(modes)('%s: a crashed broker is restarted automatically', async mode =
   const health = async () => (await fetch(`${cluster.metricsUrl}/healthz`)).text()
   expect(await health()).not.toContain('it crashed')
   end()
-  await eventually(async () => cluster.failures.length === 1 || undefined, 'a broker ends')
+  await eventually(
+    async () => cluster.failures.length === 1 || undefined,
+    'waiting for a broker to crash',
+  )
   expect(cluster.brokers).toHaveLength(2)
   expect(await health()).toContain('it crashed and is restarting')
   await write(producer, 'b')
-  await eventually(async () => cluster.brokers.length === 3 || undefined, 'it is started again')
+  await eventually(
+    async () => cluster.brokers.length === 3 || undefined,
+    'restarting the crashed broker',
+  )
   await cluster.ready()
   expect(await readAll(kafka)).toEqual([...'aaabbb'])
   expect(cluster.failures).toHaveLength(1)
@@ -193,5 +202,8 @@ test('broker processes exit when their parent process is killed', async () => {
   }
   expect(await isListening()).toBe(true)
   child.kill('SIGKILL')
-  await eventually(async () => ((await isListening()) ? undefined : true), 'the broker has ended')
+  await eventually(
+    async () => ((await isListening()) ? undefined : true),
+    'waiting for the broker to exit',
+  )
 })

@@ -101,7 +101,10 @@ test('a rolling restart and a kill -9 under load lose nothing', async () => {
   const workers = ids.map(startWorker)
   const brokers = ids.map(id => addressOf('clients', id)).join()
   const api = start('api', { KAFKA_BROKERS: brokers, PORT: `${firstPort + 9}` })
-  await until('the start', () => output.match(/worker is running|API is listening/g)?.length === 4)
+  await until(
+    'starting the workers and the API',
+    () => output.match(/worker is running|API is listening/g)?.length === 4,
+  )
 
   const sasl = {
     mechanism: 'scram-sha-512',

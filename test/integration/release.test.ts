@@ -51,9 +51,9 @@ test.each(['worker', 'process', 'inline'])(
       const brokers = ['--brokers', `127.0.0.1:${port}`]
       const settings = ['-p', '1', '-c', 'compression.type=lz4']
       await eventually(async () => {
-        if (cluster.exitCode !== null) throw new Error(`ended with ${cluster.exitCode}`)
+        if (cluster.exitCode !== null) throw new Error(`klamm exited with ${cluster.exitCode}`)
         return await klamm(...brokers, 'topic', 'create', mode, ...settings).catch(() => undefined)
-      }, 'a topic')
+      }, 'creating a topic')
       const producer = run(process.execPath, [command, ...brokers, 'produce', mode])
       producer.child.stdin?.end('first\nsecond\n')
       await producer
@@ -85,9 +85,9 @@ test('the bundle reads JKS and PKCS12 stores, in the broker and in the client', 
     )
     const list = ['--brokers', `127.0.0.1:${port}`, '--command-config', properties, 'topic', 'ls']
     await eventually(async () => {
-      if (cluster.exitCode !== null) throw new Error(`ended with ${cluster.exitCode}`)
+      if (cluster.exitCode !== null) throw new Error(`klamm exited with ${cluster.exitCode}`)
       return await klamm(...list).catch(() => undefined)
-    }, 'a list of topics')
+    }, 'listing topics over TLS')
   } finally {
     expect(await end(cluster)).toBe(0)
   }

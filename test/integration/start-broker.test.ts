@@ -104,7 +104,10 @@ test('instances form a cluster, reach all brokers, and re-replicate a wiped volu
   rmSync(dataOf(1), { recursive: true })
   entries.length = 0
   const again = await start(1, { bootstrap: false })
-  await eventually(async () => (await again.health()).isReady || undefined, 'in sync')
+  await eventually(
+    async () => (await again.health()).isReady || undefined,
+    'waiting for the wiped broker to be ready',
+  )
   expect(messages().join()).toContain('the cluster exists: rejoining as a new replica')
   expect(messages().join()).not.toContain('creating a new cluster')
   expect((await read(again, 8)).join('')).toBe('aaaabbbb')
@@ -125,7 +128,7 @@ test('a broker thread that crashes is restarted with its data', async () => {
   expect((await broker.health()).reasons.join()).toContain('it crashed')
   const crash = await eventually(
     async () => entries.find(({ msg }) => msg === 'the broker crashed and will be restarted'),
-    'the crash in the log',
+    'waiting for the crash to be logged',
   )
   await broker.ready()
   await send(broker, 'b')
