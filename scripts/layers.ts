@@ -125,7 +125,7 @@ const nodeImporters: readonly Permission[] = [
     why: 'process metrics and their HTTP listener',
   },
   {
-    files: ['packages/cluster/src/provision/{passwords,journal,control,supervisor/*,upgrade/*}.ts'],
+    files: ['packages/cluster/src/provision/{passwords,journal,control,supervisor/*,handover/*}.ts'],
     why: 'the supervisor process, its journal and its control socket',
   },
   { files: ['packages/console/src/server/**'], why: 'the HTTP server of the console' },

@@ -10,6 +10,8 @@ import { nodeClock, siblingUrl, systemCode } from '@klamm/base/node'
 import { checkedConfig } from '../config/config-names.ts'
 import { readClusterRecord } from '../directory/cluster-directory.ts'
 import { openKeysFile } from '../security/iam/keys-file.ts'
+import { logName, type SupervisorProgram, spawnSupervisor } from './handover/next-supervisor.ts'
+import { installedVersion } from './handover/version.ts'
 import { dataDirectoryIn, markInterrupted, type Operation, readJournal } from './journal.ts'
 import { newCluster, planSteps, textOfStep } from './plan/plan-steps.ts'
 import { desiredCluster, listenerName, startSpec } from './plan/settings.ts'
@@ -29,8 +31,6 @@ import type {
   TopicResult,
   TopicValue,
 } from './supervisor/topic-requests.ts'
-import { logName, type SupervisorProgram, spawnSupervisor } from './upgrade/next-supervisor.ts'
-import { installedVersion } from './upgrade/version.ts'
 
 /** Every operating system limits the length of a Unix socket path. */
 const maxSocketPath = 100

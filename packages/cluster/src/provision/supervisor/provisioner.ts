@@ -10,6 +10,13 @@ import type { Cluster } from '../../cluster.ts'
 import { ProcessLauncher } from '../../launch/launch-process.ts'
 import type { ClusterSpec } from '../../spec.ts'
 import { startWith } from '../../start-cluster.ts'
+import { BrokerProcesses } from '../handover/broker-processes.ts'
+import {
+  type Handover,
+  type SupervisorProgram,
+  startSuccessor,
+} from '../handover/next-supervisor.ts'
+import { UpgradeLauncher } from '../handover/upgrade-launcher.ts'
 import { dataDirectoryIn, Journal, type Operation } from '../journal.ts'
 import { fingerprintOf, matchesFingerprint } from '../passwords.ts'
 import { executeStep, type StepContext, waitUntilAllInSync } from '../plan/apply-plan.ts'
@@ -33,13 +40,6 @@ import {
 } from '../spec.ts'
 import { type ClusterState, stateOf } from '../state.ts'
 import { unsupportedConfigWarnings } from '../stored-configs.ts'
-import { BrokerProcesses } from '../upgrade/broker-processes.ts'
-import {
-  type Handover,
-  type SupervisorProgram,
-  startSuccessor,
-} from '../upgrade/next-supervisor.ts'
-import { UpgradeLauncher } from '../upgrade/upgrade-launcher.ts'
 import { Healing } from './healing.ts'
 import { runTopicRequest, type TopicRequest, type TopicResult } from './topic-requests.ts'
 import { Volumes } from './volumes.ts'

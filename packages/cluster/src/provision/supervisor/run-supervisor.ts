@@ -6,14 +6,14 @@ import { join } from 'node:path'
 import { collectByAllMemory } from '@klamm/base/collector'
 import { type Logger, StorageError } from '@klamm/base/env'
 import { createLogger, lockDirectory, nodeClock, type ProcessLock } from '@klamm/base/node'
-import type { BrokerProcesses } from '../upgrade/broker-processes.ts'
+import type { BrokerProcesses } from '../handover/broker-processes.ts'
 import {
   dependentFlag,
   type Handover,
   logName,
   receiveHandover,
-} from '../upgrade/next-supervisor.ts'
-import { installedVersion } from '../upgrade/version.ts'
+} from '../handover/next-supervisor.ts'
+import { installedVersion } from '../handover/version.ts'
 import { ControlServer } from './control-server.ts'
 import { LogRotation } from './log-rotation.ts'
 import { Provisioner } from './provisioner.ts'
