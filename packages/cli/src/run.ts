@@ -1,10 +1,13 @@
 // Runs one command. This is the only place that turns errors into exit codes; see exit-codes.ts.
 
-import { ConfigError } from '@klamm/base/env'
+import { ConfigError, StorageError } from '@klamm/base/env'
 import { CommanderError, InvalidArgumentError } from 'commander'
 import { Exit, exitCodes, exitOf } from './exit-codes.ts'
 import { printStatus } from './output.ts'
 import { newProgram } from './program.ts'
+
+const openFilesAdvice =
+  'klamm: raise the open-file limit (ulimit -Hn, or LimitNOFILE in systemd), or lower max.connections'
 
 export async function run(args: readonly string[]): Promise<number> {
   const program = await newProgram(args)
@@ -25,8 +28,9 @@ export async function run(args: readonly string[]): Promise<number> {
       printStatus(`klamm: ${error.message}`)
       return exitCodes.failed
     }
-    if (isFileSystemError(error)) {
+    if (isFileSystemError(error) || error instanceof StorageError) {
       printStatus(`klamm: ${error.message}`)
+      if (/too many open files/i.test(error.message)) printStatus(openFilesAdvice)
       return exitCodes.failed
     }
     const { KafkaError } = await import('@klamm/client')
