@@ -47,7 +47,11 @@ export function decodeVersioned<F extends Fields>(
     const [first, last] = schema.versions
     const declared = reader.int16()
     const version = newer === 'asLast' ? Math.min(declared, last) : declared
-    if (version < first || version > last) throw new DecodeError(`unknown version ${declared}`, 0)
+    if (version < first || version > last)
+      throw new DecodeError(
+        `unknown version ${declared}; the supported versions are ${first} to ${last}`,
+        0,
+      )
     return codecOf(schema.fields, version, version >= schema.flexibleSince).read(reader)
   } catch (error) {
     throw error instanceof DecodeError ? error.within(schema.name) : error

@@ -141,7 +141,7 @@ function walkFrame(view: Buffer, start: number, output: DecompressedOutput): Fra
   const flags = view.readUInt8(start + 4)
   const maxBlockBytes = blockBytesOf(view.readUInt8(start + 5))
   if ((flags & flag.versionMask) !== flag.version1 || (flags & flag.reserved) !== 0) {
-    throw invalid('unknown version')
+    throw invalid(`the frame flags 0x${flags.toString(16)} are not valid in format version 1`)
   }
   if ((flags & flag.dictionary) !== 0) throw invalid('dictionaries are not supported')
   let at = start + 6
