@@ -73,6 +73,7 @@ const refused = [
   ['packages/broker/src/broker.test.ts', '../../protocol/src/reader.ts'],
   // Examples are standalone applications.
   ['examples/embedded/main.ts', '@klamm/broker'],
+  ['examples/embedded/main.ts', '@klamm/client'],
   ['examples/embedded/main.ts', '../background-tasks/stop-signal.ts'],
   ['test/integration/examples.test.ts', '../../examples/embedded/main.ts'],
   ['packages/broker/src/server/broker.ts', '../../../test/simulation/checkers.ts'],

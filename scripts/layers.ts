@@ -1,7 +1,7 @@
 // Checks the import rules. A package imports only from the layers below it:
 //
 //   base ← protocol, raft ← broker, client ← cluster ← console, msk ← cli, library
-//   sim: base, protocol;  examples: client, cluster
+//   sim: base, protocol;  examples: only the package `klamm`
 //
 // The broker's folders are layered too. Pure code imports only pure code, and only listed files
 // import `node:*` or lmdb. `node scripts/layers.ts` prints every import that breaks a rule.
@@ -22,13 +22,10 @@ const packageLayers: Readonly<Record<string, readonly string[]>> = {
   cluster: ['base', 'protocol', 'raft', 'broker', 'client', 'sim'],
   console: ['base', 'protocol', 'client', 'cluster'],
   msk: ['base', 'cluster'],
-  cli: ['base', 'protocol', 'raft', 'broker', 'client', 'cluster', 'console', 'msk'],
+  cli: ['base', 'broker', 'client', 'cluster', 'console', 'msk'],
   sim: ['base', 'protocol'],
   library: ['client', 'cluster', 'console', 'msk'],
 }
-
-/** The packages that applications import. */
-const publicPackages: readonly string[] = ['client', 'cluster']
 
 /** Tests and their helpers. */
 const testFiles = ['**/*.test.ts', '**/*.fuzz.ts', '**/testing/**']
@@ -125,7 +122,9 @@ const nodeImporters: readonly Permission[] = [
     why: 'process metrics and their HTTP listener',
   },
   {
-    files: ['packages/cluster/src/provision/{passwords,journal,control,supervisor/*,handover/*}.ts'],
+    files: [
+      'packages/cluster/src/provision/{passwords,journal,control,supervisor/*,handover/*}.ts',
+    ],
     why: 'the supervisor process, its journal and its control socket',
   },
   { files: ['packages/console/src/server/**'], why: 'the HTTP server of the console' },
@@ -212,7 +211,8 @@ function problemWithPackage(path: string, specifier: string): string | undefined
   if (from === undefined || from === 'test' || from === 'bench') return undefined
   if (specifier.startsWith('.'))
     return `${specifier} is in another package: import it by package name`
-  const allowed = from.startsWith('examples/') ? publicPackages : packageLayers[from]
+  if (from.startsWith('examples/')) return `an example imports from klamm, not from ${specifier}`
+  const allowed = packageLayers[from]
   if (allowed === undefined) return `add the package ${from} to packageLayers in scripts/layers.ts`
   if (allowed.includes(to) || (to === 'sim' && isIn(path, testFiles))) return undefined
   return `${from} may import ${list(allowed)}, not ${to}`
