@@ -34,11 +34,12 @@ test('every relative link points to an existing file and heading', () => {
   expect(broken).toEqual([])
 })
 
-test('every runbook of an alert is a section of the operations page', () => {
+test('every alert links to a section of the operations page', () => {
   const page = 'docs/operations.md'
   const alerts = readFile('docs/observability/alerts.yaml')
   const links = [...alerts.matchAll(/runbook: (\S+)/g)].map(([, link = '']) => link)
   expect(links).not.toEqual([])
+  expect(links).toHaveLength([...alerts.matchAll(/- alert: /g)].length)
   const sections = anchorsOf(page).map(anchor => `${page}#${anchor}`)
   expect(links.filter(link => !sections.includes(link))).toEqual([])
 })

@@ -32,6 +32,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Unclean leader election: broker {{ $labels.broker }} became a leader that may lack acknowledged records"
+          runbook: docs/operations.md#unclean-leader-election
 
       - alert: KafkaLogDirectoryOffline
         expr: kafka_log_logmanager_offlinelogdirectorycount > 0
@@ -69,6 +70,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Broker {{ $labels.broker }} is crashing repeatedly: check its log output for the cause"
+          runbook: docs/operations.md#restarting-after-a-crash-or-power-loss
 
       - alert: KafkaUnderReplicated
         expr: sum by (job) (kafka_server_replicamanager_underreplicatedpartitions) > 0
@@ -91,6 +93,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Consumer group {{ $labels.consumergroup }} has a lag of {{ $value }} records on topic {{ $labels.topic }}"
+          runbook: docs/operations.md#consumer-lag
 
       - alert: KlammQueueBacklog
         expr: max by (job, group) (klamm_share_oldest_waiting_seconds) > 600
@@ -121,3 +124,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The event loop of broker {{ $labels.broker }} is delayed by {{ $value | humanizeDuration }}: the broker is overloaded"
+          runbook: docs/operations.md#overloaded-broker
