@@ -50,7 +50,10 @@ function networkOf(
   brokerIds: readonly number[],
   wanted: 'wires' | 'proxies' | undefined,
 ): BrokerNetwork {
-  if (wanted === 'proxies' || (wanted === undefined && !isInNamespaces)) return new ProxyNetwork()
+  // Outside private namespaces, a veth network would reconfigure the machine's own network.
+  if (wanted === 'wires' && !isInNamespaces)
+    throw new Error('--network wires needs namespaces, but unshare failed; use --network proxies')
+  if (wanted === 'proxies' || !isInNamespaces) return new ProxyNetwork()
   try {
     return new VethNetwork(brokerIds)
   } catch (error) {
