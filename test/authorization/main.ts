@@ -18,7 +18,7 @@ const { requests, seed } = program.opts<Options>()
 
 function whole(text: string): number {
   if (/^\d{1,9}$/.test(text)) return Number(text)
-  throw new InvalidArgumentError('It must be a non-negative integer.')
+  throw new InvalidArgumentError('must be an integer from 0 to 999999999')
 }
 
 /** After this many requests, a new simulation starts with the next seed. */

@@ -226,7 +226,7 @@ function summary(outcomes: readonly Outcome[]): string {
     median(group.map(({ allMs }) => allMs)),
   ])
   const header = [
-    'median gap between acks, s',
+    'longest ack gap, s (median of runs)',
     'runs',
     'worst partition',
     'worst (max)',
