@@ -43,7 +43,7 @@ const bannedGlobals: readonly Rule[] = [
     'packages/broker/src/schedule/cron.ts',
     'packages/client/src/kafkajs/logger.ts',
     'packages/cluster/src/security/iam/{connect-request,sigv4}.ts',
-    'packages/cluster/src/security/oauth/bearer-tokens.ts',
+    'packages/cluster/src/security/oauth-validation/bearer-tokens.ts',
     'packages/msk/src/time.ts',
   ]),
   banned('performance.now', 'Clock.monotonicMs'),

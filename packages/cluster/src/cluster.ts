@@ -4,6 +4,7 @@ import { uuidFrom } from '@klamm/base'
 import { type Address, ConfigError, type Network } from '@klamm/base/env'
 import { loadModule, nodeClock, systemRandom } from '@klamm/base/node'
 import type { Kafka, KafkaOptions } from '@klamm/client'
+import { Supervisor, type SupervisorOptions } from './auto-restart/supervisor.ts'
 import { type BrokerAddress, brokerAddressOf } from './broker-address.ts'
 import { InProcessNetwork } from './clients/in-process.ts'
 import { type LocalAccess, localAccessOf } from './clients/local-access.ts'
@@ -20,7 +21,6 @@ import { requestNodeState } from './metrics/node-state.ts'
 import type { NodeOptions } from './node/node-options.ts'
 import { emptyBroker, forgetBroker, spreadPartitions } from './reassignment/move-partitions.ts'
 import { type ClusterSpec, checkSpec } from './spec.ts'
-import { Supervisor, type SupervisorOptions } from './supervise/supervisor.ts'
 
 /** The subset of `Members` that `Cluster` uses. */
 export type ClusterMembers = Pick<

@@ -72,7 +72,7 @@ const specSchema = z.strictObject({
   slowRequestMs: z.number().positive().optional(),
   /** The heap limit of each broker in process mode. Buffers are allocated outside of it. */
   heapMiB: z.number().int().min(64).optional(),
-  /** Restarts crashed brokers automatically, see `supervise/`. */
+  /** Restarts crashed brokers automatically, see `auto-restart/`. */
   supervise: z.boolean().default(false),
 })
 

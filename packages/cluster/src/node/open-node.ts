@@ -184,7 +184,7 @@ async function tokenChecksOf(
   const hasIssuer = !!listenerValue(config, plan.name, 'sasl.oauthbearer.jwks.endpoint.url')
   let checkToken: CheckToken | undefined
   if (mechanismsOf(plan, config).includes('OAUTHBEARER') && (hasIssuer || iam === undefined)) {
-    const { bearerTokensOf } = await import('../security/oauth/bearer-tokens.ts')
+    const { bearerTokensOf } = await import('../security/oauth-validation/bearer-tokens.ts')
     checkToken = bearerTokensOf(config, plan.name, log)
   }
   if (iam === undefined) return { checkToken }

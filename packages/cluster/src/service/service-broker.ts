@@ -4,6 +4,7 @@
 import { ConfigError, Deadline, type Logger, type Network, TimeoutError } from '@klamm/base/env'
 import { createLogger, nodeClock, systemRandom } from '@klamm/base/node'
 import type { Kafka } from '@klamm/client'
+import { Supervisor } from '../auto-restart/supervisor.ts'
 import { OpenClients } from '../clients/open-clients.ts'
 import { checkPositive } from '../faults/checks.ts'
 import type { BrokerSettings } from '../hosts/broker-settings.ts'
@@ -15,7 +16,6 @@ import {
 } from '../metrics/health.ts'
 import { ObserveServer } from '../metrics/http.ts'
 import { reportTimeoutMs } from '../metrics/node-state.ts'
-import { Supervisor } from '../supervise/supervisor.ts'
 import { type BrokerMode, type HostHandle, launchHost } from './host-launch.ts'
 import {
   clientNetwork,
