@@ -113,8 +113,8 @@ export function decodePacket(encoded: Uint8Array, bytesMax = packetBytesMax): Pa
     throw new RaftDecodeError(`packet is too large: ${encoded.length} bytes, limit ${bytesMax}`)
   const wire = items(unpack(encoded))
   const [version, code, from, to, term] = wire
-  if (version !== packetVersion)
-    throw new RaftDecodeError(`packet version must be ${packetVersion}`)
+  if (count.unpack(version) !== packetVersion)
+    throw new RaftDecodeError(`packet version must be ${packetVersion}, got ${version}`)
   const layout = byCode.get(count.unpack(code))
   if (layout === undefined) throw new RaftDecodeError(`unknown message kind ${code}`)
   const { kind, fields } = layout

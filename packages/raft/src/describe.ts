@@ -124,7 +124,11 @@ export function describeWrite(write: Write): string {
   return parts.join('; ')
 }
 
-/** Formats the node's own status on the first line, followed by one line per follower. */
+/**
+ * Formats the node's own status on the first line, followed by one line per follower. `last=12/3`
+ * is the index and term of the last log entry. `voters=(...)@7` means that the entry at index 7 set
+ * these voters.
+ */
 export function describeStatus(status: Status): string {
   const lines = [
     `${describeVoter(status.id)} ${status.role} term=${status.term}` +

@@ -5,7 +5,7 @@ import { MetadataImage } from '../../../packages/broker/src/metadata/index.ts'
 import { MetadataLoader } from '../../../packages/broker/src/quorum/metadata-loader.ts'
 import { Broker } from '../../../packages/broker/src/server/broker.ts'
 import { RaftStore } from '../../../packages/broker/src/storage/raft/raft-store.ts'
-import { BatchChunk } from '../../../packages/broker/src/storage/segments/batch-chunk.ts'
+import { IndexChunk } from '../../../packages/broker/src/storage/segments/index-chunk.ts'
 import { LogState } from '../../../packages/broker/src/storage/segments/log-state.ts'
 import { StoredLog } from '../../../packages/broker/src/storage/segments/stored-log.ts'
 import { explore, unsafeLmdb } from '../../power-cuts/explore.ts'
@@ -48,7 +48,7 @@ export const storageMutations: readonly Mutation[] = [
     what: 'an abort marker does not reach the index pages that are already on disk',
     needsTransactions: true,
     apply: () =>
-      method(BatchChunk.prototype, 'setAborted', original => {
+      method(IndexChunk.prototype, 'setAborted', original => {
         return function (row, isAborted) {
           const { page, isDirty } = this
           const hasChanged = original.call(this, row, isAborted)

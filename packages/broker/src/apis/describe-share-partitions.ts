@@ -1,5 +1,6 @@
-// DescribeSharePartitions (10001, Klamm only): counts the unfinished records of a share group in
-// partitions that this broker leads. Sent by the queue client and `klamm queue`.
+// DescribeSharePartitions (10001, Klamm only): counts the records that a share group has not yet
+// acknowledged or archived, in partitions that this broker leads. Sent by the queue client and
+// `klamm queue`.
 
 import {
   DescribeSharePartitions,

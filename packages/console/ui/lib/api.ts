@@ -7,7 +7,7 @@ import { Store } from './store.ts'
 
 type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
 
-/** Undefined until the first response. */
+/** The login session. Undefined until the page has loaded it from the server. */
 export const session = new Store<Session | undefined>(undefined)
 
 /** Counts the changes made through the console. Each increment reloads the visible data. */

@@ -14,7 +14,10 @@ import type { ShareGroups } from './share-groups.ts'
 export interface PartitionLag {
   readonly startOffset: number
   readonly leaderEpoch: number
-  /** The number of unfinished offsets from the start offset to the high watermark. */
+  /**
+   * The number of offsets between the start offset and the high watermark that are not yet
+   * acknowledged or archived.
+   */
   readonly lag: number
 }
 

@@ -62,7 +62,7 @@ export function fromStored(state: ShareState, logEndOffset: number, { nowMs, wal
 }
 
 /**
- * Converts a range of unfinished records to the form that the share coordinator stores. Returns
+ * Converts a range of in-flight records to the form that the share coordinator stores. Returns
  * undefined if no delivery of these records has failed yet. After a leader change, such records can
  * be treated as never delivered.
  */

@@ -6,8 +6,8 @@
 // replaced, when chunks are merged, or when batches are removed from the front.
 
 import { assert } from '@klamm/base'
-import { BatchChunk, chunkRows } from './batch-chunk.ts'
 import { addFingerprints, type ExpectedBatch } from './batch-row.ts'
+import { chunkRows, IndexChunk } from './index-chunk.ts'
 import type { IndexPages } from './index-pages.ts'
 import type { Appended } from './queue-entries.ts'
 import type { BatchInfo, StoredBatchHeader } from './store-api.ts'
@@ -25,7 +25,7 @@ const smallChunkRows = 32
 export class BatchIndex {
   readonly logNumber: number
   readonly #pages: IndexPages | undefined
-  #chunks: BatchChunk[] = []
+  #chunks: IndexChunk[] = []
 
   /**
    * The `IndexPages` object saves this index to disk. It also tracks the removal of batches, so
@@ -79,7 +79,7 @@ export class BatchIndex {
    * Adds the index entry for a new batch, which has no disk location yet. Returns the chunk (group
    * of consecutive entries) that now contains the entry.
    */
-  append(header: StoredBatchHeader): BatchChunk {
+  append(header: StoredBatchHeader): IndexChunk {
     const chunk = this.#chunkForNext()
     chunk.append(header)
     return chunk
@@ -93,7 +93,7 @@ export class BatchIndex {
   }
 
   /** Fills an empty index with the chunks (groups of entries) from a checkpoint, in any order. */
-  restore(chunks: readonly BatchChunk[]): void {
+  restore(chunks: readonly IndexChunk[]): void {
     this.#chunks = chunks.toSorted((a, b) => a.summary.lastOffset - b.summary.lastOffset)
   }
 
@@ -303,18 +303,18 @@ export class BatchIndex {
    * normally also stops when the next chunk is more than twice the size of the merged result. This
    * way, large chunks are rarely rewritten, even if each save of the index adds only a few rows.
    */
-  mergeIntoPrevious(chunk: BatchChunk, pages: IndexPages): number {
+  mergeIntoPrevious(chunk: IndexChunk, pages: IndexPages): number {
     const chunks = this.#chunks
     const at = this.#chunkHolding(chunk.lastOffset(chunk.first))
     assert(chunks[at] === chunk, 'cannot merge a chunk that is not in this batch index')
     let begin = at
     for (let rows = chunk.size; begin > 0; begin--) {
-      const { size } = chunks[begin - 1] as BatchChunk
+      const { size } = chunks[begin - 1] as IndexChunk
       if (size > Math.max(smallChunkRows, 2 * rows) || rows + size > pages.pageRows) break
       rows += size
     }
     if (begin === at) return 0
-    const merged = BatchChunk.merged(chunks.slice(begin, at + 1))
+    const merged = IndexChunk.merged(chunks.slice(begin, at + 1))
     for (const old of chunks.splice(begin, at + 1 - begin, merged)) pages.free(old)
     pages.changed(merged, this)
     return merged.size
@@ -327,7 +327,7 @@ export class BatchIndex {
   #visit(
     from: number,
     to: number,
-    visit: (chunk: BatchChunk, first: number, end: number) => void,
+    visit: (chunk: IndexChunk, first: number, end: number) => void,
   ): void {
     for (let n = from; n < to; n = this.#afterChunk(n)) {
       const chunk = this.#chunk(n)
@@ -357,15 +357,15 @@ export class BatchIndex {
     let high = chunks.length
     while (low < high) {
       const middle = (low + high) >>> 1
-      const chunk = chunks[middle] as BatchChunk
+      const chunk = chunks[middle] as IndexChunk
       if (chunk.lastOffset(chunk.end - 1) < offset) low = middle + 1
       else high = middle
     }
     return low
   }
 
-  #copied(chunk: BatchChunk, to: number): BatchChunk {
-    const copy = new BatchChunk()
+  #copied(chunk: IndexChunk, to: number): IndexChunk {
+    const copy = new IndexChunk()
     for (let row = chunk.first; row < to; row++) {
       assert(
         chunk.appended(row)?.isDurable !== false,
@@ -381,18 +381,18 @@ export class BatchIndex {
     return at * chunkRows + (this.#chunks[at]?.first ?? 0)
   }
 
-  #chunkForNext(): BatchChunk {
+  #chunkForNext(): IndexChunk {
     let chunk = this.#chunks.at(-1)
     const maxRows = this.#pages?.pageRows ?? chunkRows
     if (chunk === undefined || chunk.end >= maxRows || chunk.page !== undefined) {
-      chunk = new BatchChunk()
+      chunk = new IndexChunk()
       this.#chunks.push(chunk)
       this.#pages?.changed(chunk, this)
     }
     return chunk
   }
 
-  #chunk(n: number): BatchChunk {
+  #chunk(n: number): IndexChunk {
     const chunk = this.#chunks[n >>> rowBits]
     const row = n & rowMask
     assert(
@@ -408,6 +408,6 @@ export class BatchIndex {
  * the whole chunk. The chunk must also have a copy on disk, which `chunk.page` describes. A chunk
  * without such a copy may contain batches that are still queued for writing.
  */
-function isSummarized(chunk: BatchChunk, first: number, end: number): boolean {
+function isSummarized(chunk: IndexChunk, first: number, end: number): boolean {
   return chunk.page !== undefined && end - first === chunk.size
 }

@@ -8,10 +8,10 @@
 
 import { present } from '@klamm/base'
 import type { Put } from '@klamm/base/env'
-import { type BatchChunk, chunkRows, type Page, type PageSource } from './batch-chunk.ts'
 import type { BatchIndex } from './batch-index.ts'
 import { rowBytes } from './batch-row.ts'
 import { Fifo } from './fifo.ts'
+import { chunkRows, type IndexChunk, type Page, type PageSource } from './index-chunk.ts'
 import { chunkPut, type IndexFile, pageDeletes, pagePut } from './index-file.ts'
 import type { Segments } from './segments.ts'
 import type { StoreSizes } from './store-api.ts'
@@ -68,20 +68,20 @@ export class IndexPages implements PageSource {
    * The page cache: the chunks (groups of batch index entries) that are both saved on disk and held
    * in memory, oldest first, with their sizes in bytes.
    */
-  readonly #cached = new Map<BatchChunk, number>()
+  readonly #cached = new Map<IndexChunk, number>()
   #cachedBytes = 0
   #loadCount = 0
   /**
    * The chunks (groups of consecutive batch index entries) that have changed, and that the next
    * save must write to disk. Each maps to the index that it belongs to.
    */
-  readonly #changed = new Map<BatchChunk, BatchIndex>()
+  readonly #changed = new Map<IndexChunk, BatchIndex>()
   /**
    * Chunks of index entries whose batches were deleted while the entries were only on disk. The
    * batches still count as in use, because only the entries show which segment files hold the
    * batches. `releaseDiscarded` reads the entries later and corrects the counts.
    */
-  readonly #discarded = new Fifo<BatchChunk>()
+  readonly #discarded = new Fifo<IndexChunk>()
   #freedIds: number[] = []
 
   constructor(file: IndexFile, segments: Segments, sizes: StoreSizes) {
@@ -105,7 +105,7 @@ export class IndexPages implements PageSource {
    * StorageError with the code `io` rather than `corrupt`, since the log's batches may still be
    * intact.
    */
-  load(chunk: BatchChunk): Float64Array {
+  load(chunk: IndexChunk): Float64Array {
     const page = present(chunk.page, 'cannot load batch index entries that were never saved')
     try {
       const rows = this.#file.readPage(page)
@@ -122,7 +122,7 @@ export class IndexPages implements PageSource {
    * Marks a chunk (a group of batch index entries) as needing to be saved. Call this for a new
    * chunk, and when entries are removed from a chunk.
    */
-  changed(chunk: BatchChunk, index: BatchIndex): void {
+  changed(chunk: IndexChunk, index: BatchIndex): void {
     this.#changed.set(chunk, index)
   }
 
@@ -130,7 +130,7 @@ export class IndexPages implements PageSource {
    * Marks a chunk (a group of batch index entries) as needing to be saved, and keeps it in memory
    * until then. Call this after modifying its entries, or after filling it with copied entries.
    */
-  rewritten(chunk: BatchChunk, index: BatchIndex): void {
+  rewritten(chunk: IndexChunk, index: BatchIndex): void {
     this.#uncache(chunk)
     this.#changed.set(chunk, index)
     this.listener.onRewritten(chunk.size)
@@ -140,7 +140,7 @@ export class IndexPages implements PageSource {
    * Marks the batches at positions [first, end) of `chunk` as no longer in use. For each batch,
    * this lowers the batch count of the segment file that holds the batch.
    */
-  release(chunk: BatchChunk, first: number, end: number): void {
+  release(chunk: IndexChunk, first: number, end: number): void {
     const change = this.listener.lastItem()
     for (let row = first; row < end; row++) {
       if (chunk.sequence(row) < 0) continue
@@ -153,7 +153,7 @@ export class IndexPages implements PageSource {
    * then subtracted from their segment files' counts of batches in use. This requires reading the
    * entries, so a chunk that is not in memory is left for `releaseDiscarded`.
    */
-  discard(chunk: BatchChunk): void {
+  discard(chunk: IndexChunk): void {
     if (chunk.isEvicted) {
       this.#changed.delete(chunk)
       this.#discarded.push(chunk)
@@ -182,7 +182,7 @@ export class IndexPages implements PageSource {
    * Stops tracking a chunk (a group of entries) that was removed from its batch index. The next
    * save deletes the chunk's copy on disk.
    */
-  free(chunk: BatchChunk): void {
+  free(chunk: IndexChunk): void {
     this.#uncache(chunk)
     this.#changed.delete(chunk)
     if (chunk.page !== undefined) this.#freedIds.push(chunk.page.id)
@@ -215,7 +215,7 @@ export class IndexPages implements PageSource {
     for (const id of this.#freedIds) puts.push(...pageDeletes(id))
     this.count -= this.#freedIds.length
     this.#freedIds = []
-    const written: BatchChunk[] = []
+    const written: IndexChunk[] = []
     for (const [chunk, { logNumber }] of this.#changed) {
       let { page } = chunk
       if (page === undefined || chunk.isDirty) {
@@ -244,7 +244,7 @@ export class IndexPages implements PageSource {
    * Adds a batch index page to the cache, and evicts the pages that were loaded first (FIFO, not
    * LRU). Even a page in constant use is therefore read again once each time the cache turns over.
    */
-  #cache(chunk: BatchChunk, { rowCount }: Page): void {
+  #cache(chunk: IndexChunk, { rowCount }: Page): void {
     const bytes = rowCount * rowBytes + pageOverheadBytes
     if (this.#cachedBytes + bytes > this.#maxCachedBytes) {
       // Evict down to 90% of the limit. Evicting one page at a time would be slow, because every
@@ -259,7 +259,7 @@ export class IndexPages implements PageSource {
     this.#cachedBytes += bytes
   }
 
-  #uncache(chunk: BatchChunk): void {
+  #uncache(chunk: IndexChunk): void {
     this.#cachedBytes -= this.#cached.get(chunk) ?? 0
     this.#cached.delete(chunk)
   }

@@ -6,9 +6,9 @@
 // saved indexes therefore make startup faster, but never change its result.
 
 import { type Put, type StorageEngine, StorageError } from '@klamm/base/env'
-import { BatchChunk } from './batch-chunk.ts'
 import { BatchIndex } from './batch-index.ts'
 import { rowBytes } from './batch-row.ts'
+import { IndexChunk } from './index-chunk.ts'
 import { headerPut, IndexFile, type SavedHeader, unusable } from './index-file.ts'
 import { IndexPages } from './index-pages.ts'
 import { LogState } from './log-state.ts'
@@ -151,9 +151,9 @@ function restore(header: SavedHeader, ids: readonly number[], parts: Parts): Res
   }
   pages.nextId = header.nextPageId
   pages.count = header.pageCount
-  const chunks = new Map<number, BatchChunk[]>()
+  const chunks = new Map<number, IndexChunk[]>()
   file.readChunks((logNumber, saved) => {
-    const chunk = BatchChunk.restored(saved, pages)
+    const chunk = IndexChunk.restored(saved, pages)
     if (chunks.get(logNumber)?.push(chunk) === undefined) chunks.set(logNumber, [chunk])
   })
   const table = new LogTable()

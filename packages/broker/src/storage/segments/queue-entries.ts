@@ -1,8 +1,8 @@
 // The types of write that can wait in the store's write queue: an appended batch, batches that
 // replace existing batches (as in compaction), and any other change to a log.
 
-import type { BatchChunk } from './batch-chunk.ts'
 import type { BatchIndex } from './batch-index.ts'
+import type { IndexChunk } from './index-chunk.ts'
 import type { LogState } from './log-state.ts'
 
 /**
@@ -16,7 +16,7 @@ export class Appended {
    * The location of this batch's entry in the log's batch index: a chunk (a group of entries) and
    * the row within it. Changes when small chunks are merged.
    */
-  chunk: BatchChunk
+  chunk: IndexChunk
   row: number
   /** The offset after the batch's last record. */
   readonly endOffset: number
@@ -42,7 +42,7 @@ export class Appended {
   offsetInValue = 0
 
   /** The batch's index entry must already have been added, as the last row of `chunk`. */
-  constructor(state: LogState, chunk: BatchChunk, bytes: Uint8Array) {
+  constructor(state: LogState, chunk: IndexChunk, bytes: Uint8Array) {
     this.state = state
     this.chunk = chunk
     this.row = chunk.end - 1

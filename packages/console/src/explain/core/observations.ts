@@ -100,7 +100,7 @@ export interface Progress {
    * that is visible to the group, minus the group's lag.
    */
   readonly finished: number
-  /** The states of a share group's unfinished records, which only Klamm reports. */
+  /** The states of a share group's unacknowledged records, which only Klamm reports. */
   readonly records?: ShareRecords | undefined
 }
 

@@ -56,7 +56,7 @@ export function failingJobs(observed: Observations): Finding | undefined {
       ...(newlyDead > 0 ? [dead] : []),
       ...sentences(retrying, each => {
         const most = Math.max(...statesOf(each).map(({ backingOff }) => backingOff))
-        return `In ${partitionText(each)} the ${record} at offset ${first(progressOf(each)).position} stayed unfinished, and up to ${counted(most, record)} waited for a retry.`
+        return `In ${partitionText(each)} the ${record} at offset ${first(progressOf(each)).position} stayed unacknowledged, and up to ${counted(most, record)} waited for a retry.`
       }),
       ...sentences(
         postponed,
@@ -154,8 +154,8 @@ function statesOf(partition: ObservedPartition): ShareRecords[] {
 }
 
 /**
- * Whether the share group's start offset stayed at the same unfinished record for the whole
- * observation window, and some record was waiting for a retry during most of that window.
+ * Whether the share group's start offset did not advance during the whole observation window, and
+ * some record was waiting for a retry during most of that window.
  */
 function isRetrying(partition: ObservedPartition): boolean {
   const backingOff = statesOf(partition).filter(each => each.backingOff > 0).length

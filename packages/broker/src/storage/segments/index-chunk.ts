@@ -25,7 +25,7 @@ export const chunkRows = 1024
 const firstCapacity = 4
 
 /**
- * Totals and bounds for the record batches in one `BatchChunk`. The summary stays in memory even
+ * Totals and bounds for the record batches in one `IndexChunk`. The summary stays in memory even
  * when the chunk's rows are only on disk.
  */
 export interface ChunkSummary {
@@ -39,7 +39,7 @@ export interface ChunkSummary {
 }
 
 /**
- * Describes the on-disk copy of a `BatchChunk`. The copy may still contain rows that were removed
+ * Describes the on-disk copy of an `IndexChunk`. The copy may still contain rows that were removed
  * from the chunk later.
  */
 export interface Page {
@@ -49,7 +49,7 @@ export interface Page {
 }
 
 export interface PageSource {
-  load(chunk: BatchChunk): Float64Array
+  load(chunk: IndexChunk): Float64Array
 }
 
 export interface SavedChunk {
@@ -63,7 +63,7 @@ const noDoubles = new Float64Array(0)
 const noWords = new Uint32Array(0)
 const noSigned = new Int32Array(0)
 
-export class BatchChunk {
+export class IndexChunk {
   #doubles: Float64Array = noDoubles
   #words: Uint32Array = noWords
   #signed: Int32Array = noSigned
@@ -85,8 +85,8 @@ export class BatchChunk {
    * Restores a chunk (a group of batch index entries) from a checkpoint of the index. The entries
    * stay on disk until they are first read.
    */
-  static restored({ page, first, end, summary }: SavedChunk, source: PageSource): BatchChunk {
-    const chunk = new BatchChunk()
+  static restored({ page, first, end, summary }: SavedChunk, source: PageSource): IndexChunk {
+    const chunk = new IndexChunk()
     chunk.#first = first
     chunk.#end = end
     chunk.#summary = summary
@@ -96,11 +96,11 @@ export class BatchChunk {
   }
 
   /**
-   * Concatenates `chunks` into a new chunk. Each in-memory batch points to the chunk and row that
-   * describe the batch, so this method also updates those pointers.
+   * Concatenates consecutive parts of a batch index. A record batch that is still in memory holds a
+   * pointer to its index entry, so this method also updates those pointers.
    */
-  static merged(chunks: readonly BatchChunk[]): BatchChunk {
-    const merged = new BatchChunk()
+  static merged(chunks: readonly IndexChunk[]): IndexChunk {
+    const merged = new IndexChunk()
     merged.#setRows(new Float64Array(chunks.reduce((sum, { size }) => sum + size, 0) * rowDoubles))
     for (const chunk of chunks) {
       const shift = merged.#end - chunk.#first
@@ -223,7 +223,7 @@ export class BatchChunk {
    * Appends copies of rows [from, to) of `other`. The copies do not point to batches that are
    * cached in memory.
    */
-  appendCopies(other: BatchChunk, from: number, to: number): void {
+  appendCopies(other: IndexChunk, from: number, to: number): void {
     for (let row = from; row < to; row++) {
       const at = this.#newRow()
       other.copyRow(row, this.#doubles, at * rowDoubles)
