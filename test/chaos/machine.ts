@@ -10,6 +10,8 @@ import { isInNamespaces } from './namespaces.ts'
 import { ProxyNetwork } from './proxy-network.ts'
 import { VethNetwork } from './veth-network.ts'
 
+type NetworkKind = 'wires' | 'proxies'
+
 export interface Machine {
   readonly hosts: readonly BrokerHost[]
   readonly network: BrokerNetwork
@@ -31,7 +33,7 @@ export const skipReasons: Readonly<Record<Capability, string>> = {
 export function prepareMachine(
   directory: string,
   brokerIds: readonly number[],
-  network: 'wires' | 'proxies' | undefined,
+  network: NetworkKind | undefined,
 ): Machine {
   const library = compileHostFaults(directory)
   const hosts = brokerIds.map((brokerId): BrokerHost => {
@@ -46,14 +48,15 @@ export function prepareMachine(
   return { hosts, network: links, capabilities }
 }
 
-function networkOf(
-  brokerIds: readonly number[],
-  wanted: 'wires' | 'proxies' | undefined,
-): BrokerNetwork {
-  // Outside private namespaces, a veth network would reconfigure the machine's own network.
-  if (wanted === 'wires' && !isInNamespaces)
+/** Outside private namespaces, a veth network would reconfigure the machine's own network. */
+export function chooseNetwork(wanted: NetworkKind | undefined, isPrivate: boolean): NetworkKind {
+  if (wanted === 'wires' && !isPrivate)
     throw new Error('--network wires needs namespaces, but unshare failed; use --network proxies')
-  if (wanted === 'proxies' || !isInNamespaces) return new ProxyNetwork()
+  return wanted ?? (isPrivate ? 'wires' : 'proxies')
+}
+
+function networkOf(brokerIds: readonly number[], wanted: NetworkKind | undefined): BrokerNetwork {
+  if (chooseNetwork(wanted, isInNamespaces) === 'proxies') return new ProxyNetwork()
   try {
     return new VethNetwork(brokerIds)
   } catch (error) {
