@@ -20,12 +20,6 @@ export interface EnvironmentOptions {
    * engine pack pages densely.
    */
   readonly appendOnly?: boolean
-  /**
-   * Set this if the caller can rebuild the store from other data. The engine then reports the
-   * store's file as corrupt as soon as it suspects truncation. A false alarm is harmless, because
-   * the caller can discard the file and rebuild it.
-   */
-  readonly isDerived?: boolean
 }
 
 /** One ordered key-value store, called an environment as in LMDB. */

@@ -18,7 +18,7 @@ const environmentName = 'schedule-1'
  * Reserve room for a few million delayed jobs from the start. When LMDB has to grow its memory map,
  * the old mapping is kept too, which inflates resident memory.
  */
-const environmentOptions = { isDerived: true, expectedBytes: 512 * 1024 * 1024 }
+const environmentOptions = { expectedBytes: 512 * 1024 * 1024 }
 
 const prefixLength = 4
 const checksumLength = 4

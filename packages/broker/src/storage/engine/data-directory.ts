@@ -185,8 +185,8 @@ export class DataDirectory {
    * Throws StorageError `corrupt` if an LMDB environment's data file is so damaged that LMDB must
    * not open it; see `corruptionReasonOf`.
    */
-  check(name: string, isAppendOnly: boolean): void {
-    checkFile(name, this.#dataFile(name), isAppendOnly)
+  check(name: string): void {
+    checkFile(name, this.#dataFile(name))
   }
 
   /**
@@ -289,7 +289,7 @@ function isIncomplete(directory: string): boolean {
   const file = join(directory, 'data.mdb')
   if (existsSync(join(directory, spareFile))) return true
   if (!existsSync(file) || existsSync(join(directory, createdMarkerFile))) return false
-  return corruptionReasonOf(file, true) !== undefined
+  return corruptionReasonOf(file) !== undefined
 }
 
 /**

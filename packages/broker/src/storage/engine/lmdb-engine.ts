@@ -85,8 +85,7 @@ class Engine implements StorageEngine {
     const isAppendOnly = options.appendOnly === true
     const isFlushing = flushesEachCommit(this.durability, options)
     const isNew = !this.#directory.exists(name)
-    const check = () => this.#directory.check(name, isAppendOnly || options.isDerived === true)
-    if (!isNew) check()
+    if (!isNew) this.#directory.check(name)
     // A process that died during a flush may leave data that is readable but not durable.
     // Everything read from here on is treated as durable, so flush the file first.
     if (!isNew && isFlushing) this.#directory.syncData(name)
@@ -101,8 +100,8 @@ class Engine implements StorageEngine {
       name,
       path,
       database,
-      reopen() {
-        check()
+      reopen: () => {
+        this.#directory.check(name)
         return open()
       },
       files,

@@ -4,7 +4,6 @@
 // is that of the pinned lmdb-js version on a 64-bit machine.
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
-import { type MetaPage, readMetaPage } from './lmdb-file.ts'
 
 /**
  * The page header: page number (u64), transaction id (u64), padding (u16), flags (u16), size of the
@@ -22,6 +21,17 @@ const overflowFlag = 1
 /** LMDB's own limit on the depth of a B-tree. */
 const maxDepth = 32
 const defaultPageBytes = 4_096
+
+interface MetaPage {
+  readonly pageBytes: number
+  /** The root page of LMDB's B-tree; an out-of-range number if the tree is empty. */
+  readonly root: number
+  /** The same for the B-tree in which LMDB lists its free pages. */
+  readonly freeListRoot: number
+  readonly entryCount: number
+  readonly lastPage: number
+  readonly transaction: number
+}
 
 export interface Entry {
   readonly key: Buffer
@@ -85,18 +95,35 @@ export class LmdbPages implements Disposable {
    * Yields the readable B-tree leaf pages under `root`, in key order. `saved` maps page numbers to
    * copies of pages. If a page has a copy, the copy is read instead of the file.
    */
-  *leavesBelow(root: number, saved: ReadonlyMap<number, Buffer> = new Map()): Generator<Leaf> {
-    const visited = new Set<number>()
-    const waiting = [root]
-    for (let number = waiting.pop(); number !== undefined; number = waiting.pop()) {
-      if (visited.has(number)) continue
-      visited.add(number)
-      const page = saved.get(number) ?? this.#page(number)
-      if (page === undefined) continue
-      const leaf = leafOf(page)
+  *leavesBelow(root: number, saved?: ReadonlyMap<number, Buffer>): Generator<Leaf> {
+    for (const { page } of this.#pagesBelow(root, saved)) {
+      const leaf = page && leafOf(page)
       if (leaf !== undefined) yield leaf
-      waiting.push(...childrenOf(page).reverse())
     }
+  }
+
+  /**
+   * Returns a page that LMDB needs but that a truncated file lacks, or undefined if there is none.
+   *
+   * An intact file can also end before its last page, because LMDB never writes a page that one
+   * transaction both allocates and frees. Only for such a short file does this method read the
+   * B-trees, to find out whether a missing page is in use.
+   */
+  missingPage(): number | undefined {
+    const [meta] = this.metas
+    const pageCount = Math.floor(this.#fileBytes / this.pageBytes)
+    if (meta === undefined || meta.lastPage < pageCount) return undefined
+    for (const root of [meta.root, meta.freeListRoot]) {
+      if (root > meta.lastPage) continue
+      for (const { number, page } of this.#pagesBelow(root)) {
+        if (page === undefined) return number
+        for (const entry of leafOf(page)?.entries ?? []) {
+          const last = this.overflowPagesOf(entry).at(-1)
+          if (last !== undefined && last >= pageCount) return last
+        }
+      }
+    }
+    return undefined
   }
 
   /** Every page that looks like a B-tree leaf, whether or not it is reachable from a root. */
@@ -132,6 +159,22 @@ export class LmdbPages implements Disposable {
     closeSync(this.#descriptor)
   }
 
+  /** Yields the B-tree's pages depth-first, in key order. An unreadable `page` is undefined. */
+  *#pagesBelow(
+    root: number,
+    saved?: ReadonlyMap<number, Buffer>,
+  ): Generator<{ readonly number: number; readonly page: Buffer | undefined }> {
+    const visited = new Set<number>()
+    const waiting = [root]
+    for (let number = waiting.pop(); number !== undefined; number = waiting.pop()) {
+      if (visited.has(number)) continue
+      visited.add(number)
+      const page = saved?.get(number) ?? this.#page(number)
+      yield { number, page }
+      if (page !== undefined) waiting.push(...childrenOf(page).reverse())
+    }
+  }
+
   #page(number: number): Buffer | undefined {
     const page = this.#read(number * this.pageBytes, this.pageBytes)
     return page !== undefined && numberOf(page) === number ? page : undefined
@@ -142,6 +185,24 @@ export class LmdbPages implements Disposable {
     const bytes = Buffer.allocUnsafeSlow(length)
     return readSync(this.#descriptor, bytes, 0, length, at) === length ? bytes : undefined
   }
+}
+
+/** One of the two meta pages of an LMDB file, as this version of lmdb-js lays them out. */
+function readMetaPage(descriptor: number, at: number): MetaPage | undefined {
+  const bytes = Buffer.alloc(160)
+  if (readSync(descriptor, bytes, 0, bytes.length, at) < bytes.length) return undefined
+  const [magic, version] = [bytes.readUInt32LE(24), bytes.readUInt32LE(28)]
+  if (magic !== 0xbeefc0de || version !== 2) return undefined
+  const pageBytes = bytes.readUInt32LE(48)
+  if (pageBytes < 512 || pageBytes > 65_536 || !Number.isInteger(Math.log2(pageBytes))) {
+    return undefined
+  }
+  const lastPage = Number(bytes.readBigUInt64LE(144))
+  const transaction = Number(bytes.readBigUInt64LE(152))
+  const entryCount = Number(bytes.readBigUInt64LE(128))
+  const root = Number(bytes.readBigUInt64LE(136))
+  const freeListRoot = Number(bytes.readBigUInt64LE(88))
+  return { pageBytes, root, freeListRoot, entryCount, lastPage, transaction }
 }
 
 function numberOf(page: Buffer): number {

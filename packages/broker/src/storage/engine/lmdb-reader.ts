@@ -72,7 +72,7 @@ class LmdbReader implements StorageEngine {
     }
     const files = options.appendOnly === true ? this.#files : undefined
     const open = () => {
-      checkFile(name, file, options.appendOnly === true)
+      checkFile(name, file)
       return openDatabase(path, options, 'readOnly')
     }
     files?.makeRoom()
