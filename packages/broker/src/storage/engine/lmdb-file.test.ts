@@ -1,4 +1,12 @@
-import { cpSync, mkdtempSync, rmSync, statSync, truncateSync } from 'node:fs'
+import {
+  cpSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { seededRandom } from '@klamm/base'
@@ -10,11 +18,7 @@ import { LmdbPages } from './lmdb-pages.ts'
 
 test('opens an intact file that ends before its last page', async () => {
   const directory = temporary()
-  await withEnvironment(directory, async environment => {
-    for (let i = 0; i < 4; i++) await environment.commit([put(i, 10)])
-    // LMDB allocates pages for this value at the end of the file, and never writes them.
-    await environment.commit([put(9, 100_000), { key: keyOf(9), value: null }])
-  })
+  await withEnvironment(directory, writeShortFile)
   expect(isShort(directory)).toBe(true)
   await withEnvironment(directory, async environment => {
     expect([...sizesIn(environment).keys()]).toEqual([0, 1, 2, 3])
@@ -59,6 +63,31 @@ test('a truncated file is reported as corrupt unless it lost only free pages', a
   }
   expect(outcomes).toEqual(new Set(['corrupt', 'intact']))
 })
+
+test('reports an empty file that ends inside its second meta page', async () => {
+  const directory = temporary()
+  await withEnvironment(directory, async () => {})
+  const file = fileIn(directory)
+  truncateSync(file, statSync(file).size / 2 + 160)
+  expect(corruptionReasonOf(file)).toMatch(/^is truncated to \d+ bytes, but must include page 1$/)
+})
+
+test('reports a zeroed page of a short file as corrupt, not as truncated', async () => {
+  const directory = temporary()
+  await withEnvironment(directory, writeShortFile)
+  const file = fileIn(directory)
+  using pages = new LmdbPages(file)
+  const { root } = pages.metas[0]!
+  const at = root * pages.pageBytes
+  writeFileSync(file, readFileSync(file).fill(0, at, at + pages.pageBytes))
+  expect(corruptionReasonOf(file)).toBe(`has a corrupt page ${root}`)
+})
+
+async function writeShortFile(environment: Environment): Promise<void> {
+  for (let i = 0; i < 4; i++) await environment.commit([put(i, 10)])
+  // LMDB allocates pages for this value at the end of the file, and never writes them.
+  await environment.commit([put(9, 100_000), { key: keyOf(9), value: null }])
+}
 
 function* randomCommits(count: number) {
   const random = seededRandom('lmdb-file')

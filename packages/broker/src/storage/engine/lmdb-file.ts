@@ -22,6 +22,7 @@ export function corruptionReasonOf(file: string): string | undefined {
   if (pages.metas.length < 2) return 'is not an LMDB file'
   const missing = pages.missingPage()
   if (missing === undefined) return undefined
+  if ((missing + 1) * pages.pageBytes <= size) return `has a corrupt page ${missing}`
   return `is truncated to ${size} bytes, but must include page ${missing}`
 }
 

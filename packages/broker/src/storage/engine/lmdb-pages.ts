@@ -103,16 +103,18 @@ export class LmdbPages implements Disposable {
   }
 
   /**
-   * Returns a page that LMDB needs but that a truncated file lacks, or undefined if there is none.
+   * If the file ends before its last page, returns the number of a page that LMDB needs but cannot
+   * read. Returns undefined if there is no such page, or if the file has its full length.
    *
-   * An intact file can also end before its last page, because LMDB never writes a page that one
-   * transaction both allocates and frees. Only for such a short file does this method read the
-   * B-trees, to find out whether a missing page is in use.
+   * An intact file can be short too, because LMDB may skip writing a page that one transaction both
+   * allocates and frees. So this method reads the B-trees to find out which pages are in use.
    */
   missingPage(): number | undefined {
     const [meta] = this.metas
     const pageCount = Math.floor(this.#fileBytes / this.pageBytes)
     if (meta === undefined || meta.lastPage < pageCount) return undefined
+    // Pages 0 and 1 are the meta pages.
+    if (pageCount < 2) return 1
     for (const root of [meta.root, meta.freeListRoot]) {
       if (root > meta.lastPage) continue
       for (const { number, page } of this.#pagesBelow(root)) {
