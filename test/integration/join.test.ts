@@ -62,6 +62,7 @@ test('an instance says whom it waits for, and closes meanwhile', async () => {
   const first = await start(0, { mode: 'worker' })
   await start(1)
   await until(first, `no answer from ${addresses[2]} (connection refused)`)
+  await until(first, 'run an instance with a dataDirectory at every address')
   expect([first.id, first.clusterId]).toEqual([-1, ''])
   await expect(first.ready({ timeoutMs: 1 })).rejects.toThrow('the data directory is empty')
   await first.close()

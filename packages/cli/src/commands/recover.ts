@@ -63,8 +63,7 @@ async function confirm(): Promise<boolean> {
 function explained(error: unknown): unknown {
   if (!(error instanceof StorageError || error instanceof ConfigError)) return error
   const code = error instanceof StorageError ? error.code : undefined
-  printStatus(
-    `klamm: ${error.message}${code === 'inUse' ? '; stop the broker, and try again' : ''}`,
-  )
+  const lacksAdvice = code === 'inUse' && !/(stop the broker first|try again)$/.test(error.message)
+  printStatus(`klamm: ${error.message}${lacksAdvice ? ': stop the broker first' : ''}`)
   return new Exit(code === 'foreign' ? 'notFound' : 'failed')
 }

@@ -79,8 +79,8 @@ export function nextStep<S extends Sighting>(
   }
   if (unknown.length > 0) {
     return wait(
-      'a new cluster is formed only when it is certain that there is none; ' +
-        `no answer from ${named(unknown)}`,
+      `no answer from ${named(unknown)}, which may have the data of a cluster; to form a new ` +
+        'one, run an instance with a dataDirectory at every address that join leads to',
     )
   }
   const witness = sightings.find(
