@@ -16,7 +16,7 @@ export interface LookoutOptions extends SurveyEnv {
   readonly advertised: TcpAddress
   readonly identity: Identity
   readonly lineage: Lineage
-  readonly peers: Pick<PeerHosts, 'learn' | 'exchangeGreetings'>
+  readonly peers: Pick<PeerHosts, 'learn' | 'report' | 'exchangeGreetings'>
   readonly quorum: Pick<Broker['quorum'], 'controllerId' | 'leaderReported'>
   readonly random: Random
   readonly log: Logger
@@ -96,7 +96,7 @@ export class Lookout {
       peers.learn(answer.brokerId, at)
       const { controller } = answer
       if (controller === undefined || controller.brokerId === identity.brokerId) continue
-      peers.learn(controller.brokerId, controller.address)
+      peers.report(controller.brokerId, controller.address)
       quorum.leaderReported(controller.brokerId)
     }
     const wasAlone = this.#strangers.length === 0

@@ -38,6 +38,13 @@ test('a new registration is tried before what was learned earlier', () => {
   expect([fail(), fail(), fail()]).toEqual(['moved', 'configured', 'old'])
 })
 
+test("a third broker's report is tried, but does not replace what was learned", () => {
+  const { book, fail } = setUp()
+  book.learn(1, at('new'))
+  book.report(1, at('old'))
+  expect([fail(), fail(), fail(), fail()]).toEqual(['new', 'old', 'registered', 'configured'])
+})
+
 test('forgets the oldest of many brokers', () => {
   const { book } = setUp()
   for (let id = 2; id < 1_003; id++) book.learn(id, at(`${id}`))

@@ -10,11 +10,13 @@ export interface AddressSources {
 }
 
 interface Entry {
-  learned: Address | undefined
+  learned?: Address
+  /** The address that a third broker has named. It may be older than `learned`. */
+  reported?: Address
   /** The registered address when the entry was last used, as text. */
   registered: string | undefined
   /** The address that was tried last, if that failed, as text. */
-  failed: string | undefined
+  failed?: string | undefined
 }
 
 /** The number of brokers that are remembered. Beyond it, the oldest are forgotten. */
@@ -38,24 +40,31 @@ export class AddressBook {
     this.#set(brokerId, { learned: address, failed: undefined })
   }
 
+  /** Notes where a third broker says that a broker is. That address takes turns with the others. */
+  report(brokerId: number, address: Address): void {
+    this.#set(brokerId, { reported: address })
+  }
+
   /** Notes a failed attempt. That changes nothing if another address is to be tried by now. */
   failed(brokerId: number, address: Address): void {
     const [next, failed] = [this.find(brokerId), addressText(address)]
     if (next === undefined || addressText(next) !== failed) return
-    this.#set(brokerId, { learned: this.#entries.get(brokerId)?.learned, failed })
+    this.#set(brokerId, { failed })
   }
 
   find(brokerId: number): Address | undefined {
     const entry = this.#entries.get(brokerId)
     const registered = this.#sources.registered(brokerId)
     if (registered !== undefined && addressText(registered) !== entry?.registered) return registered
-    const all = [entry?.learned, registered, this.#sources.configured.get(brokerId)]
+    const configured = this.#sources.configured.get(brokerId)
+    const all = [entry?.learned, entry?.reported, registered, configured]
     const byText = new Map(all.flatMap(each => (each ? [[addressText(each), each] as const] : [])))
     const next = [...byText.keys()].indexOf(entry?.failed ?? '') + 1
     return [...byText.values()][next % byText.size]
   }
 
-  #set(brokerId: number, entry: Omit<Entry, 'registered'>): void {
+  #set(brokerId: number, change: Omit<Entry, 'registered'>): void {
+    const entry = { ...this.#entries.get(brokerId), ...change }
     const registered = this.#sources.registered(brokerId)
     this.#entries.delete(brokerId)
     this.#entries.set(brokerId, { ...entry, registered: registered && addressText(registered) })

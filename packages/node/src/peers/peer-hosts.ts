@@ -113,6 +113,11 @@ export class PeerHosts implements Network {
     this.#addresses.learn(brokerId, address)
   }
 
+  /** Notes where a third broker says that a broker is. */
+  report(brokerId: number, address: Address): void {
+    this.#addresses.report(brokerId, address)
+  }
+
   async listen(_self: Address, onStream: (stream: ByteStream) => void): Promise<Listener> {
     const { sockets, listen, log, clock } = this.#options
     const read = (value: unknown) => readGuestRequest(value) ?? readGreeting(value)
