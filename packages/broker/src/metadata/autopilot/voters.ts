@@ -76,24 +76,27 @@ const pollMs = { first: 20, later: 250 }
 /**
  * Takes the voters to the wanted ones, one change at a time. A change must leave a majority that
  * has responded since the change became due (PILOT-1). Recent contact is not enough: standbys that
- * have just lost power together would get the votes one after another.
+ * have just lost power together would get the votes one after another. Nor is any later contact: a
+ * message can arrive after its sender has died, so the voter must also have the log up to then.
  */
 export class VoterChanges {
   #goal = ''
   #dueSinceMs = 0
+  #dueIndex = 0
 
   next(members: Members, wanted: readonly number[], quorum: QuorumView, nowMs: number): VoterStep {
-    const isHeard = (sinceMs: number) => (voter: VoterId) => {
+    const isHeard = (sinceMs: number, index: number) => (voter: VoterId) => {
       if (members.get(voter.nodeId)?.hasEnded === true) return false
       if (sameVoter(voter, quorum.id)) return true
       const follower = quorum.followers.find(({ id }) => sameVoter(id, voter))
-      return (follower?.lastContactMs ?? Number.NEGATIVE_INFINITY) > sinceMs
+      if (follower === undefined || follower.matchIndex < index) return false
+      return (follower.lastContactMs ?? Number.NEGATIVE_INFINITY) > sinceMs
     }
     const { voters } = quorum.configuration
-    const isLive = isHeard(nowMs - liveWithinMs)
+    const isLive = isHeard(nowMs - liveWithinMs, 0)
     const change = nextChange(members, wanted, quorum, isLive)
     const goal = `${wanted.toSorted()}`
-    if (goal !== this.#goal || change === undefined) this.#dueSinceMs = nowMs
+    if (goal !== this.#goal || change === undefined) this.#becomeDue(quorum, nowMs)
     this.#goal = goal
     const isCommitted = quorum.configurationIndex <= quorum.commitIndex
     if (change === undefined) {
@@ -103,16 +106,21 @@ export class VoterChanges {
       const isSettled = isCommitted && isWanted && areLive
       return { change, wakeMs: isSettled ? undefined : nowMs + pollMs.later }
     }
-    const isProven = isHeard(Math.max(this.#dueSinceMs, nowMs - liveWithinMs))
+    const isProven = isHeard(Math.max(this.#dueSinceMs, nowMs - liveWithinMs), this.#dueIndex)
     const isAdded = change.kind === 'addVoter'
     const after = isAdded ? [...voters, change.voter] : voters.filter(each => each !== change.voter)
     const hasMajority = 2 * after.filter(isProven).length > after.length
     if (isCommitted && hasMajority && (!isAdded || isProven(change.voter))) {
-      this.#dueSinceMs = nowMs
+      this.#becomeDue(quorum, nowMs)
       return { change, wakeMs: nowMs + pollMs.first }
     }
     const isFresh = nowMs - this.#dueSinceMs < liveWithinMs
     return { change: undefined, wakeMs: nowMs + (isFresh ? pollMs.first : pollMs.later) }
+  }
+
+  #becomeDue({ lastIndex }: QuorumView, nowMs: number): void {
+    this.#dueSinceMs = nowMs
+    this.#dueIndex = lastIndex
   }
 }
 
