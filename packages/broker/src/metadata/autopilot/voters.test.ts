@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest'
+import type { Member } from './members.ts'
 import { type QuorumView, VoterChanges } from './voters.ts'
 
 const voters = [1, 2, 3].map(nodeId => ({ nodeId, directoryId: `disk-${nodeId}` }))
-const member = (id, intent) => [id, { id, intent, isActive: true, hasEnded: false }]
+const member = (id: number, intent: Member['intent']) =>
+  [id, { id, intent, isActive: true, hasEnded: false } as Member] as const
 const members = new Map([member(1, 'stay'), member(2, 'leave'), member(3, 'stay')])
 
 /** Broker 1 leads, and entry 50 says that broker 2 leaves. */
@@ -12,7 +14,12 @@ function quorum(lastContactMs: number, matchIndexOfThird: number): QuorumView {
     return { id, isVoter: true, state: 'replicate', matchIndex, lastContactMs }
   })
   const indexes = { configurationIndex: 10, commitIndex: 50, lastIndex: 50 }
-  return { id: voters[0], configuration: { voters }, followers, ...indexes }
+  return {
+    id: voters[0],
+    configuration: { voters },
+    followers,
+    ...indexes,
+  } as unknown as QuorumView
 }
 
 test('a message that was already on its way does not prove that a voter is alive', () => {
