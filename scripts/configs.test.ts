@@ -24,7 +24,7 @@ const source = filesBelow(
   ['.ts'],
 )
   .filter(path => !notReaders.test(path))
-  .concat('packages/protocol/src/replica-health.ts')
+  .concat('packages/protocol/src/replica-health.ts', 'packages/protocol/src/queue.ts')
   .map(path => readFile(path).replaceAll(/^\s*(\/\/|\/?\*).*$/gm, ''))
   .join('\n')
 

@@ -109,6 +109,9 @@ const table = {
   UnregisterController: { key: 94, flexibleSince: 0, allowedCallers: 'anyone' },
   DescribeSchedule: { key: 10_000, flexibleSince: 0, allowedCallers: 'anyone' },
   DescribeSharePartitions: { key: 10_001, flexibleSince: 0, allowedCallers: 'anyone' },
+  AlterJobs: { key: 10_002, flexibleSince: 0, allowedCallers: 'anyone' },
+  ClaimJobs: { key: 10_003, flexibleSince: 0, allowedCallers: 'anyone' },
+  DescribeJobs: { key: 10_004, flexibleSince: 0, allowedCallers: 'anyone' },
   ShareState: { key: 10_010, flexibleSince: 0, allowedCallers: 'peer' },
 } as const satisfies Record<string, ApiRow>
 

@@ -205,6 +205,7 @@ export {
   type InitProducerIdRequest,
   type InitProducerIdResponse,
 } from './apis/init-producer-id.ts'
+export * from './apis/jobs.ts'
 export { JoinGroup, type JoinGroupRequest, type JoinGroupResponse } from './apis/join-group.ts'
 export { LeaveGroup, type LeaveGroupRequest, type LeaveGroupResponse } from './apis/leave-group.ts'
 export {

@@ -31,11 +31,15 @@ export const jobHeaders = {
   stack: 'klamm.stack',
   /** On a dead-letter record that lacks the job's value: the reason why the value was omitted. */
   omitted: 'klamm.omitted',
+  /** In a job store: the job's own options, as the JSON of `JobRules`. */
+  rules: 'klamm.rules',
 } as const
 
 export const queueTopicConfigs = {
   scheduleTarget: 'klamm.schedule.target',
   queueGroup: 'klamm.queue.group',
+  store: 'klamm.queue.store',
+  name: 'klamm.queue.name',
 } as const
 
 export const queueGroupConfigs = {
@@ -49,6 +53,13 @@ export const queueGroupConfigs = {
   rateMax: 'klamm.rate.max',
   rateWindowMs: 'klamm.rate.window.ms',
   priorityTopics: 'klamm.priority.topics',
+  concurrency: 'klamm.concurrency',
+  groupConcurrency: 'klamm.groups.concurrency',
+  groupRateMax: 'klamm.groups.rate.max',
+  groupRateWindowMs: 'klamm.groups.rate.window.ms',
+  historyMs: 'klamm.history.ms',
+  historyJobs: 'klamm.history.jobs',
+  historyBytes: 'klamm.history.bytes',
 } as const
 
 const priorities = ['high', 'normal', 'low'] as const

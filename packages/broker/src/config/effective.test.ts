@@ -54,7 +54,7 @@ test('log.retention.ms overrides log.retention.minutes, which overrides the hour
 
 test('returns every topic config, sorted and with its documentation', () => {
   const entries = topicEntries(own(), layers())
-  expect(entries.length).toBe(43)
+  expect(entries.length).toBe(45)
   expect(entries.map(({ name }) => name)).toEqual(entries.map(({ name }) => name).sort())
   for (const { doc, value, isReadOnly } of entries) {
     expect(doc).toBeDefined()
@@ -113,6 +113,7 @@ test('the cluster-wide broker default lists only configs that were set cluster-w
 test('topicConfig() parses config strings into typed values', () => {
   expect(topicConfig(own(), layers())).toEqual({
     isCompacted: false,
+    isJobStore: false,
     isDeleted: true,
     compressionType: 'producer',
     compressionLevel: undefined,
@@ -163,7 +164,7 @@ test('a group config falls back to the broker’s group.* config', () => {
 
 test('returns every group config, including those without a broker-level synonym', () => {
   const entries = groupEntries(own(), layers())
-  expect(entries.length).toBe(31)
+  expect(entries.length).toBe(38)
   for (const { name, value, synonyms } of entries) {
     expect([name, synonyms[0]]).toMatchObject([name, { value, source: 'default' }])
   }

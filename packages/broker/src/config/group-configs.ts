@@ -80,6 +80,50 @@ export const groupConfigs = {
     oneOf: ['none', 'fixed', 'exponential'],
     doc: 'The back-off strategy that delays the redelivery of a released record.',
   },
+  'klamm.concurrency': {
+    type: 'int',
+    default: '0',
+    min: 0,
+    doc: 'Maximum number of running jobs in a job store, across all workers; 0 means no limit.',
+  },
+  'klamm.groups.concurrency': {
+    type: 'int',
+    default: '0',
+    min: 0,
+    doc: 'Maximum number of running jobs of each group (tenant) in a job store; 0 means no limit.',
+  },
+  'klamm.groups.rate.max': {
+    type: 'int',
+    default: '0',
+    min: 0,
+    doc:
+      'Maximum number of jobs of each group (tenant) that a job store starts per ' +
+      'klamm.groups.rate.window.ms; 0 means no limit.',
+  },
+  'klamm.groups.rate.window.ms': {
+    type: 'int',
+    default: '1000',
+    min: 1,
+    doc: 'The period to which klamm.groups.rate.max applies.',
+  },
+  'klamm.history.bytes': {
+    type: 'long',
+    default: '67108864',
+    min: 0,
+    doc: 'Maximum size of the completed and cancelled jobs that a job store keeps.',
+  },
+  'klamm.history.jobs': {
+    type: 'int',
+    default: '100000',
+    min: 0,
+    doc: 'Maximum number of completed and cancelled jobs that a job store keeps.',
+  },
+  'klamm.history.ms': {
+    type: 'long',
+    default: '86400000',
+    min: 0,
+    doc: 'How long a job store keeps a completed or cancelled job.',
+  },
   'klamm.ordered': {
     type: 'boolean',
     default: 'false',

@@ -46,6 +46,7 @@ export interface TopicConfig {
   readonly queueGroup: string | undefined
   /** Set for a schedule topic: the target topic to which records move when they are due. */
   readonly scheduleTarget: string | undefined
+  readonly isJobStore: boolean
 }
 
 /**
@@ -90,6 +91,7 @@ export function topicConfig(
     uncleanLeaderElection: isTrue(text('unclean.leader.election.enable')),
     acceptsDeadLetters: isTrue(text('errors.deadletterqueue.group.enable')),
     queueGroup: nameOf(text('klamm.queue.group')),
+    isJobStore: isTrue(text('klamm.queue.store')),
     scheduleTarget: nameOf(text('klamm.schedule.target')),
   }
 }

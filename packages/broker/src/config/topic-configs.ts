@@ -134,6 +134,18 @@ export const topicConfigs = {
       'The share group that consumes this topic as a queue. The partition leader deletes ' +
       'records once this group has finished processing them.',
   },
+  'klamm.queue.name': {
+    type: 'string',
+    default: '',
+    doc: "The name of the queue, if it is not the topic's because that cannot hold all characters.",
+  },
+  'klamm.queue.store': {
+    type: 'boolean',
+    default: 'false',
+    doc:
+      'Makes each partition a job store, which keeps the state of every job. Needs ' +
+      'klamm.queue.group, and cannot be turned off.',
+  },
   'klamm.schedule.target': {
     type: 'string',
     default: '',

@@ -45,6 +45,7 @@ import { FindCoordinator } from './find-coordinator.ts'
 import { Heartbeat } from './heartbeat.ts'
 import { IncrementalAlterConfigs } from './incremental-alter-configs.ts'
 import { InitProducerId } from './init-producer-id.ts'
+import { AlterJobs, ClaimJobs, DescribeJobs } from './jobs.ts'
 import { JoinGroup } from './join-group.ts'
 import { LeaveGroup } from './leave-group.ts'
 import { ListConfigResources } from './list-config-resources.ts'
@@ -149,5 +150,8 @@ export const apiSchemas: readonly ApiSchema[] = [
   DeleteShareGroupOffsets,
   DescribeSchedule,
   DescribeSharePartitions,
+  AlterJobs,
+  ClaimJobs,
+  DescribeJobs,
   ShareState,
 ]

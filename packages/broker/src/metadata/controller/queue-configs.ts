@@ -5,7 +5,7 @@ import { excerpt, listOf } from '../../config/definition.ts'
 import { brokerValue, topicValue } from '../../config/effective.ts'
 import { isTrue, nameOf } from '../../config/topic-config.ts'
 import { replicaMarks } from '../autopilot/topic-policy.ts'
-import { klammVersion, queuesEnabled, queuesLevel } from '../records/features.ts'
+import { jobStoresLevel, klammVersion, queuesLevel } from '../records/features.ts'
 import { configDefinition } from './config-schema.ts'
 import { type ControllerState, layersOf, refused } from './state.ts'
 import { isInternalTopic, problemWithTopicName } from './topic-names.ts'
@@ -15,6 +15,8 @@ type Values = ReadonlyMap<string, string>
 
 /** Maximum priority levels of a queue. Each level is a topic that every consumer fetches from. */
 const maxPriorityTopics = 10
+
+const jobStoreConfigs = /^klamm\.(queue\.(store|name)$|concurrency$|groups\.|history\.)/
 
 /**
  * Validates the queue configs of a topic or group against each other. `values` are its configs
@@ -32,7 +34,9 @@ export function problemWithQueueConfigs(
     if (problem !== undefined) return refused('INVALID_CONFIG', problem)
   }
   const conflict =
-    resource.type === 'topic' ? topicConflict(state, resource.name, values) : groupConflict(values)
+    resource.type === 'topic'
+      ? (topicConflict(state, resource.name, values) ?? storeConflict(state, before, values))
+      : groupConflict(values)
   return conflict === undefined ? undefined : refused('INVALID_CONFIG', conflict)
 }
 
@@ -43,9 +47,10 @@ function problemWithChange(
   value: string,
 ): string | undefined {
   if (replicaMarks.includes(name)) return undefined
-  if (name.startsWith('klamm.') && !queuesEnabled(state.image)) {
+  const level = jobStoreConfigs.test(name) ? jobStoresLevel : queuesLevel
+  if (name.startsWith('klamm.') && state.image.featureLevel(klammVersion) < level) {
     return (
-      `${name} requires the feature ${klammVersion} at level ${queuesLevel} or higher. ` +
+      `${name} requires the feature ${klammVersion} at level ${level} or higher. ` +
       'Run `klamm cluster upgrade` once all brokers run this release.'
     )
   }
@@ -78,6 +83,21 @@ function topicConflict(state: ControllerState, topic: string, values: Values): s
   }
   if (timestampType === 'LogAppendTime') return undefined
   return `klamm.schedule.target needs message.timestamp.type=LogAppendTime, got ${timestampType}`
+}
+
+function storeConflict(state: ControllerState, before: Values, values: Values): string | undefined {
+  const [store, group] = ['klamm.queue.store', 'klamm.queue.group']
+  if (!isTrue(values.get(store))) {
+    if (!isTrue(before.get(store))) return undefined
+    return `${store} cannot be turned off, because finished jobs would run again; delete the queue`
+  }
+  if (nameOf(values.get(group)) === undefined) return `${store} needs ${group}`
+  if (nameOf(values.get('klamm.schedule.target')) !== undefined) {
+    return `${store} cannot be combined with klamm.schedule.target`
+  }
+  const policy = topicValue('cleanup.policy', values, layersOf(state))?.trim()
+  if (policy === 'delete') return undefined
+  return `${store} needs cleanup.policy=delete, because compaction would remove jobs; got ${policy}`
 }
 
 function groupConflict(values: Values): string | undefined {

@@ -21,6 +21,9 @@ export const usersLevel = 2
  */
 export const queuesLevel = 3
 
+/** The minimum `klammVersion` level for job stores, whose logs hold batches of a new type. */
+export const jobStoresLevel = 4
+
 /**
  * Level 1 enables transactions, and level 2 the newer transaction protocol (KIP-890), which clients
  * then use. Unlike in Kafka, level 0 disables transactions: brokers without the feature do not
@@ -43,7 +46,7 @@ const metadataVersion = { name: 'metadata.version', minLevel: 25, maxLevel: 25 }
 
 /** The levels that this release supports. New clusters start at the highest. */
 export const supportedFeatures: readonly FeatureRange[] = [
-  { name: klammVersion, minLevel: 0, maxLevel: 3 },
+  { name: klammVersion, minLevel: 0, maxLevel: 4 },
   { name: transactionVersion, minLevel: 0, maxLevel: 2 },
   { name: groupVersion, minLevel: 0, maxLevel: 1 },
   { name: shareVersion, minLevel: 0, maxLevel: 2 },

@@ -1,0 +1,34 @@
+// AlterJobs (key 10002), ClaimJobs (10003) and DescribeJobs (10004), Klamm only: requests to the
+// leader of a job store's partition. Their bodies are JSON, with the types in jobs.ts.
+
+import { apiSchema, bytes, int16, int32, type Message, nullableString, string } from '../schema.ts'
+
+const messages = {
+  versions: [0, 0],
+  flexibleSince: 0,
+  request: { topic: string(), partitionIndex: int32(), body: bytes() },
+  response: {
+    /** How long the client is throttled because of a quota violation, in ms. */
+    throttleTimeMs: int32(),
+    /**
+     * After a retriable error the request may still have taken effect. INVALID_TOPIC_EXCEPTION
+     * means that the topic is not a job store, as far as this broker knows.
+     */
+    errorCode: int16(),
+    errorMessage: nullableString(),
+    /** Empty after an error. */
+    body: bytes(),
+  },
+} as const
+
+/** `AlterJobsBody`, answered with `AlterJobsResult`. */
+export const AlterJobs = apiSchema({ key: 10_002, name: 'AlterJobs', ...messages })
+
+/** `ClaimJobsBody`, answered with `ClaimJobsResult`. */
+export const ClaimJobs = apiSchema({ key: 10_003, name: 'ClaimJobs', ...messages })
+
+/** A `JobQuery`, answered with its result in `JobQueries`. */
+export const DescribeJobs = apiSchema({ key: 10_004, name: 'DescribeJobs', ...messages })
+
+export interface JobsRequest extends Message<typeof AlterJobs.request> {}
+export interface JobsResponse extends Message<typeof AlterJobs.response> {}

@@ -1,0 +1,510 @@
+// The bodies of the job store's requests and responses, which travel as JSON; see
+// docs/reference/job-store.md. Times are in ms since the epoch, and durations in ms. Optional
+// fields are left out, never null.
+
+/** Bytes as base64 text. */
+export type Base64 = string
+
+/**
+ * `blocked` jobs wait for their dependencies, and `suspended` jobs for a step. The last three
+ * states are final, until a job is retried.
+ */
+export const jobStates = [
+  'waiting',
+  'active',
+  'delayed',
+  'blocked',
+  'suspended',
+  'completed',
+  'dead',
+  'cancelled',
+] as const
+export type JobState = (typeof jobStates)[number]
+
+export const jobLimits = {
+  /** The body of a request, in UTF-16 units. */
+  requestLength: 8 * 1024 * 1024,
+  /** The operations, outcomes or ids of one request, and the jobs of one response. */
+  items: 1_000,
+  /** A job's data, result, progress or signal, before base64. */
+  payloadBytes: 1_048_576,
+  /** Names, groups and other labels. An id may have four times as many characters. */
+  labelLength: 256,
+  priority: 2_097_152,
+  attempts: 1_000,
+  /** The failed attempts that a job remembers; older ones are dropped. */
+  keptAttempts: 20,
+  errorLength: 4_096,
+  stackLength: 8_192,
+  logLines: 1_000,
+  logLineLength: 4_096,
+  /** The steps and signals of one job, and the size of their values as base64. */
+  steps: 1_000,
+  stepsLength: 4 * 1024 * 1024,
+  flowJobs: 1_000,
+  flowEdges: 5_000,
+  /** The jobs that one worker holds in one partition. */
+  capacity: 100_000,
+  waitMs: 60_000,
+} as const
+
+/** The numeric priorities of the named ones. A lower number runs first. */
+export const namedPriorities = { high: -1, normal: 0, low: 1 } as const
+
+export interface JobBackoff {
+  readonly delayMs: number
+  /** The delay doubles with each attempt up to this. A fixed back-off has `delayMs` here. */
+  readonly maxDelayMs: number
+  readonly jitter: number
+}
+
+/** A job's own options. In a produced record they are the JSON of the header `klamm.rules`. */
+export interface JobRules {
+  readonly priority?: number | undefined
+  /** The tenant or, in an ordered queue, the key. */
+  readonly group?: string | undefined
+  readonly attempts?: number | undefined
+  readonly backoff?: JobBackoff | undefined
+  /** Enforced by the worker. */
+  readonly timeoutMs?: number | undefined
+}
+
+export type JobHeader = readonly [key: string, value: Base64 | null]
+
+export interface JobPayload {
+  /** Null for a produced record without a value. */
+  readonly data: Base64 | null
+  /** The record's key, and those of its headers that the store does not interpret. */
+  readonly key?: Base64 | undefined
+  readonly headers?: readonly JobHeader[] | undefined
+}
+
+export interface NewJob extends JobPayload {
+  readonly id: string
+  readonly name: string
+  readonly rules?: JobRules | undefined
+  readonly runAt?: number | undefined
+  /**
+   * Set if the user chose the id. The job is dropped if an earlier one has reserved the id.
+   * - A number above 0 reserves it for that long, and while the job has not been due yet.
+   * - `finished` reserves it until the job has finished.
+   * - 0 drops nothing, ends a reservation, and replaces a delayed job that has the id.
+   */
+  readonly dedup?: number | 'finished' | undefined
+}
+
+export interface JobAddress {
+  readonly topic: string
+  readonly partition: number
+  readonly id: string
+}
+
+export interface FlowNode {
+  readonly ref: string
+  readonly topic: string
+  readonly partition: number
+  /** Its id must be new, and it must have no `dedup`. */
+  readonly job: NewJob
+  /** Indexes of earlier nodes. */
+  readonly dependsOn: readonly number[]
+  /** Whether the job runs although a dependency is dead or cancelled. Otherwise it is dead too. */
+  readonly runsAfterFailure?: boolean | undefined
+}
+
+/** Names one attempt: the job's number in its partition, and how often it has been claimed. */
+export type Claim = readonly [job: number, start: number]
+
+export interface JobRate {
+  readonly max: number
+  readonly windowMs: number
+}
+
+/** Replaces the queue's defaults for one group. A limit of 0 means none. */
+export interface GroupRules {
+  readonly concurrency?: number | undefined
+  readonly rate?: JobRate | undefined
+  readonly isPaused?: boolean | undefined
+}
+
+export interface SchedulerDefinition {
+  readonly id: string
+  /** Exactly one of `pattern` and `everyMs`, whose ticks are multiples of it since the epoch. */
+  readonly pattern?: string | undefined
+  readonly timeZone?: string | undefined
+  readonly everyMs?: number | undefined
+  readonly missed: 'skip' | 'once' | 'all'
+  /** If set, a tick adds nothing while the scheduler's last job has not finished. */
+  readonly skipsOverlap?: boolean | undefined
+  readonly name: string
+  readonly data: Base64 | null
+  readonly rules?: JobRules | undefined
+}
+
+/** The operations of AlterJobs, and their results. */
+export interface JobOperations {
+  /** False for a duplicate. */
+  add: [{ readonly job: NewJob }, boolean]
+  /** Sent to the partition of any of its nodes, which stores all of them in one commit. */
+  flow: [{ readonly id: string; readonly nodes: readonly FlowNode[] }, true]
+  /**
+   * The state before; null for an unknown id. An active job is cancelled at once, and its worker is
+   * told. Also ends the reservation of the id.
+   */
+  cancel: [{ readonly id: string }, JobState | null]
+  /**
+   * Deletes a job with its history, and ends the reservation of its id. False if it is unknown or
+   * not in the state `only`. Refused for an active job.
+   */
+  remove: [{ readonly id: string; readonly only?: JobState | undefined }, boolean]
+  /** Makes a finished job waiting, with all its attempts. False if it is in another state. */
+  retry: [{ readonly id: string; readonly only?: JobState | undefined }, boolean]
+  /** Makes a delayed job due now. False if it is in another state. */
+  promote: [{ readonly id: string }, boolean]
+  /** False for an unknown id. `rules` are merged. `runAt` needs a waiting or delayed job. */
+  update: [
+    {
+      readonly id: string
+      readonly data?: Base64 | undefined
+      readonly rules?: Omit<JobRules, 'group'> | undefined
+      readonly runAt?: number | undefined
+    },
+    boolean,
+  ]
+  /**
+   * Removes or retries some of the jobs in a state that were added (or, if finished, ended) no
+   * later than `until`, which defaults to now. Repeat with the returned `until` and `cursor` while
+   * there is a cursor.
+   */
+  bulk: [
+    {
+      readonly action: 'remove' | 'retry'
+      readonly state: Exclude<JobState, 'active'>
+      readonly group?: string | undefined
+      readonly until?: number | undefined
+      readonly cursor?: string | undefined
+    },
+    { readonly count: number; readonly until: number; readonly cursor?: string | undefined },
+  ]
+  pause: [{ readonly isPaused: boolean }, true]
+  /** Replaces the group's rules. */
+  setGroup: [{ readonly group: string; readonly rules: GroupRules }, true]
+  setScheduler: [{ readonly scheduler: SchedulerDefinition }, true]
+  removeScheduler: [{ readonly id: string }, boolean]
+  /** False if the job is unknown or finished, or has a signal of that name already. */
+  signal: [{ readonly id: string; readonly name: string; readonly value: Base64 }, boolean]
+  /** This one and the next two are false if the claim is not valid any more. */
+  progress: [{ readonly claim: Claim; readonly value: Base64 }, boolean]
+  log: [{ readonly claim: Claim; readonly text: string }, boolean]
+  /** Saves the result of `step.run`. A saved step never changes. */
+  step: [
+    {
+      readonly claim: Claim
+      readonly name: string
+      readonly value: Base64
+      readonly startedAt: number
+    },
+    boolean,
+  ]
+  /** Between brokers: an entry of another partition's outbox. */
+  deliver: [{ readonly source: string; readonly sequence: number; readonly message: string }, true]
+}
+
+type Tagged<Table extends { [N in keyof Table]: [unknown, unknown] }, Name extends keyof Table> = {
+  [N in Name]: { readonly op: N } & Table[N][0]
+}[Name]
+
+export type JobOperation<N extends keyof JobOperations = keyof JobOperations> = Tagged<
+  JobOperations,
+  N
+>
+
+/** An operation that was refused has changed nothing. */
+export interface JobRefusal {
+  readonly refused: 'INVALID_REQUEST' | 'MESSAGE_TOO_LARGE' | 'INVALID_RECORD_STATE'
+  readonly message: string
+}
+
+export interface AlterJobsBody {
+  /**
+   * A session has one request in flight to a partition, each with a higher sequence. The leader
+   * answers a repeated one with the stored results, for 15 minutes.
+   */
+  readonly session?: string | undefined
+  readonly sequence?: number | undefined
+  /** They take effect in order, and in one commit. */
+  readonly operations: readonly JobOperation[]
+}
+
+/**
+ * The results in the order of the operations. There may be fewer, but at least one: the others were
+ * not applied, and are to be sent in the next request.
+ */
+export type AlterJobsResult = readonly (JobOperations[keyof JobOperations][1] | JobRefusal)[]
+
+/** What a suspended job waits for. The first request with a name fixes its deadline or child. */
+export type StepWait =
+  | { readonly kind: 'sleep'; readonly name: string; readonly ms: number }
+  | { readonly kind: 'event'; readonly name: string; readonly ms?: number | undefined }
+  | {
+      readonly kind: 'invoke'
+      readonly name: string
+      readonly topic: string
+      readonly partition: number
+      readonly job: NewJob
+    }
+
+export type JobOutcome = { readonly claim: Claim } & (
+  | { readonly is: 'completed'; readonly result?: Base64 | undefined }
+  | {
+      readonly is: 'failed'
+      readonly error: string
+      readonly stack?: string | undefined
+      /** No further attempt. */
+      readonly isFinal?: boolean | undefined
+    }
+  /** The job returns to the queue without using an attempt. */
+  | { readonly is: 'released' }
+  /** The job is waiting again as soon as one of `waits` has ended. */
+  | { readonly is: 'suspended'; readonly waits: readonly StepWait[] }
+)
+
+/**
+ * Reports outcomes, renews all of the worker's claims, and claims jobs. A request ends the wait of
+ * the worker's previous one. A worker that is silent for `lockMs`, or for 5 s after its connection
+ * has closed, loses its claims. A new leader grants a full `lockMs`.
+ */
+export interface ClaimJobsBody {
+  /** Unique for the life of the worker. */
+  readonly worker: string
+  /** Higher in each request, repeated ones too. A request that was overtaken does nothing. */
+  readonly sequence: number
+  /** Shown with the worker's jobs. */
+  readonly label?: string | undefined
+  /** Repeating an outcome is safe. */
+  readonly outcomes?: readonly JobOutcome[] | undefined
+  /** The leader adds claims until the worker has this many in the partition. */
+  readonly capacity: number
+  /** How long to wait if there is nothing to respond with. Ignored with outcomes. */
+  readonly waitMs?: number | undefined
+  /**
+   * All claims of the worker in this partition, apart from `outcomes`. The leader releases the
+   * others, whose responses were lost. Give it in every request that waits or follows a failed one,
+   * but only if no other request of the worker is outstanding.
+   */
+  readonly held?: readonly Claim[] | undefined
+  /** The worker's last request: all its remaining claims are released. */
+  readonly leaves?: boolean | undefined
+}
+
+export interface JobStep {
+  readonly name: string
+  readonly kind: 'run' | StepWait['kind']
+  readonly startedAt: number
+  /** Missing while the job waits for the step. */
+  readonly endedAt?: number | undefined
+  readonly until?: number | undefined
+  /** Missing for a sleep, a wait that timed out, and a child without a result. */
+  readonly value?: Base64 | undefined
+  /** Why the child is dead or cancelled. */
+  readonly error?: string | undefined
+  readonly child?: JobAddress | undefined
+}
+
+export interface ClaimedJob extends JobPayload {
+  readonly claim: Claim
+  readonly id: string
+  readonly name: string
+  readonly rules?: JobRules | undefined
+  /** When the job was added or, if it was delayed, became due. */
+  readonly timestamp: number
+  readonly attemptsMade: number
+  /** One of `suspicions`, unless it is none. */
+  readonly suspicion?: number | undefined
+  readonly steps?: readonly JobStep[] | undefined
+  readonly hasDependencies?: boolean | undefined
+}
+
+export interface ClaimJobsResult {
+  /** For each outcome, the state that it led to; `stale` if its claim was not valid. */
+  readonly outcomes: readonly (JobState | 'stale' | JobRefusal)[]
+  readonly jobs: readonly ClaimedJob[]
+  /** Claims that the worker has lost. `cancelled` ones count towards `capacity` no longer. */
+  readonly revoked: readonly (readonly [...Claim, reason: 'cancelled' | 'lost'])[]
+  readonly lockMs: number
+}
+
+export interface JobAttempt {
+  readonly startedAt: number
+  readonly endedAt: number
+  readonly worker: string
+  readonly error: string
+  readonly stack?: string | undefined
+}
+
+export interface FlowLink extends JobAddress {
+  readonly ref: string
+}
+
+export interface JobDependency extends FlowLink {
+  /** Missing until the dependency has finished. */
+  readonly state?: 'completed' | 'dead' | 'cancelled' | undefined
+  readonly result?: Base64 | undefined
+  /** The result was too large to copy to all dependents; it is with the dependency. */
+  readonly isResultOmitted?: boolean | undefined
+  readonly error?: string | undefined
+}
+
+export const jobParts = [
+  'data',
+  'result',
+  'progress',
+  'attempts',
+  'log',
+  'steps',
+  'dependencies',
+  'dependents',
+] as const
+export type JobPart = (typeof jobParts)[number]
+
+/** The fields from `payload` on are present if their `JobPart` was requested and the job has it. */
+export interface DescribedJob {
+  readonly id: string
+  readonly name: string
+  readonly state: JobState
+  readonly rules?: JobRules | undefined
+  readonly addedAt: number
+  readonly timestamp: number
+  readonly attemptsMade: number
+  /** For a delayed job. */
+  readonly runAt?: number | undefined
+  /** Of the current or last attempt. */
+  readonly startedAt?: number | undefined
+  readonly finishedAt?: number | undefined
+  /** The label of an active job's worker. */
+  readonly worker?: string | undefined
+  /** Of the last failed attempt, or why the job is dead. Missing once the job has completed. */
+  readonly error?: string | undefined
+  readonly stack?: string | undefined
+  readonly flow?: { readonly id: string; readonly ref: string } | undefined
+  /** The job that invoked this one. */
+  readonly parent?: JobAddress | undefined
+  readonly payload?: JobPayload | undefined
+  readonly result?: Base64 | undefined
+  readonly progress?: Base64 | undefined
+  readonly attempts?: readonly JobAttempt[] | undefined
+  readonly log?: readonly (readonly [at: number, text: string])[] | undefined
+  /** In the order of their start. */
+  readonly steps?: readonly JobStep[] | undefined
+  /** Without their results, which the query `dependencies` pages through. */
+  readonly dependencies?: readonly JobDependency[] | undefined
+  readonly dependents?: readonly FlowLink[] | undefined
+}
+
+export interface DescribedGroup {
+  readonly group: string
+  readonly waiting: number
+  readonly active: number
+  readonly rules?: GroupRules | undefined
+  /** Why its waiting jobs do not start. */
+  readonly heldBy?: 'pause' | 'concurrency' | 'rate' | 'order' | undefined
+}
+
+export interface DescribedScheduler extends SchedulerDefinition {
+  readonly nextAt: number
+}
+
+export interface StoreSummary {
+  readonly counts: Readonly<Record<JobState, number>>
+  /** How many of the delayed jobs wait for a retry. */
+  readonly retrying: number
+  readonly oldestWaitingAt?: number | undefined
+  readonly nextDueAt?: number | undefined
+  readonly isPaused: boolean
+  /** Why no waiting job may start now. `groups`: each group with one is at its limit or paused. */
+  readonly heldBy?: 'pause' | 'concurrency' | 'rate' | 'groups' | undefined
+  readonly schedulers: number
+  /** Messages for other partitions and the dead letter topic that are not delivered yet. */
+  readonly outbox: number
+  /** Since the partition became a store. `failed` counts attempts. */
+  readonly totals: Readonly<Record<'added' | 'completed' | 'failed' | 'dead', number>>
+  /** Left out for a user who may not read the topic. */
+  readonly lastError?: { readonly at: number; readonly error: string } | undefined
+  /** The size of the store's rows. */
+  readonly bytes: number
+  /** The first 1,000 workers. */
+  readonly workers: readonly {
+    readonly label: string
+    readonly capacity: number
+    readonly active: number
+  }[]
+}
+
+export interface PageQuery {
+  readonly limit: number
+  readonly cursor?: string | undefined
+}
+
+/** The work per request is bounded, so a page can be short or empty and still have a cursor. */
+export interface Page<Item> {
+  readonly items: readonly Item[]
+  readonly cursor?: string | undefined
+}
+
+export interface JobEvent {
+  readonly id: string
+  /** Null if the id is unknown when the watch starts. The watch ends with a final state. */
+  readonly state: JobState | null
+  readonly progress?: Base64 | undefined
+  readonly result?: Base64 | undefined
+  readonly error?: string | undefined
+  readonly attemptsMade?: number | undefined
+}
+
+/** The queries of DescribeJobs, and their results. */
+export interface JobQueries {
+  summary: [Record<never, never>, StoreSummary]
+  /** The latest job with each id. There may be fewer results than ids, but at least one. */
+  find: [
+    { readonly ids: readonly string[]; readonly parts?: readonly JobPart[] | undefined },
+    readonly (DescribedJob | null)[],
+  ]
+  /** For each id, whether `add` would drop a job with it. */
+  reserved: [{ readonly ids: readonly string[] }, readonly boolean[]]
+  /**
+   * Waiting jobs are listed by when they became so, delayed jobs by due time, finished jobs by
+   * their end, and the others by when they were added. `run` lists waiting jobs by group and then
+   * in the order in which they start. An item's `cursor` continues after it.
+   */
+  list: [
+    PageQuery & {
+      readonly state?: JobState | undefined
+      readonly order?: 'oldest' | 'newest' | 'run' | undefined
+      readonly name?: string | undefined
+      readonly group?: string | undefined
+      /** Text that the id, the name, the error or the data as UTF-8 must contain. */
+      readonly search?: string | undefined
+      readonly parts?: readonly JobPart[] | undefined
+    },
+    Page<DescribedJob & { readonly cursor: string }>,
+  ]
+  dependencies: [PageQuery & { readonly id: string }, Page<JobDependency>]
+  /** The groups that have waiting or active jobs or rules, by name; or only `group`. */
+  groups: [PageQuery & { readonly group?: string | undefined }, Page<DescribedGroup>]
+  schedulers: [PageQuery, Page<DescribedScheduler>]
+  /**
+   * Changes the ids that a watcher follows, and waits for their events: one for the current state
+   * of each added id, and one for each progress and end. A request ends the wait of the previous
+   * one. After a failed request, or if `isNew` is unexpected, use a new watcher and add all ids.
+   */
+  watch: [
+    {
+      readonly watcher: string
+      readonly add?: readonly string[] | undefined
+      readonly remove?: readonly string[] | undefined
+      readonly waitMs: number
+    },
+    { readonly isNew: boolean; readonly events: readonly JobEvent[] },
+  ]
+}
+
+export type JobQuery<N extends keyof JobQueries = keyof JobQueries> = Tagged<JobQueries, N>
