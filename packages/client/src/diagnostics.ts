@@ -43,11 +43,28 @@ export interface ProcessEvent {
   /** Offset of the first message. */
   readonly offset: number
   readonly messages: readonly ProcessedMessage[]
+  /** Set if the handler is a worker's, and runs one job of a job store. */
+  readonly job?:
+    | {
+        readonly id: string
+        readonly name: string
+        readonly attemptsMade: number
+        /** False for a retry, and for a job that continues after waiting for a step. */
+        readonly isFirstRun: boolean
+      }
+    | undefined
   /**
    * Calls the handler. A subscriber of the `start` event may replace this function to run the
    * handler in an async context of its own, such as that of a tracing span.
    */
   around: <T>(handler: () => T) => T
+}
+
+/** One call of the function of `step.run`, until its result is stored. */
+export interface StepEvent extends Pick<ProcessEvent, 'clientId' | 'around'> {
+  readonly queue: string
+  readonly jobId: string
+  readonly name: string
 }
 
 const prefix = 'klamm:client:'
@@ -90,6 +107,8 @@ export const diagnostics = {
    * { clientId, groupId, topic, partition, offset, messages, around }.
    */
   consumerProcess: tracing<ProcessEvent>('consumer.process'),
+  /** Traces one durable step of a job: { clientId, queue, jobId, name, around }. */
+  jobStep: tracing<StepEvent>('job.step'),
   /** An offset commit succeeded or failed: { clientId, groupId, offsets, error }. */
   consumerCommit: plain('consumer.commit'),
   /** The coordinator acknowledged a heartbeat: { clientId, groupId, generationId }. */

@@ -185,19 +185,50 @@ export type {
 } from './producer/transaction/transaction.ts'
 export type { DeadLetterSelection, DeadLetters } from './queue/dead-letters.ts'
 export { UnrecoverableError } from './queue/errors.ts'
+export type {
+  AddedFlow,
+  FlowJob,
+  InvokeOptions,
+  JobDependency,
+  JobReference,
+  QueueReference,
+  Steps,
+} from './queue/flow-types.ts'
+export type {
+  DrainOptions,
+  FailedAttempt,
+  GroupInfo,
+  GroupOptions,
+  GroupPage,
+  JobChanges,
+  JobDetails,
+  JobFilter,
+  JobInfo,
+  JobPage,
+  JobState,
+  PageOptions,
+  QueueSummary,
+  StepInfo,
+} from './queue/lookup-types.ts'
 export type { Queue } from './queue/queue.ts'
 export type {
   AddedJob,
   AddOptions,
+  BatchHandler,
+  BatchJob,
+  BatchWorkerOptions,
   BulkJob,
   DeadLetter,
   DelayedJob,
+  GroupLimits,
+  HistoryOptions,
   Job,
   JobContext,
   JobCounts,
   JobHandler,
   JobOptions,
   JobPriority,
+  JobRunOptions,
   JobScheduler,
   JobStatus,
   JobTemplate,
@@ -209,7 +240,7 @@ export type {
   WaitOptions,
   WorkerOptions,
 } from './queue/types.ts'
-export type { WorkerEvents } from './queue/worker/job-processor.ts'
+export type { WorkerEvents } from './queue/worker/job-source.ts'
 export type { Worker } from './queue/worker/worker.ts'
 export { bytes, float64, int32, int64, string } from './serde/formats.ts'
 export { json } from './serde/json.ts'

@@ -13,8 +13,11 @@ import { Pipeline, type PipelineOptions, pipelineOptionsOf } from './pipeline/pi
 import type { RawData } from './producer/messages.ts'
 import { Producer } from './producer/producer.ts'
 import type { ProducerOptions } from './producer/producer-options.ts'
-import { openQueue, type Queue } from './queue/queue.ts'
+import type { AddedFlow, FlowJob } from './queue/flow-types.ts'
+import type { Queue } from './queue/queue.ts'
+import { Queues } from './queue/queues.ts'
 import { listQueues } from './queue/setup.ts'
+import { addFlow } from './queue/store/flows.ts'
 import type { QueueOptions } from './queue/types.ts'
 import { minBrokerCloseMs } from './share/core/limits.ts'
 import { ShareConsumer } from './share/share-consumer.ts'
@@ -24,7 +27,7 @@ import type { ShareConsumerOptions } from './share/share-options.ts'
 export class Kafka {
   readonly #options: KafkaOptions
   readonly #owner: ClientOwner | undefined
-  #queueBrokers: SharedBrokers | undefined
+  #queuesOnceUsed: Queues | undefined
 
   /**
    * Does not connect. Throws ERR_INVALID_ARGUMENT if an option is invalid. When the optional
@@ -98,9 +101,18 @@ export class Kafka {
     name: string,
     options: QueueOptions<Data, Result> = {},
   ): Promise<Queue<Data, Result>> {
-    this.#queueBrokers ??= new SharedBrokers()
-    const open = (): ClientCore => openCore(this.#options, undefined, this.#queueBrokers)
-    return openQueue({ openCore: open, owner: this.#owner }, name, options)
+    return this.#queues.open(name, options)
+  }
+
+  /**
+   * Adds jobs that depend on each other, in any queues: all of them, or none. A job starts once the
+   * jobs in its `dependsOn` have finished, and `job.dependencies()` has their results.
+   */
+  addFlow<Ref extends string>(
+    jobs: readonly FlowJob<Ref>[],
+    options: { readonly signal?: AbortSignal | undefined } = {},
+  ): Promise<AddedFlow<Ref>> {
+    return addFlow(this.#queues, jobs, options)
   }
 
   /** The names of the cluster's job queues, sorted. */
@@ -119,6 +131,16 @@ export class Kafka {
     const core = this.#openCore()
     this.#owner?.adopt(ownedClient(core))
     return core
+  }
+
+  get #queues(): Queues {
+    if (this.#queuesOnceUsed !== undefined) return this.#queuesOnceUsed
+    const brokers = new SharedBrokers()
+    this.#queuesOnceUsed = new Queues(
+      () => openCore(this.#options, undefined, brokers),
+      this.#owner,
+    )
+    return this.#queuesOnceUsed
   }
 
   #producerOn<K, V>(core: ClientCore, options: ProducerOptions<K, V>): Producer<K, V> {

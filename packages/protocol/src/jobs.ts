@@ -254,7 +254,12 @@ export type StepWait =
     }
 
 export type JobOutcome = { readonly claim: Claim } & (
-  | { readonly is: 'completed'; readonly result?: Base64 | undefined }
+  | {
+      readonly is: 'completed'
+      readonly result?: Base64 | undefined
+      /** Why the result is missing. It is the `error` of the completed job and of its event. */
+      readonly error?: string | undefined
+    }
   | {
       readonly is: 'failed'
       readonly error: string
@@ -284,6 +289,8 @@ export interface ClaimJobsBody {
   readonly outcomes?: readonly JobOutcome[] | undefined
   /** The leader adds claims until the worker has this many in the partition. */
   readonly capacity: number
+  /** Jobs with a higher suspicion are left for other workers. Default: no limit. */
+  readonly maxSuspicion?: number | undefined
   /** How long to wait if there is nothing to respond with. Ignored with outcomes. */
   readonly waitMs?: number | undefined
   /**
@@ -489,7 +496,10 @@ export interface JobQueries {
   ]
   dependencies: [PageQuery & { readonly id: string }, Page<JobDependency>]
   /** The groups that have waiting or active jobs or rules, by name; or only `group`. */
-  groups: [PageQuery & { readonly group?: string | undefined }, Page<DescribedGroup>]
+  groups: [
+    PageQuery & { readonly group?: string | undefined },
+    Page<DescribedGroup & { readonly cursor: string }>,
+  ]
   schedulers: [PageQuery, Page<DescribedScheduler>]
   /**
    * Changes the ids that a watcher follows, and waits for their events: one for the current state

@@ -108,12 +108,13 @@ test(
     const open = (options: unknown) => () => kafka.queue('mail', any(options))
     const cases: [() => unknown, string][] = [
       [
-        () => kafka.queue('a:b'),
-        "the name of a queue must be 1 to 200 letters, digits, '.', '_' or '-'",
+        () => kafka.queue('a\nb'),
+        'the name of a queue must be 1 to 200 characters, without control characters',
       ],
       [() => kafka.queue('mail.later'), "'.later' is reserved for the internal topics"],
       [open({ defaultJobOptions: {} }), 'set attempts and backoff directly'],
-      [open({ concurrency: 2 }), 'queue.worker(handler, { concurrency })'],
+      [open({ timeout: 2 }), 'queue.worker(handler, { timeout })'],
+      [open({ concurrency: 2 }), 'klamm queue upgrade mail'],
       [open({ attempts: 0 }), 'attempts must be an integer from 1 to 1000, got 0'],
       [
         open({ backoff: 1_000 }),
@@ -122,16 +123,18 @@ test(
       [open({ limiter: { max: 1 } }), 'limiter.duration must be an integer'],
       [open({ create: false, attempts: 2 }), 'attempts must not be set with create: false'],
       [
-        add({ attempts: 3 }),
-        'attempts is not an option of a job; set it for the queue: kafka.queue(name, { attempts })',
+        add({ limiter: false }),
+        'limiter is not an option of a job; set it for the queue: kafka.queue(name, { limiter })',
       ],
+      [add({ attempts: 3 }), 'the job option attempts needs a job store'],
       [add({ dealy: 3 }), 'the options are delay, runAt,'],
       [add({ delay: -1 }), 'delay must be a number of ms'],
       [
         add({ runAt: 'soon' }),
         "runAt must be a Date or ms since the epoch, before the year 10000, got 'soon'",
       ],
-      [add({ priority: 1 }), "priority must be 'high' or 'normal' or 'low', got 1"],
+      [add({ priority: 'top' }), "priority must be 'high' or 'normal' or 'low', got 'top'"],
+      [add({ priority: 1 }), 'a numeric priority needs a job store'],
       [add({ priority: 'high' }), "requires kafka.queue('mail', { priorities: true })"],
       [add({ key: 'k' }), "requires kafka.queue('mail', { ordered: true })"],
       [add({ dedupFor: 1 }), 'dedupFor requires a jobId'],
@@ -146,7 +149,7 @@ test(
       [() => queue.worker(() => {}, any({ limiter: {} })), 'kafka.queue(name, { limiter })'],
       [() => queue.worker(() => {}, { concurrency: 0 }), 'concurrency must be an integer from 1'],
       [() => queue.worker('./job.js'), "new URL('./job.js', import.meta.url), got './job.js'"],
-      [() => queue.upsertJobScheduler('s', any({ every: 10 })), 'use a cron pattern with seconds'],
+      [() => queue.upsertJobScheduler('s', any({ every: 10 })), 'every needs a job store'],
       [() => queue.upsertJobScheduler('s', { pattern: 'often' }), 'often'],
       [() => queue.upsertJobScheduler('s', { pattern: '* * * * *', tz: 'Mars/Base' }), 'Mars/Base'],
       [

@@ -6,7 +6,7 @@
 // QUE-3 a confirmed completion is final            QUE-6 no aborted, removed or dropped job runs
 // SHR-5 only committed jobs are delivered
 
-import { priorityTopicOf } from '@klamm/protocol'
+import { type JobPriority, priorityTopicOf } from '@klamm/protocol'
 import { demand } from '../violation.ts'
 import { cronIntervalMs, type JobGhost, queueName } from './job-ghost.ts'
 import type { LoggedJob } from './job-log.ts'
@@ -96,7 +96,7 @@ function checkEnqueued({ ghost, records, maxSkewMs }: QueueHistory): void {
     )
     demand('QUE-6', cancellation !== 'removed', () => `${where}, although it was removed`)
     const isInPlace =
-      topic === priorityTopicOf(queueName, options.priority ?? 'normal') &&
+      topic === priorityTopicOf(queueName, (options.priority ?? 'normal') as JobPriority) &&
       record.key === options.key
     demand(
       'QUE-4',

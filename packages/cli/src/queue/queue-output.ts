@@ -85,6 +85,8 @@ export async function printQueue(
     backoff: backoffText(backoff),
     limiter: limiter === false ? 'none' : `${limiter.max} jobs in ${limiter.duration} ms`,
     deadLetterRetention: `${settings.deadLetterRetention} ms`,
+    groups: settings.groups && JSON.stringify(settings.groups),
+    history: settings.history && JSON.stringify(settings.history),
   })
 }
 

@@ -18,9 +18,9 @@ import { within } from './with-timeout.ts'
 /**
  * A traffic type that gets its own connection to each broker. Responses arrive in request order, so
  * on a shared connection a long poll, a pending JoinGroup or a Produce waiting for replication
- * would block later requests.
+ * would block later requests. The `poll` lanes carry the waiting requests of job stores.
  */
-export type Lane = 'main' | 'produce' | 'fetch' | 'coordinator'
+export type Lane = 'main' | 'produce' | 'fetch' | 'coordinator' | `poll-${number}`
 
 export interface RequestOptions {
   readonly signal?: AbortSignal | undefined

@@ -70,6 +70,8 @@ export class Call {
   readonly promise: Promise<unknown>
   /** The API version in which the request was written; -1 until then. */
   version = -1
+  /** When the request was written, on a connection with unordered responses (monotonic ms). */
+  writtenAtMs = 0
   /** Called when a written request times out or is aborted before its response arrives. */
   onAbandoned: ((call: Call, why: 'timeout' | 'abort') => void) | undefined
   readonly #body: Body

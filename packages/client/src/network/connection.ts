@@ -217,6 +217,7 @@ export class Connection {
     this.#lastCorrelationId = (correlationId + 1) & 0x7fffffff
     if (call.hasAnswer) {
       if (this.#inFlight.size === 0) this.#oldestAtMs = this.#options.clock.monotonicMs()
+      if (this.#isUnordered) call.writtenAtMs = this.#options.clock.monotonicMs()
       this.#inFlight.set(correlationId, call)
       this.#silenceTimer ??= this.#options.clock.setTimer(silentMs, this.#onSilence)
       call.onAbandoned = this.#onAbandoned
@@ -231,11 +232,16 @@ export class Connection {
 
   readonly #onSilence = (): void => {
     this.#silenceTimer = undefined
-    const oldest = [...this.#inFlight.values()].find(({ isOver }) => !isOver)
-    if (oldest === undefined) return
+    const open = [...this.#inFlight.values()].filter(({ isOver }) => !isOver)
+    if (open.length === 0) return
     const { clock, requestTimeoutMs, onSilent } = this.#options
-    const askedToWaitMs = Math.max(0, oldest.timeoutMs - requestTimeoutMs)
-    const leftMs = this.#oldestAtMs + askedToWaitMs + silentMs - clock.monotonicMs()
+    const dueAtMs = ({ timeoutMs, writtenAtMs }: Call): number =>
+      Math.max(this.#oldestAtMs, writtenAtMs) + Math.max(0, timeoutMs - requestTimeoutMs)
+    const next = this.#isUnordered ? open : open.slice(0, 1)
+    const dueMs = next.reduce((ms, call) => Math.min(ms, dueAtMs(call)), Number.POSITIVE_INFINITY)
+    const untilSilentMs = dueMs + silentMs - clock.monotonicMs()
+    // A later request can be due before those in flight if responses are unordered.
+    const leftMs = this.#isUnordered ? Math.min(untilSilentMs, silentMs) : untilSilentMs
     this.#isSilent = leftMs <= 0
     this.#silenceTimer = clock.setTimer(
       this.#isSilent ? silentBrokerRefreshMs : leftMs,

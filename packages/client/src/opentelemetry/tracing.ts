@@ -15,7 +15,7 @@ import {
   type TracerProvider,
   trace,
 } from '@opentelemetry/api'
-import { diagnostics, type ProcessEvent, type SendEvent } from '../diagnostics.ts'
+import { diagnostics, type ProcessEvent, type SendEvent, type StepEvent } from '../diagnostics.ts'
 import { KafkaError } from '../errors.ts'
 import type { RecordMetadata } from '../producer/messages.ts'
 import { contextOf } from './propagation.ts'
@@ -34,8 +34,8 @@ interface Ended {
 
 /**
  * Enables tracing for all clients in this process. Creates a span for every `producer.send()`, and
- * a span around every call of a handler passed to `consumer.run()`. Dispose of the returned object
- * to stop tracing.
+ * a span around every call of a handler passed to `consumer.run()`. Queues get a span for each
+ * `add`, attempt and step. Dispose of the returned object to stop tracing.
  */
 export function traceClients({ tracerProvider }: TracingOptions = {}): Disposable {
   const tracer = (tracerProvider ?? trace).getTracer('@klamm/client')
@@ -58,10 +58,17 @@ export function traceClients({ tracerProvider }: TracingOptions = {}): Disposabl
     asyncEnd: (event: ProcessEvent & Ended) => end(spans.get(event), event),
     error: () => {},
   }
+  const steps = {
+    ...handlers,
+    start: (event: StepEvent) => void spans.set(event, startStep(tracer, event)),
+    asyncEnd: (event: StepEvent & Ended) => end(spans.get(event), event),
+  }
+  diagnostics.jobStep.subscribe(steps)
   diagnostics.producerSend.subscribe(sends)
   diagnostics.consumerProcess.subscribe(handlers)
   return {
     [Symbol.dispose]() {
+      diagnostics.jobStep.unsubscribe(steps)
       diagnostics.producerSend.unsubscribe(sends)
       diagnostics.consumerProcess.unsubscribe(handlers)
     },
@@ -76,25 +83,44 @@ function startSend(tracer: Tracer, { clientId, topic, messages, headers }: SendE
 }
 
 function startProcess(tracer: Tracer, event: ProcessEvent): Span {
-  const { clientId, groupId, topic, partition, offset, messages } = event
+  const { clientId, groupId, topic, partition, offset, messages, job } = event
   const [first] = messages
   const isOne = messages.length === 1 && first !== undefined
   const attributes = {
     ...describe('process', clientId, topic, messages.length),
     'messaging.destination.partition.id': `${partition}`,
     ...(groupId === undefined ? {} : { 'messaging.consumer.group.name': groupId }),
-    ...(isOne ? { 'messaging.kafka.offset': offset } : {}),
+    ...(isOne && job === undefined ? { 'messaging.kafka.offset': offset } : {}),
+    ...(job && {
+      'messaging.message.id': job.id,
+      'klamm.job.name': job.name,
+      'klamm.job.attempt': job.attemptsMade + 1,
+    }),
     ...(isOne && typeof first.key === 'string' ? { 'messaging.kafka.message.key': first.key } : {}),
     ...(isOne && first.value === null ? { 'messaging.kafka.message.tombstone': true } : {}),
   }
   // Do not use the active context as the parent: it belongs to the code that called
-  // `consumer.run()`, whose span ended long ago.
-  const parent = isOne ? contextOf(first) : ROOT_CONTEXT
+  // `consumer.run()`, whose span ended long ago. A job's later runs may be days after it was added,
+  // so they start their own traces.
+  const parent = isOne && job?.isFirstRun !== false ? contextOf(first) : ROOT_CONTEXT
   const links = messages.flatMap(linkTo)
   const options = { kind: SpanKind.CONSUMER, attributes, links }
   const span = tracer.startSpan(`process ${topic}`, options, parent)
   const own = trace.setSpan(parent, span)
   event.around = handler => context.with(own, handler)
+  return span
+}
+
+function startStep(tracer: Tracer, event: StepEvent): Span {
+  const { queue, jobId, name } = event
+  const attributes = {
+    'messaging.destination.name': queue,
+    'messaging.message.id': jobId,
+    'klamm.step.name': name,
+  }
+  const span = tracer.startSpan(`step ${name}`, { attributes })
+  const own = trace.setSpan(context.active(), span)
+  event.around = work => context.with(own, work)
   return span
 }
 
@@ -121,9 +147,9 @@ function linkTo(message: ProcessEvent['messages'][number]): Link[] {
 
 /** Returns the partition and offset span attributes, if the `send` contained a single record. */
 function placeOf(result: unknown): Attributes {
-  const [first, second] = result as readonly RecordMetadata[]
-  if (first === undefined || second !== undefined) return {}
-  const { partition, offset } = first
+  const [first, second] = (Array.isArray(result) ? result : []) as Partial<RecordMetadata>[]
+  if (first?.partition === undefined || second !== undefined) return {}
+  const { partition, offset = -1 } = first
   return {
     'messaging.destination.partition.id': `${partition}`,
     ...(offset < 0 ? {} : { 'messaging.kafka.offset': offset }),

@@ -2,7 +2,7 @@
 // queue's own errors.
 
 import { KafkaError } from '../errors.ts'
-import type { ErrorFields } from './thrown.ts'
+import { asError, type ErrorFields } from './thrown.ts'
 
 /**
  * A job handler throws this error to move the job to the dead letter topic without further
@@ -23,6 +23,49 @@ export function isUnrecoverable({ name }: ErrorFields): boolean {
 export function needsKlamm(feature: string): KafkaError {
   const message = `${feature} needs a Klamm cluster, but the brokers are Apache Kafka`
   return new KafkaError('ERR_UNSUPPORTED_VERSION', message)
+}
+
+export function needsStore(
+  { name, isKlamm, hasStores }: { name: string; isKlamm: boolean; hasStores: boolean },
+  feature: string,
+): KafkaError {
+  if (!isKlamm) return needsKlamm(feature)
+  const first = hasStores ? 'run' : 'update all brokers, run klamm cluster upgrade, and then'
+  const problem = `${feature} needs a job store, but queue ${name} is not one yet`
+  const advice = `${first} klamm queue upgrade ${name}`
+  return new KafkaError('ERR_UNSUPPORTED_VERSION', `${problem}; ${advice}`)
+}
+
+export function cancelledError(id: string): KafkaError {
+  return new KafkaError('ERR_JOB_CANCELLED', `job ${id} was cancelled`)
+}
+
+export function lockLostError(id: string, cause: unknown): KafkaError {
+  const message = `job ${id} lost its lock and may run again: ${asError(cause).message}`
+  return new KafkaError('ERR_LOCK_LOST', message, { cause })
+}
+
+export function workerClosedError(): KafkaError {
+  return new KafkaError('ERR_CLOSED', 'the worker was closed before the job had finished')
+}
+
+export function waitTimeoutError(queue: string, id: string, timeoutMs: number): KafkaError {
+  const message =
+    `timed out after ${timeoutMs} ms waiting for the result of job ${id} in queue ${queue}; ` +
+    'the job may still run'
+  return new KafkaError('ERR_JOB_TIMEOUT', message)
+}
+
+/** Why a finished job has no result; undefined if it has one. */
+export function endError(
+  job: string,
+  state: string | null,
+  error: string | undefined,
+): KafkaError | undefined {
+  if (state === 'cancelled') return new KafkaError('ERR_JOB_CANCELLED', `${job} was cancelled`)
+  if (state === 'dead') return new KafkaError('ERR_JOB_FAILED', `${job} failed: ${error}`)
+  if (error === undefined) return undefined
+  return new KafkaError('ERR_SERIALIZATION', `${job} completed, but ${error}`)
 }
 
 export function closedError(queue: string): KafkaError {

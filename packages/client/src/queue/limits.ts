@@ -113,3 +113,41 @@ export const maxTimerMs = 2 ** 31 - 1
  * jobs in memory.
  */
 export const maxListed = 10_000
+
+export const maxBatchSize = 10_000
+
+export const defaultWaitMs = 300_000
+
+/**
+ * How long a request for jobs waits at a broker if it also serves to notice that the broker has
+ * gone silent. That takes 2 s more, so a longer wait would outlast the 3 s in which the broker is
+ * replaced. Brokers of 0.2.0 log a fetch that waits for a second as a slow request.
+ */
+export const shortPollMs = 900
+
+/** How long the other requests wait. It decides what an idle queue costs. */
+export const longPollMs = 30_000
+
+/** The waiting requests on one connection. A broker stops reading a connection at 128 requests. */
+export const pollsPerConnection = 100
+
+/**
+ * How long a worker without free slots waits before it asks a partition for cancellations. Most
+ * jobs end sooner, and save that request.
+ */
+export const listenDelayMs = 50
+
+/** How long a change to a job store is retried: as long as a producer retries a record. */
+export const deliveryMs = 120_000
+
+/** How long the leader of a queue that was just upgraded may not know that yet. */
+export const upgradeLagMs = 10_000
+
+/** The requests to each partition for one page of a listing, which bounds the work of a filter. */
+export const maxPageRounds = 20
+
+/**
+ * The minimum time that `close` waits for the last jobs and events to be stored, even if its own
+ * timeout has expired.
+ */
+export const minFlushMs = 2_000

@@ -3,12 +3,26 @@
 
 import { Buffer } from 'node:buffer'
 import { maxJobIdBytes, maxScheduleTimeMs } from '@klamm/protocol'
+import { jobLimits } from '@klamm/protocol/jobs'
 import { invalid } from '../errors.ts'
 import { formatValue } from './errors.ts'
-import { maxLabelLength, maxListed, maxTimerMs } from './limits.ts'
-import type { JobOptions, ListOptions, QueueOptions, SettingOptions } from './types.ts'
+import { defaultWaitMs, maxLabelLength, maxListed, maxTimerMs } from './limits.ts'
+import type {
+  GroupLimits,
+  JobOptions,
+  JobRunOptions,
+  JobTemplate,
+  ListOptions,
+  QueueOptions,
+  RepeatOptions,
+  SettingOptions,
+  WaitOptions,
+} from './types.ts'
 
-export const settingNames = [
+/** The settings that only a job store has. */
+export const storeSettingNames = ['concurrency', 'groups', 'history'] as const
+
+const settingNames = [
   'attempts',
   'backoff',
   'limiter',
@@ -17,9 +31,15 @@ export const settingNames = [
   'partitions',
   'replicationFactor',
   'deadLetterRetention',
+  ...storeSettingNames,
 ] as const
 
-export const jobOptionNames = ['delay', 'runAt', 'priority', 'key', 'jobId', 'dedupFor'] as const
+export const runOptionNames = ['priority', 'attempts', 'backoff', 'timeout'] as const
+
+/** The options of a job whose id the user cannot choose. */
+export const unnamedJobOptionNames = ['delay', 'runAt', ...runOptionNames, 'key', 'group'] as const
+
+export const jobOptionNames = [...unnamedJobOptionNames, 'jobId', 'dedupFor'] as const
 
 const queueOptionHint = (name: string): string =>
   `set it for the queue: kafka.queue(name, { ${name} })`
@@ -27,7 +47,7 @@ const workerOptionHint = (name: string): string =>
   `set it for the worker: queue.worker(handler, { ${name} })`
 const jobOptionHint = (name: string): string =>
   `set it for the job: queue.add(name, data, { ${name} })`
-const removed = 'remove it: finished jobs are deleted automatically, and dead letters expire'
+const removed = 'set history or deadLetterRetention in the options of the queue'
 const locks = 'remove it: locks are renewed automatically, and jobs of a crashed worker run again'
 
 /**
@@ -35,8 +55,8 @@ const locks = 'remove it: locks are renewed automatically, and jobs of a crashed
  * exists only in BullMQ or pg-boss.
  */
 const advice: ReadonlyMap<string, string> = new Map([
-  ...settingNames.map(name => [name, queueOptionHint(name)] as const),
   ...jobOptionNames.map(name => [name, jobOptionHint(name)] as const),
+  ...settingNames.map(name => [name, queueOptionHint(name)] as const),
   ...Object.entries({
     concurrency: workerOptionHint('concurrency'),
     timeout: workerOptionHint('timeout'),
@@ -44,11 +64,11 @@ const advice: ReadonlyMap<string, string> = new Map([
     defaultJobOptions: 'set attempts and backoff directly in the options of the queue',
     connection: 'remove it: the queue connects with the options of its Kafka client',
     repeat: 'use queue.upsertJobScheduler(id, { pattern })',
-    every: "use a cron pattern with seconds, such as { pattern: '*/10 * * * * *' }",
+    every: 'use queue.upsertJobScheduler(id, { every })',
     deduplication: 'use jobId and dedupFor',
     debounce: 'set jobId, delay and dedupFor: 0, so that a new job replaces the delayed job',
-    group: 'set the job option key instead, and open the queue with ordered: true',
-    parent: 'flows are not supported; add the next job from the handler',
+    parent: 'use kafka.addFlow with dependsOn',
+    children: 'use dependsOn, with the refs of other jobs of the flow',
     lifo: "jobs run oldest first; use priority: 'high' instead",
     autorun: 'a worker starts when it is created; call worker.pause() to pause it',
     useWorkerThreads:
@@ -83,6 +103,10 @@ export function checkInteger(name: string, value: unknown, min: number, max: num
   throw invalid(`${name} must be an integer from ${min} to ${max}, got ${formatValue(value)}`)
 }
 
+export function checkDuration(name: string, value: unknown): void {
+  checkNumber(name, value, 100 * yearMs, ' of ms')
+}
+
 function checkNumber(name: string, value: unknown, max: number, unit = ''): void {
   if (typeof value === 'number' && value >= 0 && value <= max) return
   throw invalid(`${name} must be a number${unit} from 0 to ${max}, got ${formatValue(value)}`)
@@ -113,7 +137,14 @@ export function checkOneOf(name: string, value: unknown, allowed: readonly unkno
 }
 
 export function checkQueueOptions<D, R>(options: QueueOptions<D, R>): void {
-  checkNames('a queue', options, [...settingNames, 'create', 'data', 'result', 'signal'])
+  const isObject = typeof options === 'object' && options !== null
+  checkNames('a queue', isObject ? { ...options, legacy: undefined } : options, [
+    ...settingNames,
+    'create',
+    'data',
+    'result',
+    'signal',
+  ])
   for (const name of ['ordered', 'priorities', 'create'] as const) {
     checkOneOf(name, options[name], [true, false])
   }
@@ -146,12 +177,32 @@ function checkSettings(options: SettingOptions): void {
     const value = options[name as keyof typeof ranges]
     if (value !== undefined) checkInteger(name, value, 1, max)
   }
-  const { backoff, limiter } = options
-  if (limiter !== undefined && limiter !== false) {
-    checkNames('limiter', limiter, ['max', 'duration'])
-    checkInteger('limiter.max', limiter.max, 1, maxTimerMs)
-    checkInteger('limiter.duration', limiter.duration, 1, maxTimerMs)
+  const { backoff, groups, history } = options
+  checkLimits('', options)
+  checkBackoff(backoff)
+  if (groups !== undefined) {
+    checkNames('groups', groups, ['concurrency', 'limiter'])
+    checkLimits('groups.', groups)
   }
+  if (history === undefined) return
+  const most = { age: 100 * yearMs, count: maxTimerMs, bytes: Number.MAX_SAFE_INTEGER }
+  checkNames('history', history, Object.keys(most))
+  for (const name of ['age', 'count', 'bytes'] as const) {
+    if (history[name] !== undefined) checkInteger(`history.${name}`, history[name], 0, most[name])
+  }
+}
+
+export function checkLimits(prefix: string, { concurrency, limiter }: GroupLimits): void {
+  if (concurrency !== undefined && concurrency !== false) {
+    checkInteger(`${prefix}concurrency`, concurrency, 1, maxTimerMs)
+  }
+  if (limiter === undefined || limiter === false) return
+  checkNames(`${prefix}limiter`, limiter, ['max', 'duration'])
+  checkInteger(`${prefix}limiter.max`, limiter.max, 1, maxTimerMs)
+  checkInteger(`${prefix}limiter.duration`, limiter.duration, 1, maxTimerMs)
+}
+
+function checkBackoff(backoff: JobRunOptions['backoff']): void {
   if (backoff === undefined || backoff === false) return
   if (typeof backoff !== 'object' || backoff === null) {
     const forms = "{ type: 'fixed' | 'exponential', delay } or false"
@@ -171,8 +222,8 @@ function checkSettings(options: SettingOptions): void {
  * names depend on the method.
  */
 export function checkJobOptions(options: JobOptions): void {
-  const { delay, runAt, priority, key, jobId, dedupFor } = options
-  if (delay !== undefined) checkNumber('delay', delay, 100 * yearMs, ' of ms')
+  const { delay, runAt, key, group, jobId, dedupFor } = options
+  if (delay !== undefined) checkDuration('delay', delay)
   if (runAt !== undefined) {
     if (delay !== undefined) throw invalid('delay and runAt must not both be set')
     const atMs = typeof runAt === 'object' ? runAt?.getTime?.() : runAt
@@ -181,16 +232,56 @@ export function checkJobOptions(options: JobOptions): void {
       throw invalid(`runAt must be ${rule}, got ${formatValue(runAt)}`)
     }
   }
-  checkOneOf('priority', priority, ['high', 'normal', 'low'])
+  checkRunOptions(options)
+  if (group !== undefined) checkLabel('group', group)
   if (key !== undefined) checkLabel('key', key)
   if (jobId !== undefined) checkLabel('jobId', jobId)
   if (dedupFor === undefined) return
   if (jobId === undefined) throw invalid('dedupFor requires a jobId')
-  checkInteger('dedupFor', dedupFor, 0, 100 * yearMs)
+  if (typeof dedupFor === 'string') checkOneOf('dedupFor', dedupFor, ['finished'])
+  else checkInteger('dedupFor', dedupFor, 0, 100 * yearMs)
 }
 
-export function limitOf(where: string, options: ListOptions): number {
-  checkNames(where, options, ['limit'])
+function checkRunOptions({ priority, attempts, backoff, timeout }: JobRunOptions): void {
+  const most = jobLimits.priority
+  if (typeof priority === 'number') checkInteger('priority', priority, -most, most)
+  else if (priority !== undefined) checkOneOf('priority', priority, ['high', 'normal', 'low'])
+  if (attempts !== undefined) checkInteger('attempts', attempts, 1, jobLimits.attempts)
+  if (timeout !== undefined) checkInteger('timeout', timeout, 1, maxTimerMs)
+  checkBackoff(backoff)
+}
+
+/** The broker, not the client, validates the cron pattern and the time zone. */
+export function checkScheduler(id: string, repeat: RepeatOptions, template: JobTemplate): void {
+  checkLabel('the id of a scheduler', id)
+  checkNames('a scheduler', repeat, ['pattern', 'every', 'tz', 'missed', 'overlap'])
+  checkNames("a scheduler's job template", template, ['name', 'data', 'opts'])
+  const { pattern, every, tz, missed, overlap } = repeat
+  const { name = id, opts = {} } = template
+  if (every === undefined) checkLabel('pattern', pattern)
+  else if (pattern === undefined && tz === undefined) checkInteger('every', every, 1, 100 * yearMs)
+  else throw invalid('every must not be combined with pattern or tz')
+  if (tz !== undefined) checkLabel('tz', tz)
+  checkOneOf('missed', missed, ['skip', 'once', 'all'])
+  checkOneOf('overlap', overlap, ['allow', 'skip'])
+  checkLabel('the name of a job', name)
+  checkNames("a scheduler's jobs", opts, [...runOptionNames, 'key', 'group'])
+  checkJobOptions(opts)
+}
+
+export function waitOptionsOf(options: WaitOptions = {}): WaitOptions & { timeoutMs: number } {
+  checkNames('waitUntilFinished', options, ['timeoutMs', 'signal', 'onProgress'])
+  const { timeoutMs = defaultWaitMs } = options
+  checkInteger('timeoutMs', timeoutMs, 1, maxTimerMs)
+  return { ...options, timeoutMs }
+}
+
+export function limitOf(
+  where: string,
+  options: ListOptions,
+  others: readonly string[] = [],
+): number {
+  checkNames(where, options, ['limit', ...others])
   const { limit = 100 } = options
   checkInteger('limit', limit, 1, maxListed)
   return limit

@@ -3,15 +3,15 @@
 
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
-import { deadLetterFields } from './dead-letter-record.ts'
-import { countDeadLetters } from './dead-letters.ts'
-import { countDueJobs, describeDueJobs, type RecentOutcomes } from './due-jobs.ts'
+import { deadLetterFields } from './legacy/dead-letter-record.ts'
+import { countDeadLetters } from './legacy/dead-letters.ts'
+import { countDueJobs, describeDueJobs, type RecentOutcomes } from './legacy/due-jobs.ts'
 import { offsetAt, readPage } from './log-reader.ts'
 import { Payloads } from './records.ts'
 import { countDelayed, listDelayed } from './schedule.ts'
 import {
   exists,
-  isKlammCluster,
+  findQueue,
   notFound,
   type QueueContext,
   readSettings,
@@ -19,7 +19,7 @@ import {
   type TopicStates,
   topicStates,
 } from './stored-queue.ts'
-import { checkQueueName, topicsOf } from './topics.ts'
+import { checkQueueName } from './topics.ts'
 import type { DelayedJob, JobCounts, QueueSettings } from './types.ts'
 
 const noData = { serialize: () => '', deserialize: () => undefined }
@@ -39,15 +39,14 @@ export class QueueInspector {
   /** Rejects with UNKNOWN_TOPIC_OR_PARTITION if there is no such queue. */
   static async open(core: ClientCore, name: string): Promise<QueueInspector> {
     checkQueueName(name)
-    const address = { core, name, topics: topicsOf(name) }
+    const address = await findQueue(core, name)
     const states = await topicStates(address)
     if (states.normal === 'missing' || states.events === 'missing') throw notFound(name)
     if (states.normal === 'denied') {
       const message = `cannot describe queue ${name}: not authorized to describe the topic ${name}`
       throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', message, { topic: name })
     }
-    const isKlamm = await isKlammCluster(address)
-    return new QueueInspector({ ...address, isKlamm, openCore: () => core }, states)
+    return new QueueInspector({ ...address, openCore: () => core }, states)
   }
 
   private constructor(context: QueueContext, states: TopicStates) {

@@ -1,37 +1,46 @@
-// The public `Queue` class. It validates arguments and delegates the work to the other modules in
-// this directory.
+// The public `Queue` class. It validates arguments and delegates the work to the queue's backend.
 
 import { once } from '@klamm/base/env'
-import { type ClientOwner, ownedClient, requireOpenOwner } from '../client-owner.ts'
-import type { ClientCore } from '../core.ts'
+import type { ClientOwner } from '../client-owner.ts'
 import { invalid } from '../errors.ts'
-import type { RecordMetadata } from '../producer/messages.ts'
 import { Producer } from '../producer/producer.ts'
+import type { JobReceipt, QueueBackend, QueueParts } from './backend.ts'
 import { DeadLetters } from './dead-letters.ts'
-import { listDueJobs } from './due-jobs.ts'
-import { closedError, formatValue, needsKlamm } from './errors.ts'
-import { JobWatcher, type ReaderPositions } from './events/job-watcher.ts'
-import { JobCanceller } from './job-canceller.ts'
-import { JobProducer, type OutgoingJob } from './job-producer.ts'
-import { maxTimerMs } from './limits.ts'
+import { closedError, formatValue, hasCode, needsStore } from './errors.ts'
+import { LegacyQueue } from './legacy/legacy-queue.ts'
+import { maxBatchSize, maxTimerMs, minFlushMs } from './limits.ts'
+import type {
+  DrainOptions,
+  GroupOptions,
+  GroupPage,
+  JobChanges,
+  JobDetails,
+  JobFilter,
+  JobPage,
+  PageOptions,
+  QueueSummary,
+} from './lookup-types.ts'
 import {
   checkInteger,
   checkJobId,
+  checkJobOptions,
   checkLabel,
   checkNames,
-  checkQueueOptions,
+  checkScheduler,
   jobOptionNames,
   limitOf,
+  waitOptionsOf,
 } from './options.ts'
-import { countJobs } from './queue-inspector.ts'
 import { Payloads } from './records.ts'
-import { listDelayed, listSchedulers, schedulerMessage, schedulerPrefix } from './schedule.ts'
-import { deleteQueue, type OpenedQueue, setUp } from './setup.ts'
-import { isKlammCluster, type QueueContext, readSettings } from './stored-queue.ts'
-import { checkQueueName, topicsOf } from './topics.ts'
+import { schedulerPrefix } from './schedule.ts'
+import { deleteQueue, type OpenedQueue } from './setup.ts'
+import { type StoreHost, StoreQueue } from './store/store-queue.ts'
+import { type QueueContext, readSettings } from './stored-queue.ts'
 import type {
   AddedJob,
   AddOptions,
+  BatchHandler,
+  BatchWorkerOptions,
   BulkJob,
   DelayedJob,
   JobCounts,
@@ -48,89 +57,82 @@ import type {
   WaitOptions,
   WorkerOptions,
 } from './types.ts'
-import type { WorkerQueue } from './worker/job-processor.ts'
-import { closeOverrunMs, defaultCloseMs, start, Worker } from './worker/worker.ts'
+import {
+  closeOverrunMs,
+  defaultCloseMs,
+  destroy,
+  moveTo,
+  start,
+  Worker,
+  workerOptionNames,
+} from './worker/worker.ts'
 
-export interface QueueHost {
-  readonly openCore: () => ClientCore
+/** What a queue needs of the `Kafka` object that opened it. */
+export interface QueueHost extends StoreHost {
   readonly owner: ClientOwner | undefined
 }
+
+/** The symbols that name the `Queue` methods that are internal to this package. */
+export const storeFor = Symbol('storeFor')
+export const switchToStore = Symbol('switchToStore')
 
 const addOptionNames = ['transaction', 'signal']
 const singleAddOptionNames = [...jobOptionNames, ...addOptionNames]
 const noOptions = {}
 
 /**
- * The minimum time that `close` waits for the last jobs and events to be stored, even if its own
- * timeout has expired.
- */
-const minFlushMs = 2_000
-
-export async function openQueue<Data, Result>(
-  host: QueueHost,
-  name: string,
-  options: QueueOptions<Data, Result>,
-): Promise<Queue<Data, Result>> {
-  checkQueueName(name)
-  checkQueueOptions(options)
-  requireOpenOwner(host.owner)
-  const core = host.openCore()
-  let queue: Queue<Data, Result> | undefined
-  const destroy = (): Promise<void> => core[Symbol.asyncDispose]()
-  host.owner?.adopt(
-    ownedClient(core, {
-      close: timeoutMs => queue?.close({ timeoutMs }) ?? destroy(),
-      closeOverrunMs: closeOverrunMs + minFlushMs,
-    }),
-  )
-  try {
-    const address = { core, name, topics: topicsOf(name) }
-    const isKlamm = await isKlammCluster(address, options.signal)
-    const context = { ...address, openCore: host.openCore, isKlamm }
-    queue = new Queue(context, host.owner, await setUp(context, options), options)
-    return queue
-  } catch (error) {
-    await destroy()
-    throw error
-  }
-}
-
-/**
  * A job queue. Each job runs at least once, and is retried until it completes or is dead-lettered.
  */
 export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable {
   readonly name: string
+  /** The queue's topic and group id: its name, unless that cannot be the name of a topic. */
+  readonly topic: string
   readonly deadLetters: DeadLetters<Data>
   readonly #context: QueueContext
-  readonly #owner: ClientOwner | undefined
-  readonly #parts: WorkerQueue<Data, Result>
-  readonly #jobs: JobProducer<Data>
-  readonly #canceller: JobCanceller
-  readonly #watcher: JobWatcher<Result>
+  readonly #host: QueueHost
+  readonly #opened: OpenedQueue
+  readonly #parts: QueueParts<Data, Result>
   readonly #workers = new Set<Worker<Data, Result>>()
+  #backend: QueueBackend<Data, Result>
+  #producer: Producer | undefined
   #isClosing = false
   #closeAtMs = Number.POSITIVE_INFINITY
 
   /** Do not call this directly; use `kafka.queue`. Takes ownership of `context.core`. */
   constructor(
     context: QueueContext,
-    owner: ClientOwner | undefined,
+    host: QueueHost,
     opened: OpenedQueue,
     options: QueueOptions<Data, Result>,
   ) {
     const { core, name, topics } = context
-    const producer = new Producer(core, { allowAutoTopicCreation: false })
-    const data = new Payloads('data', name, options.data)
-    const results = new Payloads('result', topics.events, options.result)
     this.name = name
-    this.deadLetters = new DeadLetters(context, producer, data, () => this.#jobs.stamp(false))
+    this.topic = topics.normal
+    this.deadLetters = new DeadLetters(() => this.#backend.deadLetters)
     this.#context = context
-    this.#owner = owner
-    this.#parts = { context, producer, data, results, subscription: opened.subscription }
-    this.#jobs = new JobProducer(context, producer, data, opened)
-    this.#canceller = new JobCanceller(context, producer)
-    this.#watcher = new JobWatcher(context, results)
-    core.scope.signal.addEventListener('abort', () => void this.#watcher.close())
+    this.#host = host
+    this.#opened = opened
+    this.#parts = {
+      context,
+      data: new Payloads('data', topics.normal, options.data),
+      results: new Payloads('result', topics.events, options.result),
+      producer: () => {
+        this.#producer ??= new Producer(core, { allowAutoTopicCreation: false })
+        return this.#producer
+      },
+    }
+    this.#backend = opened.isStore
+      ? new StoreQueue(this.#parts, opened, host)
+      : new LegacyQueue(this.#parts, opened)
+    core.scope.signal.addEventListener('abort', () => void this.#backend.close(0))
+  }
+
+  /**
+   * Whether the queue is a job store. If not, the methods and options that are new in 0.3.0 reject
+   * with ERR_UNSUPPORTED_VERSION.
+   */
+  get isStore(): boolean {
+    return this.#backend instanceof StoreQueue
   }
 
   /**
@@ -143,10 +145,11 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
     options?: JobOptions & AddOptions,
   ): Promise<AddedJob<Result>> {
     if (options !== undefined) checkNames('a job', options, singleAddOptionNames)
-    const job = this.#jobs.prepare(name, data, options, options)
-    const positions = this.#watcher.positions()
-    const [stored] = await this.#jobs.send(job.topic, [job.message], options ?? noOptions)
-    return this.#added(job, stored, positions)
+    const job = { name, data, opts: options }
+    checkJob(job, options ?? noOptions)
+    const backend = this.#backend
+    const [receipt] = await backend.add([job], options ?? noOptions)
+    return this.#added(name, receipt as JobReceipt, backend)
   }
 
   /**
@@ -160,13 +163,14 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
     checkNames('addBulk', options, addOptionNames)
     if (!Array.isArray(jobs))
       throw invalid(`addBulk requires an array of jobs, got ${formatValue(jobs)}`)
-    const outgoing = (jobs as readonly BulkJob<Data>[]).map(job => {
+    const names = (jobs as readonly BulkJob<Data>[]).map(job => {
       checkBulkJob(job)
-      return this.#jobs.prepare(job.name, job.data, job.opts, options)
+      checkJob(job, options)
+      return job.name
     })
-    const positions = this.#watcher.positions()
-    const stored = await this.#jobs.sendAll(outgoing, options)
-    return outgoing.map((job, i) => this.#added(job, stored[i], positions))
+    const backend = this.#backend
+    const receipts = await backend.add(jobs, options)
+    return receipts.map((receipt, i) => this.#added(names[i] as string, receipt, backend))
   }
 
   /**
@@ -178,56 +182,83 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
     handler: JobHandler<Data, Result> | URL | string,
     options: WorkerOptions = {},
   ): Worker<Data, Result> {
-    if (this.#isClosing || this.#context.core.scope.signal.aborted) throw closedError(this.name)
-    const core = this.#context.openCore()
-    try {
-      const worker = new Worker(core, this.#parts, handler, options)
-      const close = (timeoutMs: number): Promise<void> => worker.close({ timeoutMs })
-      const closing = { isConsumer: true, close, defaultCloseMs, closeOverrunMs }
-      this.#owner?.adopt(ownedClient(core, closing))
-      this.#workers.add(worker)
-      void worker[start]().finally(() => this.#workers.delete(worker))
-      return worker
-    } catch (error) {
-      void core[Symbol.asyncDispose]()
-      throw error
+    this.#requireOpen()
+    checkNames('a worker', options, workerOptionNames)
+    return this.#start(new Worker(this.#context, this.#backend, handler, options))
+  }
+
+  /**
+   * Starts a worker whose handler gets up to `size` jobs at a time. Each job has its own outcome
+   * and attempts. A job's last retry runs in a batch of its own, so that no other job can fail it.
+   */
+  batchWorker(
+    handler: BatchHandler<Data, Result>,
+    options: BatchWorkerOptions,
+  ): Worker<Data, Result> {
+    this.#requireOpen()
+    const store = this[storeFor]('batchWorker')
+    checkNames('a batch worker', options, ['size', 'maxWait', ...workerOptionNames])
+    const { size, maxWait: maxWaitMs = 0 } = options
+    checkInteger('size', size, 1, maxBatchSize)
+    checkInteger('maxWait', maxWaitMs, 0, maxTimerMs)
+    if (typeof handler !== 'function') {
+      throw invalid(`the handler of a batch worker must be a function, got ${formatValue(handler)}`)
     }
+    const batching = { handler, size, maxWaitMs }
+    return this.#start(
+      new Worker(this.#context, store, () => undefined as Result, options, batching),
+    )
   }
 
   /**
    * Cancels a job. Resolves with `removed` if the job was still delayed, in which case it never
-   * runs. Otherwise resolves with `requested`: workers skip the job, or abort its signal if it is
-   * already running. A finished job is not affected.
+   * runs. Otherwise resolves with `requested`: the job does not start any more, and its signal
+   * aborts if it is already running. A finished job is not affected.
    */
   async cancel(id: string): Promise<'removed' | 'requested'> {
     checkJobId(id)
     if (id.startsWith(schedulerPrefix)) {
       throw invalid(`cannot cancel ${formatValue(id)}: it is a scheduler; use removeJobScheduler`)
     }
-    return await this.#canceller.cancel(id, this.#jobs.stamp(true))
+    return await this.#backend.cancel(id)
   }
 
   /**
    * Like `AddedJob.waitUntilFinished`, but takes a job id, so it works in any process. The result
-   * remains available for up to an hour after the job has finished.
+   * remains available for as long as the queue's `history`.
    */
   async waitUntilFinished(id: string, options?: WaitOptions): Promise<Result> {
     checkJobId(id)
-    return await this.#watcher.wait({ id }, options)
+    return await this.#wait({ id }, this.#backend, options)
   }
 
-  /** Returns the status of a job. Its progress and final result remain available for an hour. */
+  /** Returns the status of a job. `getJob` tells more, and also whether the id is unknown. */
   async getJobStatus(id: string): Promise<JobStatus<Result>> {
     checkJobId(id)
-    return await this.#watcher.status(id)
+    return await this.#backend.status(id)
   }
 
   /**
-   * Counts the jobs in each state. The counts come from several brokers, so a job that changes
-   * state during the call may be missed or counted twice.
+   * Returns the latest job with this id; undefined if there is none, or its history has expired.
    */
+  async getJob(id: string): Promise<JobDetails<Data, Result> | undefined> {
+    checkJobId(id)
+    return await this[storeFor]('getJob').reader.job(id)
+  }
+
+  /** Lists jobs page by page, newest first. */
+  async getJobs(filter: JobFilter = {}): Promise<JobPage<Data, Result>> {
+    return await this[storeFor]('getJobs').reader.page(filter)
+  }
+
+  /** Counts the jobs in the four main states; `getSummary` has all states. */
   async getJobCounts(): Promise<JobCounts> {
-    return await countJobs(this.#context)
+    return await this.#backend.counts()
+  }
+
+  /** Returns the counts of all states, the workers, and what holds up waiting jobs. */
+  async getSummary(): Promise<QueueSummary> {
+    return await this[storeFor]('getSummary').reader.summary()
   }
 
   /** Reads the queue's current settings from the cluster. */
@@ -237,29 +268,94 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
 
   /** Lists the due jobs that are not finished, including running ones, in the order they run. */
   async getWaiting(options: ListOptions = {}): Promise<WaitingJob<Data>[]> {
-    return await listDueJobs(this.#context, this.#parts.data, limitOf('getWaiting', options))
+    return await this.#backend.waiting(limitOf('getWaiting', options))
   }
 
   /** Lists delayed jobs, starting with the one that is due soonest. */
   async getDelayed(options: ListOptions = {}): Promise<DelayedJob<Data>[]> {
-    const limit = limitOf('getDelayed', options)
-    return this.#context.isKlamm ? await listDelayed(this.#context, this.#parts.data, limit) : []
+    return await this.#backend.delayed(limitOf('getDelayed', options))
+  }
+
+  /**
+   * Runs a completed, dead or cancelled job again, with all its attempts. Resolves with false if
+   * the job is unknown or has not finished.
+   */
+  async retry(id: string): Promise<boolean> {
+    checkJobId(id)
+    return await this[storeFor]('retry').control.retry(id)
+  }
+
+  /** Makes a delayed job due now. Resolves with false if the job is unknown or not delayed. */
+  async promote(id: string): Promise<boolean> {
+    checkJobId(id)
+    return await this[storeFor]('promote').control.promote(id)
+  }
+
+  /**
+   * Changes a job's data or options; a running attempt keeps the old ones. Resolves with false if
+   * the job is unknown.
+   */
+  async update(id: string, changes: JobChanges<Data>): Promise<boolean> {
+    checkJobId(id)
+    return await this[storeFor]('update').control.update(id, changes)
+  }
+
+  /**
+   * Deletes a job with its history, and frees its id. Resolves with false if the job is unknown.
+   * Rejects with INVALID_RECORD_STATE while it is running.
+   */
+  async remove(id: string): Promise<boolean> {
+    checkJobId(id)
+    return await this[storeFor]('remove').control.remove(id)
+  }
+
+  /** Deletes all waiting and delayed jobs, or those in other states. Resolves with their number. */
+  async drain(options: DrainOptions = {}): Promise<number> {
+    return await this[storeFor]('drain').control.drain(options)
+  }
+
+  /**
+   * Sends a JSON value to `step.waitForEvent(name)` of a job, which need not be waiting yet.
+   * Resolves with false if the job is unknown or finished, or already has a signal of this name.
+   */
+  async signal(id: string, name: string, value?: unknown): Promise<boolean> {
+    checkJobId(id)
+    checkLabel('the name of a signal', name)
+    return await this[storeFor]('signal').control.signal(id, name, value)
+  }
+
+  /** Stops all workers from starting jobs, until `resume`. Jobs can still be added. */
+  async pause(): Promise<void> {
+    await this[storeFor]('pause').control.setPaused(true)
+  }
+
+  /** Lets the workers start jobs again after `pause`. */
+  async resume(): Promise<void> {
+    await this[storeFor]('resume').control.setPaused(false)
+  }
+
+  /** Pauses or resumes one group, or gives it limits of its own. */
+  async setGroup(id: string, options: GroupOptions): Promise<void> {
+    checkLabel('the id of a group', id)
+    await this[storeFor]('setGroup').groups.set(id, options)
+  }
+
+  /** Lists the groups that have waiting or running jobs, or options of their own, by their id. */
+  async getGroups(options: PageOptions & { readonly id?: string } = {}): Promise<GroupPage> {
+    return await this[storeFor]('getGroups').groups.page(options)
   }
 
   /**
    * Creates or replaces a scheduler, which makes the brokers add a job at each time that matches a
-   * cron pattern. It is safe for every process to call this method at startup.
+   * cron pattern or an interval. It is safe for every process to call this method at startup.
    */
   async upsertJobScheduler(
     id: string,
     repeat: RepeatOptions,
     template: JobTemplate<Data> = {},
   ): Promise<void> {
-    const { isKlamm, topics } = this.#context
-    if (!isKlamm) throw needsKlamm('a job scheduler')
-    const message = schedulerMessage(this.#parts.data, id, repeat, template)
-    this.#jobs.checkAllowed(template.opts ?? noOptions)
-    await this.#jobs.send(topics.later, [message], noOptions)
+    checkScheduler(id, repeat, template)
+    await this.#backend.setScheduler(id, repeat, template)
   }
 
   /**
@@ -268,15 +364,12 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
    */
   async removeJobScheduler(id: string): Promise<boolean> {
     checkLabel('the id of a scheduler', id)
-    return (
-      this.#context.isKlamm && (await this.#canceller.removeScheduled(`${schedulerPrefix}${id}`))
-    )
+    return await this.#backend.removeScheduler(id)
   }
 
   /** Lists the recurring schedules that `upsertJobScheduler` created. */
   async getJobSchedulers(options: ListOptions = {}): Promise<JobScheduler[]> {
-    const limit = limitOf('getJobSchedulers', options)
-    return this.#context.isKlamm ? await listSchedulers(this.#context, limit) : []
+    return await this.#backend.schedulers(limitOf('getJobSchedulers', options))
   }
 
   /**
@@ -285,7 +378,7 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
    */
   async delete(): Promise<void> {
     await Promise.all([...this.#workers].map(worker => worker.close({ timeoutMs: 0 })))
-    await deleteQueue(this.#context)
+    await deleteQueue(this.#context, this.isStore)
     await this.close({ timeoutMs: 0 })
   }
 
@@ -309,21 +402,76 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
     return this.close()
   }
 
+  /** @private Returns the store, or throws that `feature` needs one. */
+  [storeFor](feature: string): StoreQueue<Data, Result> {
+    if (this.#backend instanceof StoreQueue) return this.#backend
+    throw needsStore(this.#context, feature)
+  }
+
+  /** @private Call once the queue was upgraded. Workers and pending waits move to the store. */
+  [switchToStore](): void {
+    const legacy = this.#backend
+    if (this.isStore || this.#isClosing || this.#context.core.scope.signal.aborted) return
+    const store = new StoreQueue(this.#parts, this.#opened, this.#host)
+    this.#backend = store
+    for (const worker of this.#workers) worker[moveTo](store)
+    void legacy.close(0)
+  }
+
   readonly #shutDown = once(async () => {
-    const { clock } = this.#context.core.env
-    const timeoutMs = Math.max(minFlushMs, this.#closeAtMs - clock.monotonicMs())
-    await Promise.all([this.#watcher.close(), this.#parts.producer.close({ timeoutMs })])
+    const { core } = this.#context
+    const { clock } = core.env
+    const untilMs = Math.max(clock.monotonicMs() + minFlushMs, this.#closeAtMs)
+    await this.#backend.close(untilMs - clock.monotonicMs())
+    await this.#producer?.close({ timeoutMs: Math.max(0, untilMs - clock.monotonicMs()) })
+    await core[Symbol.asyncDispose]()
   })
 
-  #added(
-    { id, name, addedAt }: OutgoingJob,
-    stored: RecordMetadata | undefined,
-    positions: ReaderPositions | undefined,
-  ): AddedJob<Result> {
-    const duplicate = stored?.isDropped === true
+  #requireOpen(): void {
+    if (this.#isClosing || this.#context.core.scope.signal.aborted) throw closedError(this.name)
+  }
+
+  #start(worker: Worker<Data, Result>): Worker<Data, Result> {
+    const closed = new AbortController()
+    this.#host.owner?.adopt({
+      isConsumer: true,
+      closed: closed.signal,
+      close: timeoutMs => worker.close({ timeoutMs }),
+      defaultCloseMs,
+      closeOverrunMs,
+      destroy: () => worker[destroy](),
+    })
+    this.#workers.add(worker)
+    void worker[start]().finally(() => {
+      this.#workers.delete(worker)
+      closed.abort()
+    })
+    return worker
+  }
+
+  #added(name: string, receipt: JobReceipt, backend: QueueBackend<Data, Result>): AddedJob<Result> {
+    const { id, duplicate } = receipt
     const waitUntilFinished = (options?: WaitOptions): Promise<Result> =>
-      this.#watcher.wait(duplicate ? { id } : { id, addedAt, positions }, options)
+      this.#wait(receipt, backend, options)
     return { id, name, duplicate, waitUntilFinished }
+  }
+
+  /** `job` is from `origin`. The wait continues on the store if the queue is upgraded. */
+  async #wait(
+    job: Pick<JobReceipt, 'id'>,
+    origin: QueueBackend<Data, Result>,
+    given: WaitOptions | undefined,
+  ): Promise<Result> {
+    const options = waitOptionsOf(given)
+    const { clock } = this.#context.core.env
+    const untilMs = clock.monotonicMs() + options.timeoutMs
+    try {
+      return await origin.wait(job, options)
+    } catch (error) {
+      if (origin === this.#backend || !hasCode(error, 'ERR_CLOSED')) throw error
+      const leftMs = Math.max(1, Math.round(untilMs - clock.monotonicMs()))
+      return await this.#backend.wait({ id: job.id }, { ...options, timeoutMs: leftMs })
+    }
   }
 }
 
@@ -335,3 +483,22 @@ function checkBulkJob(job: BulkJob<unknown>): void {
 }
 
 const bulkJobNames = ['name', 'data', 'opts']
+
+function checkJob({ name, opts }: BulkJob<unknown>, { transaction }: AddOptions): void {
+  checkLabel('the name of a job', name)
+  if (transaction !== undefined && typeof transaction?.send !== 'function') {
+    const rule = 'the tx object from producer.transaction(async tx => …)'
+    throw invalid(`transaction must be ${rule}, got ${formatValue(transaction)}`)
+  }
+  if (opts === undefined) return
+  checkJobOptions(opts)
+  const { jobId, dedupFor } = opts
+  if (jobId?.startsWith(schedulerPrefix)) {
+    throw invalid(`jobId must not start with '${schedulerPrefix}', got ${formatValue(jobId)}`)
+  }
+  if (jobId !== undefined && dedupFor !== 0 && transaction !== undefined) {
+    const problem =
+      'jobs added in a transaction cannot be deduplicated, because the transaction may be aborted'
+    throw invalid(`${problem}; omit jobId or set dedupFor: 0`)
+  }
+}

@@ -17,6 +17,10 @@ import type { JobPriority, StoredJob } from './types.ts'
  */
 export const addedHeader = 'klamm.added'
 
+export function randomId(random: Random, length: number): string {
+  return Array.from({ length }, () => random.below(36).toString(36)).join('')
+}
+
 /**
  * Generates job ids of the form `time.instance_counter`, with each field in base 36.
  *
@@ -28,7 +32,7 @@ export class JobIds {
   #count = 0
 
   constructor(random: Random) {
-    this.#instance = Array.from({ length: 10 }, () => random.below(36).toString(36)).join('')
+    this.#instance = randomId(random, 10)
   }
 
   next(wallMs: number): string {

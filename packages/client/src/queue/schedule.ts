@@ -1,6 +1,5 @@
-// Looks up a queue's delayed jobs and cron schedulers. Both are stored in the queue's schedule
-// topic, and the leader of that topic answers the queries from an index. This file also builds the
-// records that define cron schedulers.
+// Looks up the delayed jobs and cron schedulers in a queue's schedule topic, whose leader answers
+// from an index. In a job store, only transactions and clients before 0.3.0 write to that topic.
 
 import { Buffer } from 'node:buffer'
 import {
@@ -13,30 +12,22 @@ import {
   jobHeaders,
   scheduleLists,
 } from '@klamm/protocol'
-import type { ProducerMessage } from '../producer/messages.ts'
+import type { Producer } from '../producer/producer.ts'
 import { partitionError, requestLeader } from './log-reader.ts'
-import { checkJobOptions, checkLabel, checkNames, checkOneOf } from './options.ts'
-import {
-  addedHeader,
-  numberHeader,
-  type Payloads,
-  routeHeaders,
-  storedJob,
-  textOf,
-} from './records.ts'
+import { addedHeader, numberHeader, type Payloads, storedJob, textOf } from './records.ts'
 import type { QueueContext } from './stored-queue.ts'
-import type { DelayedJob, JobPriority, JobScheduler, JobTemplate, RepeatOptions } from './types.ts'
+import type { DelayedJob, JobPriority, JobScheduler } from './types.ts'
 
 /** Prefixed to scheduler ids so that they cannot collide with job ids. */
 export const schedulerPrefix = 'scheduler:'
 
 type Query = Partial<Omit<ItemOf<DescribeScheduleRequest['partitions']>, 'partitionIndex'>>
 type Schedule = ItemOf<DescribeScheduleResponse['partitions']>
-type Entry = ItemOf<Schedule['entries']>
+export type ScheduleEntry = ItemOf<Schedule['entries']>
 
 const firstPage = { dueMs: -1, offset: -1 }
 
-function describe(
+export function describeSchedule(
   { core, topics }: QueueContext,
   list: keyof typeof scheduleLists,
   query: Query,
@@ -56,12 +47,12 @@ async function listEntries(
   context: QueueContext,
   list: keyof typeof scheduleLists,
   limit: number,
-  isWanted: (entry: Entry) => boolean = () => true,
-): Promise<Entry[]> {
-  const entries: Entry[] = []
+  isWanted: (entry: ScheduleEntry) => boolean = () => true,
+): Promise<ScheduleEntry[]> {
+  const entries: ScheduleEntry[] = []
   let from = firstPage
   do {
-    const page = await describe(context, list, { from, maxEntries: Math.max(100, limit) })
+    const page = await describeSchedule(context, list, { from, maxEntries: Math.max(100, limit) })
     entries.push(...page.entries.filter(isWanted))
     from = page.next
   } while (from.offset >= 0 && entries.length < limit)
@@ -69,7 +60,7 @@ async function listEntries(
 }
 
 export async function countDelayed(context: QueueContext): Promise<number> {
-  const { count, cronCount } = await describe(context, 'waiting', {})
+  const { count, cronCount } = await describeSchedule(context, 'waiting', {})
   return count - cronCount
 }
 
@@ -79,7 +70,7 @@ export async function findDelayed(
   id: string,
 ): Promise<{ readonly runAt: number; readonly addedAt: number | undefined } | undefined> {
   if (!context.isKlamm) return undefined
-  const [entry] = (await describe(context, 'waiting', { ids: [Buffer.from(id)] })).entries
+  const [entry] = (await describeSchedule(context, 'waiting', { ids: [Buffer.from(id)] })).entries
   return entry && { runAt: entry.dueMs, addedAt: numberHeader(entry.headers, addedHeader) }
 }
 
@@ -88,7 +79,8 @@ export async function listDelayed<Data>(
   payloads: Payloads<Data>,
   limit: number,
 ): Promise<DelayedJob<Data>[]> {
-  const isJob = ({ headers }: Entry): boolean => headerText(headers, jobHeaders.cron) === undefined
+  const isJob = ({ headers }: ScheduleEntry): boolean =>
+    headerText(headers, jobHeaders.cron) === undefined
   const blocked = await listEntries(context, 'blocked', limit, isJob)
   const waiting = await listEntries(context, 'waiting', limit, isJob)
   return [...blocked, ...waiting].slice(0, limit).map(({ id, dueMs, value, headers }) => {
@@ -116,34 +108,12 @@ export async function listSchedulers(
   })
 }
 
-/**
- * Builds the record that creates or replaces a scheduler. The broker, not the client, validates the
- * cron pattern and the time zone and computes the run times.
- */
-export function schedulerMessage<Data>(
-  payloads: Payloads<Data>,
-  id: string,
-  repeat: RepeatOptions,
-  template: JobTemplate<Data>,
-): ProducerMessage {
-  checkLabel('the id of a scheduler', id)
-  checkNames('a scheduler', repeat, ['pattern', 'tz', 'missed'])
-  checkNames("a scheduler's job template", template, ['name', 'data', 'opts'])
-  const { pattern, tz, missed } = repeat
-  const { name = id, data, opts = {} } = template
-  checkLabel('pattern', pattern)
-  if (tz !== undefined) checkLabel('tz', tz)
-  checkOneOf('missed', missed, ['skip', 'once', 'all'])
-  checkLabel('the name of a job', name)
-  checkNames("a scheduler's jobs", opts, ['priority', 'key'])
-  checkJobOptions(opts)
-  const headers: [string, string | undefined][] = [
-    [jobHeaders.name, name],
-    [jobHeaders.cron, pattern],
-    [jobHeaders.timeZone, tz],
-    [jobHeaders.missed, missed],
-    ...routeHeaders(opts.priority, opts.key),
-  ]
-  const value = payloads.encode(data as Data, name)
-  return { key: `${schedulerPrefix}${id}`, value, headers, partition: 0 }
+/** Deletes a delayed job or a scheduler. Resolves with false if no record had this key. */
+export async function removeScheduled(
+  { topics }: QueueContext,
+  producer: Producer,
+  key: string,
+): Promise<boolean> {
+  const tombstone = { topic: topics.later, partition: 0, key, value: null }
+  return (await producer.enqueue(tombstone)).isDropped !== true
 }

@@ -4,6 +4,7 @@
 // Writing the default could overwrite a value that another process is setting at the same time.
 
 import { queueGroupConfigs as klamm, queueTopicConfigs } from '@klamm/protocol'
+import type { JobBackoff } from '@klamm/protocol/jobs'
 import type { ConfigValue } from '../admin/config-value.ts'
 import type { ConfigEntry } from '../admin/configs.ts'
 import { invalid } from '../errors.ts'
@@ -58,16 +59,36 @@ export function givenGroupConfigs(
   if (limiter) configs[klamm.rateWindowMs] = limiter.duration
   if (ordered !== undefined) configs[klamm.ordered] = ordered
   if (priorities) configs[klamm.priorityTopics] = `${topics.high},${topics.normal},${topics.low}`
-  return configs
+  return { ...configs, ...storeConfigs(options) }
+}
+
+function storeConfigs({ concurrency, groups = {}, history = {} }: SettingOptions): Configs {
+  const limit = (value: number | false | undefined) => (value === false ? 0 : value)
+  const { limiter } = groups
+  const configs = {
+    [klamm.concurrency]: limit(concurrency),
+    [klamm.groupConcurrency]: limit(groups.concurrency),
+    [klamm.groupRateMax]: limiter ? limiter.max : limit(limiter),
+    [klamm.groupRateWindowMs]: limiter ? limiter.duration : undefined,
+    [klamm.historyMs]: history.age,
+    [klamm.historyJobs]: history.count,
+    [klamm.historyBytes]: history.bytes,
+  }
+  return Object.fromEntries(Object.entries(configs).filter(([, n]) => n !== undefined)) as Configs
+}
+
+export function backoffRules(backoff: BackoffOptions | false): JobBackoff {
+  const given: BackoffOptions = backoff || { type: 'fixed', delay: 0 }
+  const { type, delay, maxDelay = Math.max(delay, 3_600_000), jitter = 0.2 } = given
+  return { delayMs: delay, maxDelayMs: type === 'fixed' ? delay : maxDelay, jitter }
 }
 
 function backoffConfigs(backoff: BackoffOptions | false): Configs {
-  const given: BackoffOptions = backoff || { type: 'fixed', delay: 0 }
-  const { type, delay, maxDelay = Math.max(delay, 3_600_000), jitter = 0.2 } = given
+  const { delayMs, maxDelayMs, jitter } = backoffRules(backoff)
   return {
     [klamm.backoffType]: 'exponential',
-    [klamm.backoffMs]: delay,
-    [klamm.backoffMaxMs]: type === 'fixed' ? delay : maxDelay,
+    [klamm.backoffMs]: delayMs,
+    [klamm.backoffMaxMs]: maxDelayMs,
     [klamm.backoffJitter]: jitter,
   }
 }
@@ -145,5 +166,29 @@ export function groupSettings(group: StoredConfigs): GroupSettings {
     backoff: type !== 'none' && delay > 0 && backoff,
     limiter: max > 0 && { max, duration: number(klamm.rateWindowMs) },
     ordered: isOrdered(group),
+  }
+}
+
+/** The settings of a job store. Each is present only if the queue has a value of its own for it. */
+export function storeSettings(
+  group: StoredConfigs,
+): Pick<QueueSettings, 'concurrency' | 'groups' | 'history'> {
+  const number = (name: string): number => Number(group.get(name)?.value ?? 0)
+  const isSet = (...names: string[]): boolean => names.some(n => group.get(n)?.source === 'group')
+  const max = number(klamm.groupRateMax)
+  const groups = {
+    concurrency: number(klamm.groupConcurrency) || false,
+    limiter: max > 0 && { max, duration: number(klamm.groupRateWindowMs) },
+  } as const
+  const { historyMs, historyJobs, historyBytes } = klamm
+  const history = {
+    age: number(historyMs),
+    count: number(historyJobs),
+    bytes: number(historyBytes),
+  }
+  return {
+    ...(isSet(klamm.concurrency) && { concurrency: number(klamm.concurrency) || false }),
+    ...(isSet(klamm.groupConcurrency, klamm.groupRateMax) && { groups }),
+    ...(isSet(historyMs, historyJobs, historyBytes) && { history }),
   }
 }

@@ -16,7 +16,8 @@ import { fetchTopicOffsets } from '../admin/topic-offsets.ts'
 import { createPartitions, createTopics, deleteTopics, type NewTopic } from '../admin/topics.ts'
 import type { ClientCore } from '../core.ts'
 import { invalid, KafkaError } from '../errors.ts'
-import { hasCode, isDenied } from './errors.ts'
+import { formatValue, hasCode, isDenied, needsStore } from './errors.ts'
+import { storeSettingNames } from './options.ts'
 import {
   baseGroupConfigs,
   type Configs,
@@ -28,8 +29,11 @@ import {
   type StoredConfigs,
   topicConfigs,
 } from './settings.ts'
+import { copyRules, isJobStore, summariesOf } from './store/upkeep.ts'
 import {
   exists,
+  type FoundQueue,
+  findQueue,
   notFound,
   type QueueContext,
   readableConfigs,
@@ -37,10 +41,20 @@ import {
   type TopicStates,
   topicStates,
 } from './stored-queue.ts'
-import { eventsSuffix, topicsOf } from './topics.ts'
+import {
+  escapedTopicOf,
+  eventsSuffix,
+  isPlainName,
+  maxTopicLength,
+  queueNameOf,
+  topicsOf,
+} from './topics.ts'
 import type { QueueOptions, SettingOptions } from './types.ts'
 
-type SetupOptions = SettingOptions & Pick<QueueOptions, 'create' | 'signal'>
+type SetupOptions = SettingOptions & Pick<QueueOptions, 'create' | 'signal' | 'legacy'>
+
+/** Whether new queues are job stores where the cluster allows it. */
+const createsStores = false
 
 interface Stored {
   readonly states: TopicStates
@@ -56,34 +70,83 @@ export interface OpenedQueue {
    */
   readonly ordered: boolean
   readonly priorities: boolean
-  /** The topics that workers read. */
+  readonly isOrderKnown: boolean
+  readonly isStore: boolean
+  /** The topics that the workers of a queue that is not a job store read. */
   readonly subscription: readonly string[]
 }
 
+/** Finds a queue's topics, or chooses them for a new queue. */
+export async function locate(
+  core: ClientCore,
+  name: string,
+  options: SetupOptions,
+): Promise<FoundQueue> {
+  const { signal, create = true } = options
+  const found = await findQueue(core, name, signal)
+  if (!found.hasStores && !isPlainName(name)) {
+    const rule = "1 to 200 letters, digits, '.', '_' or '-', starting with a letter or digit"
+    const advice = found.isKlamm ? '; other names need klamm cluster upgrade' : ''
+    throw invalid(`the name of a queue must be ${rule}, got ${formatValue(name)}${advice}`)
+  }
+  const escaped = escapedTopicOf(name)
+  const mayEscape = found.topics.normal === name && escaped.length <= maxTopicLength
+  if (!create || !mayEscape || !wantsStore(found, options)) return found
+  return (await collides(found, signal)) ? { ...found, topics: topicsOf(escaped) } : found
+}
+
+function wantsStore({ hasStores, name, topics }: FoundQueue, { legacy }: SetupOptions): boolean {
+  return hasStores && (topics.normal !== name || !(legacy ?? !createsStores))
+}
+
+/** Kafka refuses a topic that differs from an existing one only in `.` and `_`. */
+async function collides(queue: FoundQueue, signal: AbortSignal | undefined): Promise<boolean> {
+  if ((await topicStates(queue, { signal })).normal !== 'missing') return false
+  const topics = Object.values(queue.topics).map(topic => ({ topic, replicationFactor: 1 }))
+  const request = { topics, validateOnly: true }
+  const results = await createTopics(queue.core, request, { signal, failures: 'return' })
+  return results.some(({ error }) => hasCode(error, 'INVALID_TOPIC_EXCEPTION'))
+}
+
 export async function setUp(context: QueueContext, options: SetupOptions): Promise<OpenedQueue> {
-  const { name, topics, isKlamm } = context
+  const { core, name, topics, isKlamm } = context
   const { signal, create = true } = options
   const given = givenGroupConfigs(topics, options, isKlamm)
   const stored = await readStored(context, create, signal)
-  checkOwnership(context, stored)
-  if (create) await apply(context, stored, given, options)
-  if (!isKlamm) return { ordered: false, priorities: false, subscription: [name] }
   const { states, configs } = stored
+  checkOwnership(context, stored)
+  const isNew = states.normal === 'missing'
+  const config = configs.normal?.get(queueTopicConfigs.store)?.value === 'true'
+  let isStore = isNew ? wantsStore(context, options) : config
+  if (!isNew && configs.normal === undefined) isStore = await isJobStore(context, signal)
+  const setting = storeSettingNames.find(each => options[each] !== undefined)
+  if (setting !== undefined && !isStore) throw needsStore(context, `the queue option ${setting}`)
+  if (create) await apply(context, stored, given, { ...options, isStore })
+  if (!isKlamm) {
+    return { ordered: false, priorities: false, isOrderKnown: true, isStore, subscription: [name] }
+  }
+  // Another process may have created the queue first, as the other kind.
+  if (isNew) isStore = await isJobStore(context, signal)
+  if (isStore) await core.metadata.topic(topics.normal, { signal })
   // Workers subscribe to the priority topics even if those topics do not exist yet, in case
   // priorities are turned on later.
   const roles = (['high', 'normal', 'low'] as const).filter(role => states[role] !== 'denied')
   return {
     ordered: options.ordered ?? (configs.group === undefined || isOrdered(configs.group)),
     priorities: options.priorities ?? states.high !== 'missing',
+    isOrderKnown: options.ordered !== undefined || configs.group !== undefined,
+    isStore,
     subscription: roles.map(role => topics[role]),
   }
 }
+
+type Changes = SetupOptions & { readonly isStore: boolean }
 
 async function apply(
   context: QueueContext,
   stored: Stored,
   given: Configs,
-  options: SetupOptions,
+  options: Changes,
 ): Promise<void> {
   const { core, name, topics, isKlamm } = context
   const { states, configs } = stored
@@ -102,7 +165,7 @@ async function apply(
     ? { ...base, ...given }
     : { ...unset(base, configs.group), ...differing(given, configs.group) }
   if (configs.group === undefined && !isNew) await alterIfAllowed(context, changes, signal)
-  else await alter(core, [{ type: 'group', name, configs: changes }], signal)
+  else await alter(core, [{ type: 'group', name: topics.normal, configs: changes }], signal)
   await createMissing(context, states, ['normal', 'events', 'control'], options)
   if (isKlamm) await createMissing(context, states, ['later'], options)
   if (options.priorities === true) await createMissing(context, states, ['high', 'low'], options)
@@ -123,14 +186,14 @@ async function readStored(
     return found
   })
   if (states.normal === 'denied') {
-    const message = `cannot open queue ${name}: not authorized to read or write the topic ${name}`
-    throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', message, { topic: name })
+    const message = `cannot open queue ${name}: not authorized to read or write the topic ${topics.normal}`
+    throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', message, { topic: topics.normal })
   }
   const roles = (Object.keys(topics) as TopicRole[]).filter(role => exists(states[role]))
   const resources = roles.map(role => ({ type: 'topic' as const, name: topics[role] }))
   const [group, ...ofTopics] = await readableConfigs(
     core,
-    [{ type: 'group', name }, ...resources],
+    [{ type: 'group', name: topics.normal }, ...resources],
     signal,
   )
   const configs = Object.fromEntries(roles.map((role, i) => [role, ofTopics[i]]))
@@ -147,25 +210,28 @@ function checkOwnership({ name, topics, isKlamm }: QueueContext, stored: Stored)
   const lacks = (role: TopicRole, config: string, value: string): boolean =>
     stored.configs[role] !== undefined && stored.configs[role].get(config)?.value !== value
   const { normal, dead } = stored.states
+  const main = topics.normal
   const isForeign: Partial<Record<TopicRole, boolean>> = {
     normal:
-      (exists(normal) && dead === 'missing') || (isKlamm && lacks('normal', queueGroup, name)),
+      (exists(normal) && dead === 'missing') || (isKlamm && lacks('normal', queueGroup, main)),
     dead: lacks('dead', deadLetterTopicConfig, 'true'),
-    high: isKlamm && lacks('high', queueGroup, name),
-    low: isKlamm && lacks('low', queueGroup, name),
-    later: isKlamm && lacks('later', scheduleTarget, name),
+    high: isKlamm && lacks('high', queueGroup, main),
+    low: isKlamm && lacks('low', queueGroup, main),
+    later: isKlamm && lacks('later', scheduleTarget, main),
   }
   // A missing dead letter topic normally means that the topic `name` is not part of a queue. But on
   // Klamm, a queue's topic has the queue name in its `queueGroup` config. If that config equals
   // `name`, the topic is this queue's. The dead letter topic was deleted and will be created again.
-  if (isKlamm && stored.configs.normal?.get(queueGroup)?.value === name) isForeign.normal = false
+  if (isKlamm && stored.configs.normal?.get(queueGroup)?.value === main) isForeign.normal = false
   const role = (Object.keys(isForeign) as TopicRole[]).find(each => isForeign[each])
   if (role === undefined) return
   const problem = `the topic ${topics[role]} exists and does not belong to a queue`
   throw invalid(`cannot open queue ${name}: ${problem}; choose another name, or delete the topic`)
 }
 
-async function checkGroupIsFree({ core, name }: QueueContext, signal?: AbortSignal): Promise<void> {
+async function checkGroupIsFree(context: QueueContext, signal?: AbortSignal): Promise<void> {
+  const { core } = context
+  const name = context.topics.normal
   const [result] = await describeGroups(core, [name], { signal, failures: 'return' })
   const { value, error } = result ?? {}
   if (error !== undefined && !hasCode(error, 'GROUP_ID_NOT_FOUND') && !isDenied(error)) throw error
@@ -177,7 +243,9 @@ async function checkGroupIsFree({ core, name }: QueueContext, signal?: AbortSign
   if (!isShared && (value === undefined || value.state === 'Dead')) return
   const kind = isShared ? 'share group that consumes other topics' : 'consumer group'
   const problem = `the queue needs the group id ${name}, but that id belongs to a ${kind}`
-  throw invalid(`cannot create queue ${name}: ${problem}; choose another name, or delete the group`)
+  throw invalid(
+    `cannot create queue ${context.name}: ${problem}; choose another name, or delete the group`,
+  )
 }
 
 function checkPartitions(queue: string, { normal }: TopicStates, wanted: number | undefined): void {
@@ -189,7 +257,7 @@ async function createMissing(
   context: QueueContext,
   states: TopicStates,
   roles: readonly TopicRole[],
-  { partitions = 1, replicationFactor, signal }: SetupOptions,
+  { partitions = 1, replicationFactor, signal, isStore }: Changes,
 ): Promise<void> {
   const { core, name, topics, isKlamm } = context
   const isNew = states.normal === 'missing'
@@ -198,6 +266,10 @@ async function createMissing(
   const missing = roles.filter(role => (isNew ? !exists(states[role]) : states[role] === 'missing'))
   if (missing.length === 0) return
   const configs = topicConfigs(topics, isKlamm)
+  if (isStore) {
+    const named = name === topics.normal ? {} : { [queueTopicConfigs.name]: name }
+    configs.normal = { ...configs.normal, [queueTopicConfigs.store]: true, ...named }
+  }
   const newTopic = async (role: TopicRole): Promise<NewTopic> => {
     const topic = { topic: topics[role], configs: configs[role] }
     if (role !== 'high' && role !== 'low') {
@@ -206,7 +278,7 @@ async function createMissing(
     }
     // Give the high- and low-priority topics the same replicas as the normal-priority topic,
     // because a broker can order jobs by priority only among the partitions that it leads.
-    const normal = await core.metadata.topic(name, { signal })
+    const normal = await core.metadata.topic(topics.normal, { signal })
     return { ...topic, replicaAssignment: normal.partitions }
   }
   const request = { topics: await Promise.all(missing.map(newTopic)), ifNotExists: true }
@@ -216,7 +288,7 @@ async function createMissing(
 async function growPartitions(
   context: QueueContext,
   ordered: boolean,
-  { partitions: count, signal }: SetupOptions,
+  { partitions: count, signal, isStore }: Changes,
 ): Promise<void> {
   if (count === undefined) return
   const { core, name, topics, isKlamm } = context
@@ -224,8 +296,7 @@ async function growPartitions(
   const roles = isKlamm ? (['normal', 'high', 'low'] as const) : (['normal'] as const)
   const small = roles.filter(role => exists(states[role]) && states[role].length < count)
   if (small.length === 0) return
-  const offsets = ordered ? await fetchTopicOffsets(core, name, { signal }) : []
-  if (offsets.some(({ low, high }) => low < high)) {
+  if (ordered && (await holdsJobs(context, isStore, signal))) {
     const problem = 'the queue has ordered: true and still holds jobs, which could run out of order'
     throw invalid(`cannot increase the partitions of queue ${name} to ${count}: ${problem}`)
   }
@@ -233,6 +304,28 @@ async function growPartitions(
   const results = await createPartitions(core, { topicPartitions }, { signal, failures: 'return' })
   // INVALID_PARTITIONS means that another process has added the partitions in the meantime.
   throwUnless(results, 'INVALID_PARTITIONS')
+  if (!isStore || !exists(states.normal)) return
+  await settleOne(core, `adding partitions to queue ${name}`, { signal }, async () => {
+    const [topic] = await core.metadata.topics([topics.normal], { signal })
+    if ((topic?.partitions.length ?? 0) >= count) return
+    throw new KafkaError('LEADER_NOT_AVAILABLE', `the new partitions of ${name} are not known yet`)
+  })
+  await copyRules(context, states.normal.length)
+}
+
+async function holdsJobs(
+  context: QueueContext,
+  isStore: boolean,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  if (!isStore) {
+    const offsets = await fetchTopicOffsets(context.core, context.topics.normal, { signal })
+    return offsets.some(({ low, high }) => low < high)
+  }
+  return (await summariesOf(context)).some(({ counts, schedulers }) => {
+    const { waiting, active, delayed, blocked, suspended } = counts
+    return waiting + active + delayed + blocked + suspended + schedulers > 0
+  })
 }
 
 async function setDeadLetterRetention(
@@ -265,12 +358,12 @@ async function alter(
  * code that opens a queue, although not all of them have permission to configure the queue.
  */
 async function alterIfAllowed(
-  { core, name }: QueueContext,
+  { core, name, topics }: QueueContext,
   configs: Configs,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   try {
-    await alter(core, [{ type: 'group', name, configs }], signal)
+    await alter(core, [{ type: 'group', name: topics.normal, configs }], signal)
   } catch (error) {
     if (!isDenied(error)) throw error
     const message =
@@ -306,7 +399,8 @@ function throwUnless(
 
 export async function listQueues(core: ClientCore, options?: AdminCallOptions): Promise<string[]> {
   const topics = new Set(await listTopics(core, options))
-  return [...topics].filter(name => topics.has(`${name}${eventsSuffix}`))
+  const queues = [...topics].filter(topic => topics.has(`${topic}${eventsSuffix}`))
+  return queues.map(queueNameOf).sort()
 }
 
 /**
@@ -315,11 +409,17 @@ export async function listQueues(core: ClientCore, options?: AdminCallOptions): 
  * The group configs are deleted before the topics. Once the topics are gone, another process could
  * create a new queue with the same name, and that queue's configs must not be deleted.
  */
-export async function deleteQueue(context: QueueContext): Promise<void> {
-  const { core, name, isKlamm } = context
+export async function deleteQueue(context: QueueContext, isStore: boolean): Promise<void> {
+  const { core, isKlamm } = context
+  const name = context.topics.normal
+  const message = `cannot delete queue ${context.name}: workers are connected; close them first`
+  // A queue whose leaders are lost, or whose deletion was interrupted, can still be deleted.
+  const summaries = isStore ? await summariesOf(context).catch(() => []) : []
+  if (summaries.some(({ workers }) => workers.length > 0)) {
+    throw new KafkaError('NON_EMPTY_GROUP', message)
+  }
   const [group] = await deleteGroups(core, [name], { failures: 'return' })
   if (hasCode(group?.error, 'NON_EMPTY_GROUP')) {
-    const message = `cannot delete queue ${name}: workers are connected; close them first`
     throw new KafkaError('NON_EMPTY_GROUP', message, { cause: group.error })
   }
   throwUnless(group === undefined ? [] : [group], 'GROUP_ID_NOT_FOUND')

@@ -10,8 +10,14 @@ import { type AdminCallOptions, settleOne } from '../admin/retry-loop.ts'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import { hasCode, isDenied } from './errors.ts'
-import { groupSettings, type StoredConfigs } from './settings.ts'
-import type { QueueTopics } from './topics.ts'
+import { groupSettings, type StoredConfigs, storeSettings } from './settings.ts'
+import {
+  escapedTopicOf,
+  isPlainName,
+  maxTopicLength,
+  type QueueTopics,
+  topicsOf,
+} from './topics.ts'
 import type { QueueSettings } from './types.ts'
 
 /** The connections and state that all components of an open queue share. */
@@ -22,6 +28,8 @@ export interface QueueContext {
   readonly name: string
   readonly topics: QueueTopics
   readonly isKlamm: boolean
+  /** Whether the cluster's feature level allows job stores. */
+  readonly hasStores: boolean
 }
 
 type QueueAddress = Pick<QueueContext, 'core' | 'name' | 'topics'>
@@ -35,15 +43,29 @@ export type TopicRole = keyof QueueTopics
 export type TopicState = readonly (readonly number[])[] | 'missing' | 'denied'
 export type TopicStates = Readonly<Record<TopicRole, TopicState>>
 
-/**
- * Whether the cluster is Klamm rather than Apache Kafka. Throws ERR_UNSUPPORTED_VERSION if the
- * cluster does not support queues.
- */
-export async function isKlammCluster(queue: QueueAddress, signal?: AbortSignal): Promise<boolean> {
+/** A queue's topics, whether or not they exist, and what its cluster supports. */
+export type FoundQueue = Omit<QueueContext, 'openCore'>
+
+/** Throws ERR_UNSUPPORTED_VERSION if the cluster does not support queues. */
+export async function findQueue(
+  core: ClientCore,
+  name: string,
+  signal?: AbortSignal,
+): Promise<FoundQueue> {
+  const escaped = escapedTopicOf(name)
+  const asked = escaped.length > maxTopicLength ? name : escaped
   // Send a Metadata request first. A broker that is starting reports stale feature levels, but
   // rejects Metadata requests until it is ready.
-  await topicStates(queue, { signal })
-  const features = await describeFeatures(queue.core, { signal })
+  const { events } = await statesOf(core, name, { events: topicsOf(asked).events }, { signal })
+  const topics = topicsOf(!isPlainName(name) || exists(events) ? asked : name)
+  return { core, name, topics, ...(await clusterKind(core, signal)) }
+}
+
+async function clusterKind(
+  core: ClientCore,
+  signal: AbortSignal | undefined,
+): Promise<Pick<QueueContext, 'isKlamm' | 'hasStores'>> {
+  const features = await describeFeatures(core, { signal })
   const levelOf = (feature: string) => features.find(({ name }) => name === feature)?.level
   const isKlamm = levelOf('klamm.version') !== undefined
   const required = isKlamm ? { 'klamm.version': 3, 'share.version': 2 } : { 'share.version': 2 }
@@ -56,7 +78,7 @@ export async function isKlammCluster(queue: QueueAddress, signal?: AbortSignal):
     const problem = `queues require ${feature} level ${level}, but the cluster has level ${actual}`
     throw new KafkaError('ERR_UNSUPPORTED_VERSION', `${problem}; ${advice}`)
   }
-  return isKlamm
+  return { isKlamm, hasStores: (levelOf('klamm.version') ?? 0) >= 4 }
 }
 
 /** Uses a single Metadata response, so that all topic states are from the same moment. */
@@ -64,8 +86,17 @@ export function topicStates(
   { core, name, topics }: QueueAddress,
   options?: AdminCallOptions,
 ): Promise<TopicStates> {
+  return statesOf(core, name, topics, options)
+}
+
+function statesOf<Role extends string>(
+  core: ClientCore,
+  name: string,
+  topics: Readonly<Record<Role, string>>,
+  options: AdminCallOptions | undefined,
+): Promise<Record<Role, TopicState>> {
   const body = {
-    topics: Object.values(topics).map(topic => ({ name: topic, topicId: zeroUuid })),
+    topics: Object.values<string>(topics).map(topic => ({ name: topic, topicId: zeroUuid })),
     allowAutoTopicCreation: false,
     includeClusterAuthorizedOperations: false,
     includeTopicAuthorizedOperations: false,
@@ -86,8 +117,8 @@ export function topicStates(
       const partitions = [...found.partitions].sort((a, b) => a.partitionIndex - b.partitionIndex)
       return partitions.map(({ replicaNodes }) => replicaNodes)
     }
-    const states = Object.entries(topics).map(([role, topic]) => [role, stateOf(topic)])
-    return Object.fromEntries(states) as TopicStates
+    const states = Object.entries<string>(topics).map(([role, topic]) => [role, stateOf(topic)])
+    return Object.fromEntries(states) as Record<Role, TopicState>
   })
 }
 
@@ -111,7 +142,7 @@ export async function readableConfigs(
 export async function readSettings(context: QueueContext): Promise<QueueSettings> {
   const { core, name, topics } = context
   const resources = [
-    { type: 'group', name },
+    { type: 'group', name: topics.normal },
     { type: 'topic', name: topics.dead },
   ] as const
   const [group, dead] = await describeConfigs(core, { resources })
@@ -119,6 +150,7 @@ export async function readSettings(context: QueueContext): Promise<QueueSettings
   if (!exists(normal)) throw notFound(name)
   return {
     ...groupSettings(group?.configs ?? new Map()),
+    ...storeSettings(group?.configs ?? new Map()),
     priorities: context.isKlamm && exists(high),
     partitions: normal.length,
     replicationFactor: normal[0]?.length ?? 0,

@@ -1,5 +1,6 @@
-// The names of a queue's topics. The queue's share group has the name of the queue.
+// The names of a queue's topics. The queue's share group has the name of its main topic.
 
+import { Buffer } from 'node:buffer'
 import { deadLetterTopicOf, priorityTopicOf, scheduleTopicOf } from '@klamm/protocol'
 import { invalid } from '../errors.ts'
 import { formatValue } from './errors.ts'
@@ -8,7 +9,7 @@ import type { JobPriority } from './types.ts'
 export interface QueueTopics {
   /**
    * The topics that hold the jobs that are ready to run, one topic per priority. The `normal` topic
-   * has the same name as the queue.
+   * has the name of the queue, or one that `escapedTopicOf` derives from it.
    */
   readonly high: string
   readonly normal: string
@@ -47,10 +48,39 @@ export function priorityOf(topics: QueueTopics, topic: string | undefined): JobP
   return topic === topics.low ? 'low' : 'normal'
 }
 
+/** Whether a name can be that of a topic and a group as it is. */
+export function isPlainName(name: string): boolean {
+  return /^[a-zA-Z0-9][\w.-]{0,199}$/.test(name)
+}
+
+/**
+ * The topic of a queue whose name cannot be that of its topic: `_`, then the name with every byte
+ * but letters and digits as `-` and two hex digits. No plain name starts with `_`.
+ */
+export function escapedTopicOf(name: string): string {
+  const escaped = (text: string): string => Buffer.from(text).toString('hex').replace(/../g, '-$&')
+  return `_${name.replace(/[^a-zA-Z0-9]+/g, escaped)}`
+}
+
+/** The name of the queue whose jobs are in this topic. */
+export function queueNameOf(topic: string): string {
+  if (!topic.startsWith('_')) return topic
+  const unescaped = (text: string): string =>
+    Buffer.from(text.replaceAll('-', ''), 'hex').toString()
+  return topic.slice(1).replace(/(?:-[0-9a-f]{2})+/g, unescaped)
+}
+
+/** Kafka's limit of 249, less the longest suffix of a queue's topics. */
+export const maxTopicLength = 237
+
 export function checkQueueName(name: string): void {
-  if (typeof name !== 'string' || !/^[a-zA-Z0-9][\w.-]{0,199}$/.test(name)) {
-    const rule = "1 to 200 letters, digits, '.', '_' or '-', starting with a letter or digit"
+  if (typeof name !== 'string' || !/^(?!\s)[^\p{Cc}\p{Cs}]{1,200}(?<!\s)$/u.test(name)) {
+    const rule = '1 to 200 characters, without control characters or spaces at its ends'
     throw invalid(`the name of a queue must be ${rule}, got ${formatValue(name)}`)
+  }
+  if (!isPlainName(name) && escapedTopicOf(name).length > maxTopicLength) {
+    const rule = `each byte other than a letter or digit counts as 3, and the limit is ${maxTopicLength - 1}`
+    throw invalid(`the name of the queue ${formatValue(name)} is too long: ${rule}`)
   }
   const reserved = /^dlq\.|\.(high|low|later|job-events|job-control)$/.exec(name)?.[0]
   if (reserved === undefined) return

@@ -3,8 +3,9 @@
 
 import type { TransactionScope } from '../producer/transaction/transaction.ts'
 import type { Serde } from '../serde/serde.ts'
+import type { JobDependency, Steps } from './flow-types.ts'
 
-/** The priority of a job, in a queue with the option `priorities`. */
+/** The names of the priorities -1, 0 and 1. */
 export type JobPriority = 'high' | 'normal' | 'low'
 
 export interface BackoffOptions {
@@ -23,6 +24,23 @@ export interface RateLimit {
   readonly duration: number
 }
 
+/** Limits that apply to each group of jobs on its own. False means no limit. */
+export interface GroupLimits {
+  /** How many of the group's jobs run at the same time, across all workers. */
+  readonly concurrency?: number | false | undefined
+  readonly limiter?: RateLimit | false | undefined
+}
+
+/** How long completed and cancelled jobs are kept. The oldest go first when a limit is reached. */
+export interface HistoryOptions {
+  /** Default: 24 hours. */
+  readonly age?: number | undefined
+  /** The number of jobs. Default: 100,000. */
+  readonly count?: number | undefined
+  /** Their size, with data and results. Default: 64 MiB. */
+  readonly bytes?: number | undefined
+}
+
 /** Queue settings, stored in the cluster and shared by all of the queue's producers and workers. */
 export interface QueueSettings {
   /** The maximum number of attempts before a job is dead-lettered, from 1 to 1000. Default: 5. */
@@ -37,8 +55,8 @@ export interface QueueSettings {
    */
   readonly ordered: boolean
   /**
-   * Enables the job option `priority`. This setting cannot be turned off again, and cannot be
-   * combined with `ordered`. Default: false.
+   * Enables the job option `priority` in a queue that is not a job store, and for clients before
+   * 0.3.0. Cannot be turned off again, or combined with `ordered`. Default: false.
    */
   readonly priorities: boolean
   /**
@@ -50,6 +68,11 @@ export interface QueueSettings {
   readonly replicationFactor: number
   /** How long dead letters are kept. Default: 14 days. */
   readonly deadLetterRetention: number
+  /** How many jobs run at the same time, across all workers. Default: no limit. */
+  readonly concurrency?: number | false
+  /** The limits of each group, unless `Queue.setGroup` gives it others. Default: none. */
+  readonly groups?: GroupLimits
+  readonly history?: HistoryOptions
 }
 
 /** A setting that is specified replaces the stored value; an omitted setting is left unchanged. */
@@ -67,16 +90,33 @@ export interface QueueOptions<Data = unknown, Result = unknown> extends SettingO
   readonly result?: Serde<Result> | undefined
   /** Aborts the opening of the queue. */
   readonly signal?: AbortSignal | undefined
+  /** @private For tests: whether a new queue is created as before job stores existed. */
+  readonly legacy?: boolean | undefined
+}
+
+/** The options that stay with a job, and that `Queue.update` can change. */
+export interface JobRunOptions {
+  /**
+   * An integer from -2,097,152 to 2,097,152, or a name. A lower number runs first, within the job's
+   * group. Default: 0.
+   */
+  readonly priority?: JobPriority | number | undefined
+  /** Replaces the queue's setting for this job. */
+  readonly attempts?: number | undefined
+  /** Replaces the queue's setting for this job. */
+  readonly backoff?: BackoffOptions | false | undefined
+  /** Replaces the worker's `timeout` for this job. */
+  readonly timeout?: number | undefined
 }
 
 /** Options of one job. */
-export interface JobOptions {
+export interface JobOptions extends JobRunOptions {
   /** The job does not run before this many ms have passed. */
   readonly delay?: number | undefined
   /** The job does not run before this time. */
   readonly runAt?: Date | number | undefined
-  /** Requires the queue option `priorities`. Default: `normal`. */
-  readonly priority?: JobPriority | undefined
+  /** The tenant. Groups take turns, and each has its own limits. Not in an `ordered` queue. */
+  readonly group?: string | undefined
   /**
    * Jobs with the same key run in the order they were added. Requires the queue option `ordered`.
    */
@@ -89,9 +129,10 @@ export interface JobOptions {
   /**
    * The deduplication period. Another job with the same `jobId` is dropped if it is added within
    * this period. 0 turns deduplication off, and a new job then replaces a delayed job that has the
-   * same id. Default: 24 hours.
+   * same id. With `finished`, the id is taken until the job is completed, dead or cancelled.
+   * Default: 24 hours.
    */
-  readonly dedupFor?: number | undefined
+  readonly dedupFor?: number | 'finished' | undefined
 }
 
 /** Options of the call that adds jobs, as opposed to the `JobOptions` of each job. */
@@ -136,7 +177,11 @@ interface JobFields {
   /** Empty for a record that another Kafka client produced without the header `klamm.name`. */
   readonly name: string
   readonly key: string | undefined
+  readonly group?: string | undefined
+  /** `high` for any priority below 0, and `low` for any above; `opts.priority` has the number. */
   readonly priority: JobPriority
+  /** The job's own options. Missing if it has none. */
+  readonly opts?: (JobRunOptions & { readonly priority?: number | undefined }) | undefined
   /** The number of earlier attempts: 0 while the job runs for the first time. */
   readonly attemptsMade: number
 }
@@ -148,6 +193,10 @@ export interface Job<Data = unknown> extends JobFields {
   readonly timestamp: number
   /** Reports any JSON value to the callers of `waitUntilFinished` and `getJobStatus`. */
   updateProgress(progress: unknown): Promise<void>
+  /** Adds a line to the log that `getJob` returns: up to 1,000 lines of 4,096 characters. */
+  log(text: string): Promise<void>
+  /** For a job of a flow, how the jobs that it depends on have ended, by their `ref`. */
+  dependencies(): Promise<Record<string, JobDependency>>
 }
 
 /** The second argument of a job handler. */
@@ -157,6 +206,8 @@ export interface JobContext {
    * or `close()` stops waiting for the handler.
    */
   readonly signal: AbortSignal
+  /** Durable steps, which later attempts of the job do not repeat. */
+  readonly step: Steps
 }
 
 /** Runs one attempt of a job: it returns the job's result, or throws to fail the attempt. */
@@ -171,6 +222,30 @@ export interface WorkerOptions {
   readonly concurrency?: number | undefined
   /** An attempt fails with ERR_JOB_TIMEOUT after this long. Default: no limit. */
   readonly timeout?: number | undefined
+  /** Shown, with a random suffix, beside the worker's running jobs. Default: the `clientId`. */
+  readonly name?: string | undefined
+}
+
+/** A job of a batch. The first call of `complete` or `fail` decides its outcome. */
+export interface BatchJob<Data = unknown, Result = unknown> extends Job<Data> {
+  /** Completes the job with a result when the handler ends, even if the handler throws. */
+  complete(result: Result): void
+  /** Fails the job's attempt when the handler ends. */
+  fail(error: unknown): void
+}
+
+/** Runs a batch. Returning completes the jobs that have no outcome yet, and throwing fails them. */
+export type BatchHandler<Data = unknown, Result = unknown> = (
+  jobs: readonly BatchJob<Data, Result>[],
+  context: Pick<JobContext, 'signal'>,
+) => unknown
+
+/** Options of `Queue.batchWorker`. `concurrency` and `timeout` apply to whole batches. */
+export interface BatchWorkerOptions extends WorkerOptions {
+  /** The maximum number of jobs in a batch, up to 10,000. */
+  readonly size: number
+  /** How long the first job of a batch waits for the batch to fill. Default: 0. */
+  readonly maxWait?: number | undefined
 }
 
 /** A job as returned by the methods that list jobs, such as `getWaiting()`. */
@@ -240,7 +315,13 @@ export interface JobStatus<Result = unknown> {
 /** When a recurring schedule adds its jobs. */
 export interface RepeatOptions {
   /** A cron pattern with five fields, or six with the seconds first. */
-  readonly pattern: string
+  readonly pattern?: string | undefined
+  /** Instead of `pattern`: an interval. The times are its multiples since the epoch. */
+  readonly every?: number | undefined
+  /**
+   * With `skip`, no job is added while the scheduler's last job is unfinished. Default: `allow`.
+   */
+  readonly overlap?: 'allow' | 'skip' | undefined
   /** An IANA time zone. Default: UTC. */
   readonly tz?: string | undefined
   /**
@@ -256,14 +337,17 @@ export interface JobTemplate<Data = unknown> {
   /** Default: the scheduler's id. */
   readonly name?: string | undefined
   readonly data?: Data | undefined
-  readonly opts?: Pick<JobOptions, 'priority' | 'key'> | undefined
+  readonly opts?: (JobRunOptions & Pick<JobOptions, 'key' | 'group'>) | undefined
 }
 
 /** A recurring schedule, as `Queue.getJobSchedulers` reports it. */
 export interface JobScheduler {
   readonly id: string
   readonly name: string
+  /** Empty for a scheduler with `every`. */
   readonly pattern: string
+  readonly every?: number | undefined
+  readonly overlap?: 'skip' | undefined
   readonly tz: string | undefined
   readonly missed: 'skip' | 'once' | 'all'
   /** The time of the next run. */

@@ -30,6 +30,12 @@ export interface HandlerSlotsOptions<K, V> {
 /** The clock identifies the process: each simulated one has its own. */
 const quarantines = new WeakMap<Clock, Quarantine>()
 
+export function quarantineOf(clock: Clock): Quarantine {
+  const quarantine = quarantines.get(clock) ?? new Quarantine()
+  quarantines.set(clock, quarantine)
+  return quarantine
+}
+
 export class HandlerSlots<K, V> {
   readonly #options: HandlerSlotsOptions<K, V>
   #handler: (message: ShareMessage<K, V>) => unknown = () => {}
@@ -56,10 +62,8 @@ export class HandlerSlots<K, V> {
   isPaused = false
 
   constructor(options: HandlerSlotsOptions<K, V>) {
-    const { clock } = options.core.env
     this.#options = options
-    this.#quarantine = quarantines.get(clock) ?? new Quarantine()
-    quarantines.set(clock, this.#quarantine)
+    this.#quarantine = quarantineOf(options.core.env.clock)
   }
 
   /** The highest suspicion of a message that could start now. */

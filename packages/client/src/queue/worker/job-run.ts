@@ -3,15 +3,19 @@
 
 import type { Clock, Timer } from '@klamm/base/env'
 import { KafkaError } from '../../errors.ts'
+import type { Steps } from '../flow-types.ts'
 import { abortGraceMs } from '../limits.ts'
 import { asError } from '../thrown.ts'
 import type { Job, JobContext } from '../types.ts'
+import { type StepHost, stepsOn } from './handler-steps.ts'
 
 /** Why an attempt was aborted instead of being ended by its handler. */
-export type AbortCause = 'timeout' | 'cancelled' | 'lockLost' | 'closing'
+type AbortCause = 'timeout' | 'cancelled' | 'lockLost' | 'closing'
 
 export type RunEnd<Result> =
   | { readonly type: 'returned'; readonly result: Result }
+  /** The handler waits for a step, and starts again when that has ended. */
+  | { readonly type: 'suspended' }
   | { readonly type: 'threw' | AbortCause; readonly error: Error }
 
 /**
@@ -23,6 +27,8 @@ export type Runner<Data, Result> = (run: JobRun<Data, Result>) => Result | Promi
 export interface RunSettings {
   readonly clock: Clock
   readonly timeoutMs: number | undefined
+  /** Returns the same host in each call. */
+  steps(): StepHost
 }
 
 /**
@@ -30,7 +36,18 @@ export interface RunSettings {
  * than all other processing of an empty job.
  */
 class LazyContext implements JobContext {
+  readonly #settings: RunSettings
   #controller: AbortController | undefined
+  #step: Steps | undefined
+
+  constructor(settings: RunSettings) {
+    this.#settings = settings
+  }
+
+  get step(): Steps {
+    this.#step ??= stepsOn(this.#settings.steps(), run => this.#settings.clock.setTimer(0, run))
+    return this.#step
+  }
 
   get signal(): AbortSignal {
     this.#controller ??= new AbortController()
@@ -45,34 +62,31 @@ class LazyContext implements JobContext {
 
 export class JobRun<Data, Result> {
   readonly job: Job<Data>
-  /** When the job was added, from its `klamm.added` header. */
-  readonly addedAt: number | undefined
   /**
    * The exits of this attempt's terminated threads. A thread in a blocking call, such as
    * `execSync`, exits only when the call returns, and it keeps its slot until then.
    */
   readonly leftovers: Promise<unknown>[] = []
-  readonly #context = new LazyContext()
+  readonly #context: LazyContext
   readonly #settings: RunSettings
   readonly #onEnd: (end: RunEnd<Result>) => void
   #state: 'new' | 'running' | 'ended' = 'new'
   #aborted: RunEnd<Result> | undefined
   #timer: Timer | undefined
 
-  constructor(
-    job: Job<Data>,
-    addedAt: number | undefined,
-    settings: RunSettings,
-    onEnd: (end: RunEnd<Result>) => void,
-  ) {
+  constructor(job: Job<Data>, settings: RunSettings, onEnd: (end: RunEnd<Result>) => void) {
     this.job = job
-    this.addedAt = addedAt
+    this.#context = new LazyContext(settings)
     this.#settings = settings
     this.#onEnd = onEnd
   }
 
   get context(): JobContext {
     return this.#context
+  }
+
+  get steps(): StepHost {
+    return this.#settings.steps()
   }
 
   /** Runs the handler. Does nothing if the attempt has already been aborted. */
@@ -119,6 +133,10 @@ export class JobRun<Data, Result> {
     this.#timer?.cancel()
     this.#timer = this.#settings.clock.setTimer(abortGraceMs, () => this.#end(end))
     LazyContext.abort(this.#context, error)
+  }
+
+  suspend(): void {
+    this.#end({ type: 'suspended' })
   }
 
   /** Ends an aborted attempt without waiting for the rest of its grace period. */

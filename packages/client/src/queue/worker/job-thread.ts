@@ -1,5 +1,5 @@
 // Runs in a thread of the pool: imports a handler's module and calls the handler for one job at a
-// time. This file imports nothing else from the client, so that threads start quickly.
+// time. This file imports almost nothing from the client, so that threads start quickly.
 //
 // An uncaught exception or `process.exit` may come from a timer or promise that an earlier job left
 // behind. The asynchronous context tells whether it belongs to the running job.
@@ -8,17 +8,19 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { type MessagePort, threadId } from 'node:worker_threads'
 import { type ErrorFields, errorFields, errorWith } from '../thrown.ts'
 import type { Job, JobHandler } from '../types.ts'
+import { type StepHost, stepsOn } from './handler-steps.ts'
 
 export interface ThreadTask {
   /** The file URL of the handler's module. */
   readonly module: string
-  readonly job: Omit<Job, 'updateProgress'>
+  readonly job: Omit<Job, 'updateProgress' | 'log' | 'dependencies'>
   readonly port: MessagePort
 }
 
 /** `isBroken`: the thread has had an uncaught exception. It then waits to be terminated. */
 export type JobEnd = { readonly isBroken: boolean } & (
   | { readonly type: 'returned'; readonly result: unknown }
+  | { readonly type: 'suspended' }
   /** The handler has succeeded, but its result cannot be copied between threads. */
   | { readonly type: 'uncopyable'; readonly error: ErrorFields }
   | { readonly type: 'threw'; readonly error: ErrorFields }
@@ -26,18 +28,40 @@ export type JobEnd = { readonly isBroken: boolean } & (
   | { readonly type: 'interrupted'; readonly error: ErrorFields }
 )
 
+/** What a handler asks of the worker's own thread. */
+export interface ThreadMethods
+  extends Pick<Job, 'updateProgress' | 'log' | 'dependencies'>,
+    Pick<StepHost, 'begin' | 'save'> {
+  /** Does nothing. Its answer arrives after the thread's pending promise callbacks. */
+  yield(): void
+  /** The start and the end of a step's function, for its span. */
+  enter(name: string): void
+  leave(name: string, error: ErrorFields | undefined): void
+}
+
+export interface ThreadCall {
+  readonly type: 'call'
+  readonly id: number
+  readonly method: keyof ThreadMethods
+  readonly args: readonly unknown[]
+}
+
 export type FromThread =
   | { readonly type: 'assigned'; readonly threadId: number }
   | { readonly type: 'started' }
-  | { readonly type: 'progress'; readonly progress: unknown }
+  | ThreadCall
   /** An uncaught exception that does not belong to the running job. */
   | { readonly type: 'stray'; readonly error: ErrorFields }
   | JobEnd
 
 export type ToThread =
   | { readonly type: 'abort'; readonly error: ErrorFields }
-  /** Replies to the oldest progress update that has not been replied to yet. */
-  | { readonly type: 'stored'; readonly error?: ErrorFields }
+  | {
+      readonly type: 'answer'
+      readonly id: number
+      readonly value?: unknown
+      readonly error?: ErrorFields
+    }
 
 /** A failing interval would otherwise report an error at every tick. */
 const maxStrayErrors = 10
@@ -45,6 +69,7 @@ const maxStrayErrors = 10
 /** The job that started the current asynchronous operation, or `module` for the module's import. */
 const origins = new AsyncLocalStorage<ThreadTask | 'module'>()
 let jobCount = 0
+const suspended = Symbol('suspended')
 
 async function handlerIn(module: string): Promise<JobHandler> {
   // The bundler would turn a plain `import()` into `require`, which cannot load every ES module.
@@ -88,7 +113,12 @@ export async function run(task: ThreadTask): Promise<void> {
     post({ type: 'started' })
     const result = await origins.run(task, call, handler, task)
     type = 'uncopyable'
-    post({ type: 'returned', result, isBroken: uncaught > 0 })
+    const isBroken = uncaught > 0
+    post(
+      result === suspended
+        ? { type: 'suspended', isBroken }
+        : { type: 'returned', result, isBroken },
+    )
   } catch (error) {
     post({ type, error: errorFields(error), isBroken: uncaught > 0 })
   }
@@ -96,17 +126,54 @@ export async function run(task: ThreadTask): Promise<void> {
   process.off('uncaughtException', onUncaught).off('exit', onExit)
 }
 
-function call(handler: JobHandler, { job, port }: ThreadTask): unknown {
+function call(handler: JobHandler, { job, port }: ThreadTask): Promise<unknown> {
   const abort = new AbortController()
-  const replies: ((error: ErrorFields | undefined) => void)[] = []
-  port.on('message', ({ type, error }: ToThread) => {
-    if (type === 'abort') abort.abort(errorWith(error))
-    else replies.shift()?.(error)
+  const answers = new Map<number, (value: unknown, error: ErrorFields | undefined) => void>()
+  let lastId = 0
+  port.on('message', (message: ToThread) => {
+    if (message.type === 'abort') return abort.abort(errorWith(message.error))
+    answers.get(message.id)?.(message.value, message.error)
+    answers.delete(message.id)
   })
-  const updateProgress = (progress: unknown): Promise<void> =>
+  const ask = <T>(method: keyof ThreadMethods, ...args: unknown[]): Promise<T> =>
     new Promise((resolve, reject) => {
-      port.postMessage({ type: 'progress', progress } satisfies FromThread)
-      replies.push(error => (error === undefined ? resolve() : reject(errorWith(error))))
+      port.postMessage({ type: 'call', id: ++lastId, method, args } satisfies FromThread)
+      answers.set(lastId, (value, error) =>
+        error ? reject(errorWith(error)) : resolve(value as T),
+      )
     })
-  return handler({ ...job, updateProgress }, { signal: abort.signal })
+  const methods: Pick<Job, 'updateProgress' | 'log' | 'dependencies'> = {
+    updateProgress: progress => ask('updateProgress', progress),
+    log(text) {
+      const logged = ask<void>('log', text)
+      // The worker emits the error, so a handler need not await its log lines.
+      logged.catch(() => {})
+      return logged
+    },
+    dependencies: () => ask('dependencies'),
+  }
+  return new Promise((resolve, reject) => {
+    const host: StepHost = {
+      begin: request => ask('begin', request),
+      save: (name, value) => ask('save', name, value),
+      async trace(name, work) {
+        let failure: ErrorFields | undefined
+        void ask('enter', name)
+        try {
+          return await work()
+        } catch (error) {
+          failure = errorFields(error)
+          throw error
+        } finally {
+          void ask('leave', name, failure)
+        }
+      },
+      suspend: () => resolve(suspended),
+    }
+    const context = {
+      signal: abort.signal,
+      step: stepsOn(host, run => void ask('yield').then(run)),
+    }
+    Promise.resolve(handler({ ...job, ...methods }, context)).then(resolve, reject)
+  })
 }

@@ -20,8 +20,10 @@ import {
   threadStartMs,
 } from '../limits.ts'
 import { asError, errorFields, errorWith } from '../thrown.ts'
+import { MissingResult } from './job-result.ts'
 import type { JobRun } from './job-run.ts'
 import type { FromThread, JobEnd, ThreadTask, ToThread } from './job-thread.ts'
+import { ThreadCalls } from './thread-calls.ts'
 
 const idleThreadMs = 60_000
 
@@ -63,6 +65,7 @@ export class ThreadPool implements AsyncDisposable {
       run.context.signal.throwIfAborted()
       const end = await this.#runOnce(pool, run)
       if (end.type === 'returned') return end.result
+      if (end.type === 'suspended') return run.steps.suspend()
       if (end.type === 'uncopyable') return new MissingResult(end.error.message)
       if (end.type === 'threw' || interruptions === maxThreadInterruptions)
         throw errorWith(end.error)
@@ -82,6 +85,7 @@ export class ThreadPool implements AsyncDisposable {
     const { signal } = run.context
     const { port1: port, port2 } = new MessageChannel()
     const post = (message: ToThread): void => port.postMessage(message)
+    const calls = new ThreadCalls(run, post)
     const terminate = new AbortController()
     const terminateIn = (ms: number): Timer => this.#clock.setTimer(ms, () => terminate.abort())
     let timer = terminateIn(threadStartMs)
@@ -96,11 +100,8 @@ export class ThreadPool implements AsyncDisposable {
         hasStarted = true
         if (!signal.aborted) timer.cancel()
         run.started()
-      } else if (message.type === 'progress') {
-        run.job.updateProgress(message.progress).then(
-          () => post({ type: 'stored' }),
-          (error: unknown) => post({ type: 'stored', error: errorFields(error) }),
-        )
+      } else if (message.type === 'call') {
+        calls.answer(message)
       } else if (message.type === 'stray') {
         this.#onError(errorWith(message.error))
         // The job may be waiting for the callback that threw, on an earlier job's connection.
@@ -134,6 +135,7 @@ export class ThreadPool implements AsyncDisposable {
     timer.cancel()
     stray?.cancel()
     port.close()
+    calls.close()
     if (terminate.signal.aborted && thread !== undefined) run.leftovers.push(exitOf(thread))
     const isInterrupted = !hasStarted && !signal.aborted
     return (
@@ -163,20 +165,11 @@ export class ThreadPool implements AsyncDisposable {
   }
 
   #task({ job }: JobRun<unknown, unknown>, port: ThreadTask['port']): ThreadTask {
-    const { updateProgress: _, data, ...fields } = job
+    const { updateProgress: _, log: _log, dependencies: _dependencies, data, ...fields } = job
     // Copy the bytes: sending a view to a thread would copy the whole fetch response that the view
     // points into.
     const own = data instanceof Uint8Array ? Uint8Array.from(data) : data
     return { module: this.#module, job: { ...fields, data: own }, port }
-  }
-}
-
-/** A placeholder for a result that cannot be sent from its thread. The job still completed. */
-export class MissingResult {
-  readonly reason: string
-
-  constructor(reason: string) {
-    this.reason = reason
   }
 }
 

@@ -1,28 +1,22 @@
-// The public `Worker` class: a share consumer that processes each record as a job. Also emits the
-// worker's events and handles its shutdown.
+// The public `Worker` class: its events, its concurrency and its shutdown. A `JobSource` of the
+// queue's backend gets and runs the jobs.
 
 import { once, type Timer } from '@klamm/base/env'
 import { EventHub } from '../../consumer/events.ts'
 import type { ClientCore } from '../../core.ts'
 import { KafkaError } from '../../errors.ts'
 import { minBrokerCloseMs } from '../../share/core/limits.ts'
-import { ShareConsumer } from '../../share/share-consumer.ts'
+import type { QueueBackend } from '../backend.ts'
 import { abortGraceMs, maxConcurrency, maxThreads, maxTimerMs } from '../limits.ts'
-import { checkInteger, checkNames, checkOneOf } from '../options.ts'
+import { checkInteger, checkLabel, checkNames, checkOneOf } from '../options.ts'
+import type { QueueContext } from '../stored-queue.ts'
 import { asError } from '../thrown.ts'
 import type { JobHandler, WorkerOptions } from '../types.ts'
-import { JobProcessor, type WorkerEvents, type WorkerQueue } from './job-processor.ts'
 import type { JobRun, Runner } from './job-run.ts'
+import type { Batching, JobSource, WorkerEvents, WorkerParts } from './job-source.ts'
 import { ThreadPool } from './thread-pool.ts'
 
 export const defaultCloseMs = 30_000
-
-/**
- * How long an idle worker's fetch waits at a broker; a job ends the wait. A silent broker is
- * noticed 2 s after that, so a longer wait would outlast the 3 s in which the broker is replaced.
- * Brokers of 0.2.0 log a fetch that waits for a second as a slow request.
- */
-const maxWaitMs = 900
 
 /** How long a closing worker waits for the jobs that it has aborted to be released. */
 const releaseMs = 2 * abortGraceMs
@@ -34,15 +28,21 @@ type Listener<Data, Result, E extends keyof WorkerEvents> = (
   ...args: WorkerEvents<Data, Result>[E]
 ) => unknown
 
-/** The symbol that names a `Worker` method that is internal to this package. */
+/** The symbols that name the `Worker` methods that are internal to this package. */
 export const start = Symbol('start')
+export const moveTo = Symbol('moveTo')
+export const destroy = Symbol('destroy')
+
+export const workerOptionNames = ['concurrency', 'timeout', 'name']
 
 /** Runs the jobs of a queue. Any number of workers, in any processes, can share one queue. */
 export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable {
   readonly #core: ClientCore
   readonly #queueName: string
-  readonly #consumer: ShareConsumer
-  readonly #processor: JobProcessor<Data, Result>
+  readonly #parts: WorkerParts<Data, Result>
+  #source: JobSource
+  /** After an upgrade of the queue: the source whose running jobs are still to finish. */
+  #retired: JobSource | undefined
   readonly #threads: ThreadPool | undefined
   readonly #events: EventHub<WorkerEvents<Data, Result>>
   /**
@@ -54,21 +54,22 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
   #readyCallers = 0
   #concurrency: number
   #isPaused = false
-  #isRunning = false
+  #onMoved: (() => void) | undefined
   #isClosing = false
   #abortAtMs = Number.POSITIVE_INFINITY
   #abortTimer: Timer | undefined
 
-  /** Takes ownership of `core`. Throws ERR_INVALID_ARGUMENT. */
+  /** Do not call this directly; use `queue.worker`. Throws ERR_INVALID_ARGUMENT. */
   constructor(
-    core: ClientCore,
-    queue: WorkerQueue<Data, Result>,
+    { core, name: queueName }: QueueContext,
+    backend: QueueBackend<Data, Result>,
     handler: JobHandler<Data, Result> | URL | string,
     options: WorkerOptions,
+    batching?: Batching<Data, Result>,
   ) {
-    checkNames('a worker', options, ['concurrency', 'timeout'])
-    const { concurrency = 1, timeout: timeoutMs } = options
+    const { concurrency = 1, timeout: timeoutMs, name } = options
     if (timeoutMs !== undefined) checkInteger('timeout', timeoutMs, 1, maxTimerMs)
+    if (name !== undefined) checkLabel('the name of a worker', name)
     const onError = (error: unknown): void => this.#report(asError(error))
     const threads =
       typeof handler === 'function' ? undefined : new ThreadPool(handler, core.env.clock, onError)
@@ -80,17 +81,13 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     this.#threads = threads
     this.#concurrency = this.#checked(concurrency)
     this.#core = core
-    this.#queueName = queue.context.name
-    this.#events = new EventHub(core.env.log)
-    this.#processor = new JobProcessor(queue, { runner, timeoutMs, events: this.#events, onError })
-    const subscription = { groupId: queue.context.name, topics: queue.subscription }
-    this.#consumer = new ShareConsumer(core, {
-      ...subscription,
-      maxWaitMs,
-      onRecordError: 'reject',
-    })
-      .on('lockLost', ({ message, error }) => this.#processor.lockLost(message, error))
-      .on('recordError', ({ error }) => onError(error))
+    this.#queueName = queueName
+    const events = new EventHub<WorkerEvents<Data, Result>>(core.env.log)
+    this.#events = events
+    const onJobEnded = (): void => this.#shareSlots()
+    const onReady = this.#ready.resolve
+    this.#parts = { name, runner, batching, timeoutMs, events, onError, onReady, onJobEnded }
+    this.#source = backend.source(this.#parts)
     this.#ready.promise.catch(() => undefined)
   }
 
@@ -101,7 +98,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
 
   set concurrency(concurrency: number) {
     this.#concurrency = this.#checked(concurrency)
-    if (this.#isRunning && !this.#isClosing) this.#consumer.setConcurrency(concurrency)
+    this.#shareSlots()
   }
 
   /** True between `pause` and `resume`. */
@@ -112,13 +109,13 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
   /** Stops this worker from starting new jobs. Running jobs continue. */
   pause(): void {
     this.#isPaused = true
-    if (!this.#isClosing) this.#consumer.pause()
+    if (!this.#isClosing) this.#source.setPaused(true)
   }
 
   /** Takes jobs again after `pause`. */
   resume(): void {
     this.#isPaused = false
-    if (!this.#isClosing) this.#consumer.resume()
+    if (!this.#isClosing) this.#source.setPaused(false)
   }
 
   /** Resolves when the worker can receive jobs. Rejects if it stops before that. */
@@ -162,12 +159,13 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     if (abortAtMs < this.#abortAtMs) {
       this.#abortAtMs = abortAtMs
       this.#abortTimer?.cancel()
-      this.#abortTimer = clock.setTimer(timeoutMs, () => this.#processor.abortAll())
+      this.#abortTimer = clock.setTimer(timeoutMs, () => {
+        for (const source of this.#sources) source.abortAll()
+      })
     }
     this.#isClosing = true
-    const closed = this.#consumer.close({ timeoutMs: Math.min(timeoutMs + releaseMs, maxTimerMs) })
-    this.#processor.freeBlockedSlots()
-    await closed
+    const closeMs = Math.min(timeoutMs + releaseMs, maxTimerMs)
+    await Promise.all(this.#sources.map(source => source.close(closeMs)))
     await this.#shutDown()
   }
 
@@ -178,32 +176,54 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
   /** Runs the worker, and resolves when the worker has stopped. */
   async [start](): Promise<void> {
     try {
-      await Promise.all([this.#threads?.start(), this.#processor.start()])
-      if (!this.#isClosing) await this.#consume()
+      await this.#threads?.start()
+      for (let source: JobSource | undefined; source !== this.#source && !this.#isClosing; ) {
+        source = this.#source
+        this.#shareSlots()
+        const moved = Promise.withResolvers<void>()
+        this.#onMoved = moved.resolve
+        await Promise.race([source.run(), moved.promise])
+      }
     } catch (error) {
-      if (!this.#isClosing && !this.#core.options.signal?.aborted) this.#fail(asError(error))
+      if (!this.#isClosing && !this.#core.scope.signal.aborted) this.#fail(asError(error))
     }
     await this.close()
   }
 
-  async #consume(): Promise<void> {
-    const running = this.#consumer.run({
-      eachMessage: message => this.#processor.process(message),
-      concurrency: this.#concurrency,
-      autoAccept: false,
+  /** Takes new jobs from another backend. The running jobs finish on the old one. */
+  [moveTo](backend: QueueBackend<Data, Result>): void {
+    if (this.#isClosing) return
+    const retired = this.#source
+    this.#retired = retired
+    this.#source = backend.source(this.#parts)
+    this.#source.setPaused(this.#isPaused)
+    this.#onMoved?.()
+    void retired.close(maxTimerMs).finally(() => {
+      this.#retired = undefined
+      this.#shareSlots()
     })
-    this.#isRunning = true
-    // Ignore a failure to join the group here, because the same failure also rejects `running`.
-    this.#consumer.joined().then(this.#ready.resolve, () => undefined)
-    await running
+  }
+
+  /** Stops at once, without waiting for brokers. */
+  async [destroy](): Promise<void> {
+    this.#isClosing = true
+    await Promise.all(this.#sources.map(source => source.destroy()))
+  }
+
+  get #sources(): JobSource[] {
+    return this.#retired === undefined ? [this.#source] : [this.#retired, this.#source]
+  }
+
+  #shareSlots(): void {
+    if (this.#isClosing) return
+    this.#source.setConcurrency(Math.max(0, this.#concurrency - (this.#retired?.running ?? 0)))
   }
 
   readonly #shutDown = once(async () => {
     this.#abortAtMs = Number.NEGATIVE_INFINITY
     this.#abortTimer?.cancel()
-    this.#processor.abortAll()
     this.#ready.reject(new KafkaError('ERR_CLOSED', 'the worker was closed', { fatal: true }))
-    await Promise.all([this.#processor.close(), this.#threads?.[Symbol.asyncDispose]()])
+    await this.#threads?.[Symbol.asyncDispose]()
   })
 
   #fail(cause: Error): void {

@@ -2,12 +2,12 @@
 // events by job id. Evicted events are read again when a caller needs them.
 
 import type { StoredRecord } from '@klamm/protocol'
-import type { TopicPartition } from '../../admin/leaders.ts'
-import { retrying } from '../../network/retry.ts'
-import { closedError } from '../errors.ts'
-import { clockSkewMs, maxLabelLength, rememberedBytes, rememberedJobs } from '../limits.ts'
-import { offsetAt, offsetRange } from '../log-reader.ts'
-import type { QueueContext } from '../stored-queue.ts'
+import type { TopicPartition } from '../../../admin/leaders.ts'
+import { retrying } from '../../../network/retry.ts'
+import { closedError } from '../../errors.ts'
+import { clockSkewMs, maxLabelLength, rememberedBytes, rememberedJobs } from '../../limits.ts'
+import { offsetAt, offsetRange } from '../../log-reader.ts'
+import type { QueueContext } from '../../stored-queue.ts'
 import type { JobEvent, JobEvents } from './job-event.ts'
 import { Tail } from './tail.ts'
 

@@ -2,14 +2,15 @@
 // from its log, so its id is written to the queue's control topic, which every worker reads
 // continuously.
 
-import { KafkaError } from '../errors.ts'
-import type { Producer } from '../producer/producer.ts'
+import { KafkaError } from '../../errors.ts'
+import type { Producer } from '../../producer/producer.ts'
+import { rememberedJobs } from '../limits.ts'
+import { offsetAt } from '../log-reader.ts'
+import { removeScheduled } from '../schedule.ts'
+import type { QueueContext } from '../stored-queue.ts'
+import { controlPartitions } from '../topics.ts'
 import { countDueJobs } from './due-jobs.ts'
 import { eventMessage, type NewEvent } from './events/job-event.ts'
-import { rememberedJobs } from './limits.ts'
-import { offsetAt } from './log-reader.ts'
-import type { QueueContext } from './stored-queue.ts'
-import { controlPartitions } from './topics.ts'
 
 export class JobCanceller {
   readonly #context: QueueContext
@@ -31,19 +32,10 @@ export class JobCanceller {
     this.#producer = producer
   }
 
-  /**
-   * Deletes a delayed job or a job scheduler. Both are stored as keyed records in a topic, so this
-   * method writes a tombstone. Resolves with false if no record had this key.
-   */
-  async removeScheduled(key: string): Promise<boolean> {
-    const tombstone = { topic: this.#context.topics.later, partition: 0, key, value: null }
-    return (await this.#producer.enqueue(tombstone)).isDropped !== true
-  }
-
   async cancel(id: string, nowMs: number): Promise<'removed' | 'requested'> {
     const { topics, isKlamm } = this.#context
     const event = { type: 'cancelled', id, addedAt: nowMs } as const
-    const isRemoved = isKlamm && (await this.removeScheduled(id))
+    const isRemoved = isKlamm && (await removeScheduled(this.#context, this.#producer, id))
     if (!isRemoved) await this.#request(event)
     await this.#producer.enqueue({ topic: topics.events, ...eventMessage(event) })
     return isRemoved ? 'removed' : 'requested'

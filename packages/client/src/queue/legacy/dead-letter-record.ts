@@ -1,10 +1,10 @@
 // The records of a dead letter topic: the job's key, value and headers, plus KIP-1191's headers.
 
 import { headerText, jobHeaders, type StoredRecord } from '@klamm/protocol'
-import type { ProducerMessage } from '../producer/messages.ts'
-import { redriveDedupMs } from './limits.ts'
-import { addedHeader, identityIn, numberHeader, positionId, routeHeaders } from './records.ts'
-import { priorityOf, type QueueTopics } from './topics.ts'
+import type { ProducerMessage } from '../../producer/messages.ts'
+import { redriveDedupMs } from '../limits.ts'
+import { addedHeader, identityIn, numberHeader, positionId, routeHeaders } from '../records.ts'
+import { priorityOf, type QueueTopics } from '../topics.ts'
 
 const prefix = '__dlq.errors.'
 

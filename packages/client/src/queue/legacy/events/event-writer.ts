@@ -1,12 +1,12 @@
 // Writes the progress and the results of a worker's jobs.
 
 import type { Timer } from '@klamm/base/env'
-import { within } from '../../network/with-timeout.ts'
-import type { ProducerMessage } from '../../producer/messages.ts'
-import type { Producer } from '../../producer/producer.ts'
-import { isDenied } from '../errors.ts'
-import { completionLingerMs } from '../limits.ts'
-import type { QueueContext } from '../stored-queue.ts'
+import { within } from '../../../network/with-timeout.ts'
+import type { ProducerMessage } from '../../../producer/messages.ts'
+import type { Producer } from '../../../producer/producer.ts'
+import { isDenied } from '../../errors.ts'
+import { completionLingerMs } from '../../limits.ts'
+import type { QueueContext } from '../../stored-queue.ts'
 import { type CompletedJob, completedMessage, eventMessage, type NewEvent } from './job-event.ts'
 
 /**

@@ -3,12 +3,12 @@
 
 import { Notifier } from '@klamm/base/env'
 import type { StoredRecord } from '@klamm/protocol'
-import type { TopicPartition } from '../../admin/leaders.ts'
-import type { ClientCore } from '../../core.ts'
-import { KafkaError } from '../../errors.ts'
-import { retrying } from '../../network/retry.ts'
-import { hasCode } from '../errors.ts'
-import { readPage } from '../log-reader.ts'
+import type { TopicPartition } from '../../../admin/leaders.ts'
+import type { ClientCore } from '../../../core.ts'
+import { KafkaError } from '../../../errors.ts'
+import { retrying } from '../../../network/retry.ts'
+import { hasCode } from '../../errors.ts'
+import { readPage } from '../../log-reader.ts'
 
 const longPollMs = 5_000
 

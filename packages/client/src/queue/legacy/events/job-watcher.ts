@@ -3,14 +3,14 @@
 // afterwards.
 
 import type { Timer } from '@klamm/base/env'
-import { abortedError, KafkaError } from '../../errors.ts'
-import { closedError } from '../errors.ts'
-import { eventRetentionMs, idleReaderMs, maxTimerMs } from '../limits.ts'
-import { checkInteger, checkNames } from '../options.ts'
-import { Payloads, timeOfId } from '../records.ts'
-import { findDelayed } from '../schedule.ts'
-import type { QueueContext } from '../stored-queue.ts'
-import type { JobStatus, WaitOptions } from '../types.ts'
+import { abortedError } from '../../../errors.ts'
+import type { Wait } from '../../backend.ts'
+import { closedError, endError, waitTimeoutError } from '../../errors.ts'
+import { eventRetentionMs, idleReaderMs } from '../../limits.ts'
+import { Payloads, timeOfId } from '../../records.ts'
+import { findDelayed } from '../../schedule.ts'
+import type { QueueContext } from '../../stored-queue.ts'
+import type { JobStatus } from '../../types.ts'
 import { EventReader } from './event-reader.ts'
 import {
   currentEvents,
@@ -19,8 +19,6 @@ import {
   type JobEvent,
   type JobEvents,
 } from './job-event.ts'
-
-const defaultWaitMs = 300_000
 
 /**
  * How far the events topic and the dead letter topic had been read when a job was added. All events
@@ -76,10 +74,8 @@ export class JobWatcher<Result> {
     return readers && { events: readers.events.position, dead: readers.dead.position }
   }
 
-  async wait(job: WatchedJob, options: WaitOptions = {}): Promise<Result> {
-    checkNames('waitUntilFinished', options, ['timeoutMs', 'signal', 'onProgress'])
-    const { timeoutMs = defaultWaitMs, signal, onProgress } = options
-    checkInteger('timeoutMs', timeoutMs, 1, maxTimerMs)
+  async wait(job: WatchedJob, options: Wait): Promise<Result> {
+    const { timeoutMs, signal, onProgress } = options
     const { id } = job
     const final = await this.#watching(id, timeoutMs, signal, async (watch, readers) => {
       const { addedAt } = await this.#catchUp(job, readers)
@@ -182,10 +178,7 @@ export class JobWatcher<Result> {
     const watches = (this.#watches.get(id) ?? new Set()).add(watch)
     this.#watches.set(id, watches)
     const timer = core.env.clock.setTimer(timeoutMs, () => {
-      const message =
-        `timed out after ${timeoutMs} ms waiting for the result of job ${id} in queue ${name}; ` +
-        'the job may still run'
-      reject(new KafkaError('ERR_JOB_TIMEOUT', message))
+      reject(waitTimeoutError(name, id, timeoutMs))
     })
     const onAbort = (): void => reject(abortedError(signal as AbortSignal))
     signal?.addEventListener('abort', onAbort)
@@ -244,11 +237,8 @@ export class JobWatcher<Result> {
   }
 
   #resultOf({ type, id, value, error }: JobEvent): Result {
-    const job = `job ${id} in queue ${this.#context.name}`
-    if (type === 'cancelled') throw new KafkaError('ERR_JOB_CANCELLED', `${job} was cancelled`)
-    if (type === 'dead') throw new KafkaError('ERR_JOB_FAILED', `${job} failed: ${error}`)
-    if (error !== undefined)
-      throw new KafkaError('ERR_SERIALIZATION', `${job} completed, but ${error}`)
+    const failure = endError(`job ${id} in queue ${this.#context.name}`, type, error)
+    if (failure !== undefined) throw failure
     return value === undefined ? (undefined as Result) : this.#results.decode(value, id)
   }
 }

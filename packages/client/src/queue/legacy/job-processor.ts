@@ -2,73 +2,60 @@
 // the handler, stores the result and acknowledges the record.
 
 import { jobHeaders } from '@klamm/protocol'
-import type { EventHub } from '../../consumer/events.ts'
-import { KafkaError } from '../../errors.ts'
 import type { Headers } from '../../headers.ts'
-import type { Producer } from '../../producer/producer.ts'
 import { FailureTexts, type ShareMessage } from '../../share/share-message.ts'
-import { isUnrecoverable } from '../errors.ts'
-import { EventWriter } from '../events/event-writer.ts'
-import { cancels, type JobEvent } from '../events/job-event.ts'
+import type { QueueParts } from '../backend.ts'
+import {
+  cancelledError,
+  isUnrecoverable,
+  lockLostError,
+  needsStore,
+  workerClosedError,
+} from '../errors.ts'
 import { addedHeader, orderKeyIn, Payloads, positionId, timeOfId } from '../records.ts'
-import type { QueueContext } from '../stored-queue.ts'
-import { asError, type ErrorFields, errorFields, errorText, stackText } from '../thrown.ts'
+import { type ErrorFields, errorFields, errorText, stackText } from '../thrown.ts'
 import { priorityOf } from '../topics.ts'
 import type { Job } from '../types.ts'
+import { encodeResult, reportedResult } from '../worker/job-result.ts'
+import { JobRun, type RunEnd, type RunSettings } from '../worker/job-run.ts'
+import type { WorkerParts } from '../worker/job-source.ts'
 import { Cancellations } from './cancellations.ts'
-import { JobRun, type RunEnd, type Runner, type RunSettings } from './job-run.ts'
-import { MissingResult } from './thread-pool.ts'
+import { EventWriter } from './events/event-writer.ts'
+import { cancels, type JobEvent } from './events/job-event.ts'
 
-/** The events that a worker emits, each with the arguments that its listeners receive. */
-export interface WorkerEvents<Data = unknown, Result = unknown> {
-  /** The broker has confirmed that the job is finished. */
-  completed: [job: Job<Data>, result: Result]
-  /** An attempt has failed, timed out (ERR_JOB_TIMEOUT) or lost its lock (ERR_LOCK_LOST). */
-  failed: [job: Job<Data>, error: Error]
-  /** A cancelled job was skipped or aborted. */
-  cancelled: [job: Job<Data>]
-  /** An error occurred outside a job handler. If the error is `fatal`, the worker has stopped. */
-  error: [error: Error]
-}
-
-/** The parts of a `Queue` that its workers use. */
-export interface WorkerQueue<Data, Result> {
-  readonly context: QueueContext
-  readonly producer: Producer
-  readonly data: Payloads<Data>
-  readonly results: Payloads<Result>
-  readonly subscription: readonly string[]
-}
-
-export interface ProcessorOptions<Data, Result> {
-  readonly runner: Runner<Data, Result>
-  readonly timeoutMs: number | undefined
-  readonly events: EventHub<WorkerEvents<Data, Result>>
-  readonly onError: (error: unknown) => void
+class RecordRun<Data, Result> extends JobRun<Data, Result> {
+  /** When the job was added, from its `klamm.added` header. */
+  addedAt: number | undefined
 }
 
 export class JobProcessor<Data, Result> {
-  readonly #queue: WorkerQueue<Data, Result>
-  readonly #options: ProcessorOptions<Data, Result>
+  readonly #queue: QueueParts<Data, Result>
+  readonly #options: WorkerParts<Data, Result>
   readonly #settings: RunSettings
   readonly #progress: Payloads<unknown>
   readonly #writer: EventWriter
   readonly #cancellations: Cancellations
-  readonly #runs = new Map<ShareMessage, JobRun<Data, Result>>()
+  readonly #runs = new Map<ShareMessage, RecordRun<Data, Result>>()
   /** Each function frees a slot that only a terminated thread still occupies. */
   readonly #blockedSlots = new Set<() => void>()
   #isClosing = false
 
-  constructor(queue: WorkerQueue<Data, Result>, options: ProcessorOptions<Data, Result>) {
-    const { context, producer } = queue
+  constructor(queue: QueueParts<Data, Result>, options: WorkerParts<Data, Result>) {
+    const { context } = queue
     const { onError, timeoutMs } = options
     this.#queue = queue
     this.#options = options
-    this.#settings = { clock: context.core.env.clock, timeoutMs }
+    const refuse = (): Promise<never> => Promise.reject(needsStore(context, 'a step'))
+    const steps = { begin: refuse, save: refuse, trace: refuse, suspend: () => {} }
+    this.#settings = { clock: context.core.env.clock, timeoutMs, steps: () => steps }
     this.#progress = new Payloads('progress', context.topics.events, undefined)
-    this.#writer = new EventWriter(context, producer, onError)
+    this.#writer = new EventWriter(context, queue.producer(), onError)
     const onCancel = (event: JobEvent): void => this.#cancel(event)
     this.#cancellations = new Cancellations(context, { onCancel, onError })
+  }
+
+  get running(): number {
+    return this.#runs.size
   }
 
   /** Starts reading the queue's job cancellations. */
@@ -87,8 +74,9 @@ export class JobProcessor<Data, Result> {
     const job = this.#decode(message, addedAt, earlierAttempts ?? 0)
     if (job === undefined) return undefined
     const { promise, resolve } = Promise.withResolvers<void>()
-    const run = new JobRun<Data, Result>(job, addedAt, this.#settings, end => {
+    const run = new RecordRun<Data, Result>(job, this.#settings, end => {
       this.#runs.delete(message)
+      this.#options.onJobEnded()
       this.#finish(message, run, end)
       if (run.leftovers.length === 0 || this.#isClosing) return resolve()
       this.#blockedSlots.add(resolve)
@@ -97,11 +85,12 @@ export class JobProcessor<Data, Result> {
         resolve()
       })
     })
+    run.addedAt = addedAt
     this.#runs.set(message, run)
     // Check whether the job has already been cancelled. If a cancellation arrives from now on,
     // `#cancel` finds the job in `#runs` and aborts it, even if the handler has not started yet.
     if (this.#cancellations.has(job.id, addedAt)) {
-      run.abort('cancelled', cancelled(job))
+      run.abort('cancelled', cancelledError(job.id))
       return promise
     }
     // Read all cancellations that were written since the job was added. On the first attempt, the
@@ -116,7 +105,7 @@ export class JobProcessor<Data, Result> {
 
   lockLost(message: ShareMessage, cause: unknown): void {
     const run = this.#runs.get(message)
-    run?.abort('lockLost', lockLostError(run.job, cause))
+    run?.abort('lockLost', lockLostError(run.job.id, cause))
   }
 
   /** Call once no more jobs can start, so that closing waits only for running jobs. */
@@ -127,7 +116,7 @@ export class JobProcessor<Data, Result> {
 
   /** Aborts the running jobs. They return to the queue, and the aborted attempt is not counted. */
   abortAll(): void {
-    const error = new KafkaError('ERR_CLOSED', 'the worker was closed before the job had finished')
+    const error = workerClosedError()
     for (const run of [...this.#runs.values()]) run.abort('closing', error)
   }
 
@@ -168,21 +157,24 @@ export class JobProcessor<Data, Result> {
         const value = this.#progress.encode(progress, id)
         await this.#writer.write({ type: 'progress', id, addedAt, value })
       },
+      log: () => Promise.reject(needsStore(this.#queue.context, 'job.log')),
+      dependencies: async () => ({}),
     }
   }
 
   #cancel(event: JobEvent): void {
     for (const run of this.#runs.values()) {
       if (run.job.id !== event.id || !cancels(event, run.addedAt)) continue
-      run.abort('cancelled', cancelled(run.job))
+      run.abort('cancelled', cancelledError(run.job.id))
     }
   }
 
-  #finish(message: ShareMessage, run: JobRun<Data, Result>, end: RunEnd<Result>): void {
+  #finish(message: ShareMessage, run: RecordRun<Data, Result>, end: RunEnd<Result>): void {
     const { events } = this.#options
     const { job } = run
     if (end.type === 'returned') this.#complete(message, run, end.result)
-    else if (end.type === 'closing') void message.release({ attempted: false })
+    else if (end.type === 'closing' || end.type === 'suspended')
+      void message.release({ attempted: false })
     else if (end.type === 'lockLost') events.emit('failed', [job, end.error])
     else if (end.type === 'cancelled') {
       const report = (): void => events.emit('cancelled', [job])
@@ -196,39 +188,27 @@ export class JobProcessor<Data, Result> {
     }
   }
 
-  #complete(message: ShareMessage, { job, addedAt }: JobRun<Data, Result>, result: Result): void {
+  #complete(
+    message: ShareMessage,
+    { job, addedAt }: RecordRun<Data, Result>,
+    result: Result,
+  ): void {
     if (result === undefined) {
       this.#writer.completed(job.id, addedAt)
       this.#accept(message, job, result)
       return
     }
     // Store the result before acknowledging the job, so that a crash in between cannot lose it.
-    const event = { type: 'completed', id: job.id, addedAt, ...this.#encode(job, result) } as const
-    const reported = result instanceof MissingResult ? (undefined as Result) : result
-    void this.#writer.write(event).then(() => this.#accept(message, job, reported))
-  }
-
-  /**
-   * Encodes a job's result. If the result cannot be stored, the job does not fail, because its work
-   * is already done.
-   */
-  #encode({ id }: Job<Data>, result: Result): { value: Uint8Array } | { error: string } {
-    try {
-      if (!(result instanceof MissingResult))
-        return { value: this.#queue.results.encode(result, id) }
-      const message = `the result of job ${id} cannot be copied from its thread: ${result.reason}`
-      throw new KafkaError('ERR_SERIALIZATION', message)
-    } catch (error) {
-      this.#options.onError(error)
-      return { error: asError(error).message.slice(0, 1_000) }
-    }
+    const encoded = encodeResult(this.#queue.results, job.id, result, this.#options.onError)
+    const event = { type: 'completed', id: job.id, addedAt, ...encoded } as const
+    void this.#writer.write(event).then(() => this.#accept(message, job, reportedResult(result)))
   }
 
   #accept(message: ShareMessage, job: Job<Data>, result: Result): void {
     const { events } = this.#options
     message.accept().then(
       () => events.emit('completed', [job, result]),
-      (cause: unknown) => events.emit('failed', [job, lockLostError(job, cause)]),
+      (cause: unknown) => events.emit('failed', [job, lockLostError(job.id, cause)]),
     )
   }
 }
@@ -242,13 +222,4 @@ function integerIn(headers: Headers, name: string): number | undefined {
   if (bytes === undefined || bytes === null) return undefined
   const value = Number(bytes.toString())
   return Number.isSafeInteger(value) && value >= 0 ? value : undefined
-}
-
-function cancelled({ id }: Job): KafkaError {
-  return new KafkaError('ERR_JOB_CANCELLED', `job ${id} was cancelled`)
-}
-
-function lockLostError({ id }: Job, cause: unknown): KafkaError {
-  const message = `job ${id} lost its lock and may run again: ${asError(cause).message}`
-  return new KafkaError('ERR_LOCK_LOST', message, { cause })
 }

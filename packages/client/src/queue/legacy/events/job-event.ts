@@ -3,9 +3,9 @@
 // result are reported in one record, whose value is a JSON array.
 
 import { headerText, jobHeaders, type StoredRecord } from '@klamm/protocol'
-import type { ProducerMessage } from '../../producer/messages.ts'
+import type { ProducerMessage } from '../../../producer/messages.ts'
+import { addedHeader, numberHeader, textOf } from '../../records.ts'
 import { deadLetterFields } from '../dead-letter-record.ts'
-import { addedHeader, numberHeader, textOf } from '../records.ts'
 
 const typeHeader = 'klamm.event'
 const manyCompleted = 'completed-many'

@@ -3,17 +3,16 @@
 // later moves the job to the topic that workers read.
 
 import { jobHeaders } from '@klamm/protocol'
-import { invalid } from '../errors.ts'
-import { isSerialized, type ProducerMessage, type RecordMetadata } from '../producer/messages.ts'
-import type { Producer } from '../producer/producer.ts'
-import { formatValue, needsKlamm } from './errors.ts'
-import { clockSkewMs, defaultDedupMs } from './limits.ts'
-import { checkJobOptions, checkLabel } from './options.ts'
-import { addedHeader, identityKey, JobIds, type Payloads, routeHeaders } from './records.ts'
-import { schedulerPrefix } from './schedule.ts'
-import type { OpenedQueue } from './setup.ts'
-import type { QueueContext } from './stored-queue.ts'
-import type { AddOptions, JobOptions } from './types.ts'
+import { invalid } from '../../errors.ts'
+import { isSerialized, type ProducerMessage, type RecordMetadata } from '../../producer/messages.ts'
+import type { Producer } from '../../producer/producer.ts'
+import { needsKlamm, needsStore } from '../errors.ts'
+import { clockSkewMs, defaultDedupMs } from '../limits.ts'
+import { addedHeader, identityKey, JobIds, type Payloads, routeHeaders } from '../records.ts'
+import { schedulerPrefix } from '../schedule.ts'
+import type { OpenedQueue } from '../setup.ts'
+import type { QueueContext } from '../stored-queue.ts'
+import type { AddOptions, JobOptions, JobPriority, JobTemplate, RepeatOptions } from '../types.ts'
 
 export interface OutgoingJob {
   readonly id: string
@@ -65,17 +64,12 @@ export class JobProducer<Data> {
     return this.#lastStamp
   }
 
-  /** Validates a job and builds its record, without sending it. Throws if the job is invalid. */
-  prepare(
-    name: string,
-    data: Data,
-    options: JobOptions | undefined,
-    add?: AddOptions,
-  ): OutgoingJob {
-    checkLabel('the name of a job', name)
-    if (options !== undefined || add !== undefined) this.#check(options ?? noOptions, add)
+  /** Builds a job's record, without sending it. Throws if the queue cannot take the job. */
+  prepare(name: string, data: Data, options: JobOptions | undefined): OutgoingJob {
+    if (options !== undefined) this.#check(options)
     const { topics, core, isKlamm } = this.#context
-    const { delay, runAt, priority = 'normal', key, jobId, dedupFor } = options ?? noOptions
+    const { delay, runAt, key, jobId, dedupFor } = options ?? noOptions
+    const priority = (options?.priority ?? 'normal') as JobPriority
     const addedAt = jobId === undefined ? core.env.clock.wallMs() : this.stamp(false)
     const id = jobId ?? this.#ids.next(addedAt)
     const value = this.#payloads.encode(data, jobId ?? name)
@@ -124,31 +118,36 @@ export class JobProducer<Data> {
     return transaction.send({ ...record, ...{ [isSerialized]: true } })
   }
 
-  #check(options: JobOptions, add: AddOptions | undefined): void {
-    checkJobOptions(options)
-    this.checkAllowed(options)
-    const { jobId, dedupFor } = options
-    if (!this.#context.isKlamm) {
-      const given = { delay: options.delay || undefined, runAt: options.runAt, jobId }
-      const name = Object.entries(given).find(([, value]) => value !== undefined)?.[0]
-      if (name !== undefined) throw needsKlamm(`the job option ${name}`)
-    }
-    if (add?.transaction !== undefined && typeof add.transaction?.send !== 'function') {
-      const rule = 'the tx object from producer.transaction(async tx => …)'
-      throw invalid(`transaction must be ${rule}, got ${formatValue(add.transaction)}`)
-    }
-    if (jobId?.startsWith(schedulerPrefix)) {
-      throw invalid(`jobId must not start with '${schedulerPrefix}', got ${formatValue(jobId)}`)
-    }
-    if (jobId !== undefined && dedupFor !== 0 && add?.transaction !== undefined) {
-      const problem =
-        'jobs added in a transaction cannot be deduplicated, because the transaction may be aborted'
-      throw invalid(`${problem}; omit jobId or set dedupFor: 0`)
-    }
+  /** Builds the record that creates or replaces a scheduler. */
+  scheduler(id: string, repeat: RepeatOptions, template: JobTemplate<Data>): ProducerMessage {
+    const { pattern, every, tz, missed, overlap } = repeat
+    const { name = id, data, opts = {} } = template
+    if (every !== undefined) throw needsStore(this.#context, 'the scheduler option every')
+    if (overlap === 'skip') throw needsStore(this.#context, 'the scheduler option overlap')
+    this.#check(opts)
+    const headers: [string, string | undefined][] = [
+      [jobHeaders.name, name],
+      [jobHeaders.cron, pattern],
+      [jobHeaders.timeZone, tz],
+      [jobHeaders.missed, missed],
+      ...routeHeaders(opts.priority as JobPriority | undefined, opts.key),
+    ]
+    const value = this.#payloads.encode(data as Data, name)
+    return { key: `${schedulerPrefix}${id}`, value, headers, partition: 0 }
+  }
+
+  #check(options: JobOptions): void {
+    const feature = storeFeatureIn(options)
+    if (feature !== undefined) throw needsStore(this.#context, feature)
+    this.#checkAllowed(options)
+    if (this.#context.isKlamm) return
+    const given = { delay: options.delay || undefined, runAt: options.runAt, jobId: options.jobId }
+    const name = Object.entries(given).find(([, value]) => value !== undefined)?.[0]
+    if (name !== undefined) throw needsKlamm(`the job option ${name}`)
   }
 
   /** Throws unless the queue has the settings that these options need. */
-  checkAllowed({ key, priority = 'normal' }: JobOptions): void {
+  #checkAllowed({ key, priority = 'normal' }: JobOptions): void {
     const { isKlamm, name } = this.#context
     const { ordered, priorities } = this.#enabled
     const hasKeyProblem = key !== undefined && !ordered
@@ -160,3 +159,12 @@ export class JobProducer<Data> {
 }
 
 const noOptions: JobOptions = {}
+
+function storeFeatureIn(options: JobOptions): string | undefined {
+  if (typeof options.priority === 'number') return 'a numeric priority'
+  if (options.dedupFor === 'finished') return "dedupFor: 'finished'"
+  const name = storeOptionNames.find(each => options[each] !== undefined)
+  return name && `the job option ${name}`
+}
+
+const storeOptionNames = ['group', 'attempts', 'backoff', 'timeout'] as const

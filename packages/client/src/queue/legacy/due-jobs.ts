@@ -1,15 +1,15 @@
 // Counts and lists the jobs that are due, from the state of the queue's share partitions.
 
 import { DescribeSharePartitions } from '@klamm/protocol'
-import type { TopicPartition } from '../admin/leaders.ts'
-import { fetchShareOffsets } from '../admin/share-offsets.ts'
-import { hasCode } from './errors.ts'
-import { offsetRange, partitionError, readRanges, requestLeader } from './log-reader.ts'
-import { type OffsetRange, without } from './offset-ranges.ts'
-import { type Payloads, positionId, storedJob } from './records.ts'
-import { exists, notFound, type QueueContext, topicStates } from './stored-queue.ts'
-import { priorityOf } from './topics.ts'
-import type { WaitingJob } from './types.ts'
+import type { TopicPartition } from '../../admin/leaders.ts'
+import { fetchShareOffsets } from '../../admin/share-offsets.ts'
+import { hasCode } from '../errors.ts'
+import { offsetRange, partitionError, readRanges, requestLeader } from '../log-reader.ts'
+import { type OffsetRange, without } from '../offset-ranges.ts'
+import { type Payloads, positionId, storedJob } from '../records.ts'
+import { exists, notFound, type QueueContext, topicStates } from '../stored-queue.ts'
+import { priorityOf } from '../topics.ts'
+import type { WaitingJob } from '../types.ts'
 
 interface DueJobs {
   readonly at: TopicPartition

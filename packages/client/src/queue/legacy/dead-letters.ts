@@ -1,0 +1,215 @@
+// Functions to list, remove and redrive dead letters. A redrive adds the job to the queue again.
+//
+// A log cannot delete a single record. So a removal or redrive marks dead letters as handled, by
+// writing their offsets to the queue's control topic. Each control record also repeats the offsets
+// from all control records that its writer had read. So a reader needs only the last control
+// record, plus any control records that were written concurrently.
+
+import { Buffer } from 'node:buffer'
+import type { StoredRecord } from '@klamm/protocol'
+import type { TopicPartition } from '../../admin/leaders.ts'
+import { KafkaError } from '../../errors.ts'
+import type { Producer } from '../../producer/producer.ts'
+import type { DeadLetterSource, SelectedIds } from '../dead-letters.ts'
+import { hasCode, needsKlamm } from '../errors.ts'
+import { offsetRange, readRanges } from '../log-reader.ts'
+import { merged, type OffsetRange, sizeOf, without } from '../offset-ranges.ts'
+import { addedHeader, numberHeader, type Payloads, storedJob, textOf } from '../records.ts'
+import type { QueueContext } from '../stored-queue.ts'
+import { controlPartitions, priorityOf } from '../topics.ts'
+import type { DeadLetter } from '../types.ts'
+import { deadLetterFields, redriveMessage } from './dead-letter-record.ts'
+import { eventMessage } from './events/job-event.ts'
+
+/**
+ * The name of a record header in the queue's `.job-control` topic. That topic stores which dead
+ * letters were redriven or removed. A record with the header value N includes the contents of all
+ * records below offset N, so a reader can skip those records.
+ */
+const includesHeader = 'klamm.includes'
+
+interface DeadLetterState {
+  /**
+   * The id of the dead letter topic. The offsets of handled dead letters are stored with this id,
+   * so that they are ignored if the topic is re-created.
+   */
+  readonly topicId: string
+  /**
+   * The offset up to which the queue's `.job-control` topic was read. That topic lists the dead
+   * letters that were redriven or removed.
+   */
+  readonly readUntil: number
+  readonly handled: readonly OffsetRange[]
+  readonly pending: readonly OffsetRange[]
+}
+
+export class DeadLetterLog<Data> implements DeadLetterSource<Data> {
+  readonly #context: QueueContext
+  readonly #producer: Producer
+  readonly #payloads: Payloads<Data>
+  readonly #stamp: () => number
+
+  /** `stamp` returns the time to put in the `klamm.added` header of a job that is added now. */
+  constructor(
+    context: QueueContext,
+    producer: Producer,
+    payloads: Payloads<Data>,
+    stamp: () => number,
+  ) {
+    this.#context = context
+    this.#producer = producer
+    this.#payloads = payloads
+    this.#stamp = stamp
+  }
+
+  async list(limit: number): Promise<DeadLetter<Data>[]> {
+    const letters: DeadLetter<Data>[] = []
+    for await (const records of this.#read(await readState(this.#context))) {
+      for (const record of records.slice(0, limit - letters.length)) {
+        const { id, topic, error, stack, attemptsMade, omitted } = deadLetterFields(record)
+        const priority = priorityOf(this.#context.topics, topic)
+        const job = storedJob(this.#payloads, { ...record, id, priority })
+        const missing = omitted === undefined ? {} : { data: undefined, dataError: omitted }
+        letters.push({
+          ...job,
+          ...missing,
+          attemptsMade,
+          error,
+          ...(stack && { stack }),
+          failedAt: record.timestamp,
+        })
+      }
+      if (letters.length === limit) break
+    }
+    return letters
+  }
+
+  async redrive(ids: SelectedIds): Promise<number> {
+    const { isKlamm, name } = this.#context
+    if (!isKlamm) throw needsKlamm('redriving dead letters')
+    let count = 0
+    const refused: KafkaError[] = []
+    await this.#handle(ids, async records => {
+      const results = await Promise.allSettled(records.map(record => this.#redrive(record)))
+      return records.filter((_, i) => {
+        const result = results[i] as PromiseSettledResult<boolean>
+        if (result.status === 'fulfilled') count += Number(result.value)
+        else if (!hasCode(result.reason, 'MESSAGE_TOO_LARGE', 'INVALID_RECORD')) throw result.reason
+        else if (refused.length < 100) refused.push(result.reason)
+        return result.status === 'fulfilled'
+      })
+    })
+    const [first] = refused
+    if (first === undefined) return count
+    const problem = `added ${count} dead letters back to queue ${name}, but others were rejected`
+    const advice = 'delete the rejected dead letters with deadLetters.remove()'
+    const message = `${problem}: ${first.message}; ${advice}`
+    throw new KafkaError(first.code, message, { errors: refused })
+  }
+
+  async remove(ids: SelectedIds): Promise<number> {
+    let count = 0
+    await this.#handle(ids, async records => {
+      count += records.length
+      return records
+    })
+    return count
+  }
+
+  /** Adds a dead letter's job to the queue again. Resolves with false if that was already done. */
+  async #redrive(record: StoredRecord): Promise<boolean> {
+    const { topics } = this.#context
+    const { id, omitted } = deadLetterFields(record)
+    if (omitted !== undefined) {
+      const problem = `its dead letter does not contain the job data (${omitted})`
+      throw new KafkaError('INVALID_RECORD', `cannot redrive job ${id}: ${problem}`)
+    }
+    // A cancellation applies only to jobs that were added before it. Give the job a new
+    // `klamm.added` time, so that an old cancellation does not cancel the redriven job.
+    const addedAt = Math.max(this.#stamp(), numberHeader(record.headers, addedHeader) ?? 0)
+    const message = redriveMessage(topics, record, addedAt)
+    const { isDropped } = await this.#producer.enqueue({ topic: topics.later, ...message })
+    const value = Buffer.from(`${record.offset}`)
+    const event = eventMessage({ type: 'redriven', id, addedAt, value })
+    await this.#producer.enqueue({ topic: topics.events, ...event })
+    return isDropped !== true
+  }
+
+  /**
+   * Calls `handle` with the selected dead letters, one page at a time. `handle` returns the dead
+   * letters that it redrove or removed, and this method stores their offsets.
+   */
+  async #handle(
+    ids: SelectedIds,
+    handle: (records: readonly StoredRecord[]) => Promise<readonly StoredRecord[]>,
+  ): Promise<void> {
+    const state = await readState(this.#context)
+    const at = rangesPartition(this.#context)
+    const headers = { [includesHeader]: `${state.readUntil}` }
+    let { handled } = state
+    for await (const page of this.#read(state)) {
+      const records = page.filter(record => ids?.has(deadLetterFields(record).id) ?? true)
+      if (records.length === 0) continue
+      const done = (await handle(records)).map(({ offset }) => ({ start: offset, end: offset + 1 }))
+      handled = merged([...handled, ...done])
+      const value = JSON.stringify(handled.map(({ start, end }) => [start, end]))
+      await this.#producer.enqueue({ ...at, key: state.topicId, value, headers })
+    }
+  }
+
+  #read({ pending }: DeadLetterState): AsyncIterable<readonly StoredRecord[]> {
+    const { core, topics } = this.#context
+    return readRanges(core, { topic: topics.dead, partition: 0 }, pending)
+  }
+}
+
+export async function countDeadLetters(context: QueueContext): Promise<number> {
+  return sizeOf((await readState(context)).pending)
+}
+
+function rangesPartition({ topics }: QueueContext): TopicPartition {
+  return { topic: topics.control, partition: controlPartitions.redriven }
+}
+
+async function readState(context: QueueContext): Promise<DeadLetterState> {
+  const { core, topics } = context
+  const at = rangesPartition(context)
+  const [all, { start, end }] = await Promise.all([
+    offsetRange(core, { topic: topics.dead, partition: 0 }),
+    offsetRange(core, at),
+  ])
+  const { topicId } = await core.metadata.topic(topics.dead)
+  // Start with every offset below the log start offset, because retention has deleted those dead
+  // letters. Stored ranges below the log start offset then merge into this one range, which keeps
+  // the list short.
+  let handled: OffsetRange[] = [{ start: 0, end: all.start }]
+  /**
+   * Reads the `.job-control` records between the offsets `from` and `until`, and adds the dead
+   * letter offsets that they contain to `handled`.
+   *
+   * Resolves with an offset N, taken from the `klamm.includes` header of the last record read. That
+   * record includes the contents of all records below N, so the caller can skip those.
+   */
+  const merge = async (from: number, until: number): Promise<number> => {
+    let includes = 0
+    const ranges = merged([{ start: Math.max(start, from), end: until }])
+    for await (const records of readRanges(core, at, ranges)) {
+      for (const { key, value, headers } of records) {
+        if (textOf(key) === topicId) handled = merged([...handled, ...rangesIn(value)])
+        includes = numberHeader(headers, includesHeader) ?? 0
+      }
+    }
+    return includes
+  }
+  await merge(await merge(end - 1, end), end - 1)
+  return { topicId, readUntil: end, handled, pending: without(all, handled) }
+}
+
+function rangesIn(value: Uint8Array | null): OffsetRange[] {
+  try {
+    const pairs = JSON.parse(textOf(value) ?? '') as [number, number][]
+    return pairs.map(([start, end]) => ({ start, end }))
+  } catch {
+    return []
+  }
+}

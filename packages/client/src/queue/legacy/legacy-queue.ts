@@ -1,0 +1,113 @@
+// The backend of a queue that is not a job store: on Apache Kafka, on a cluster below
+// `klamm.version` 4, and until `klamm queue upgrade`. The queue is a share group, and clients keep
+// results and cancellations in topics. This path gets no new features.
+
+import type { JobReceipt, QueueBackend, QueueParts, Wait } from '../backend.ts'
+import { needsKlamm } from '../errors.ts'
+import { countJobs } from '../queue-inspector.ts'
+import { listDelayed, listSchedulers, removeScheduled, schedulerPrefix } from '../schedule.ts'
+import type { OpenedQueue } from '../setup.ts'
+import type { QueueContext } from '../stored-queue.ts'
+import type {
+  AddOptions,
+  BulkJob,
+  DelayedJob,
+  JobCounts,
+  JobScheduler,
+  JobStatus,
+  JobTemplate,
+  RepeatOptions,
+  WaitingJob,
+} from '../types.ts'
+import type { JobSource, WorkerParts } from '../worker/job-source.ts'
+import { DeadLetterLog } from './dead-letters.ts'
+import { listDueJobs } from './due-jobs.ts'
+import { JobWatcher, type WatchedJob } from './events/job-watcher.ts'
+import { JobCanceller } from './job-canceller.ts'
+import { JobProducer } from './job-producer.ts'
+import { ShareSource } from './share-source.ts'
+
+export class LegacyQueue<Data, Result> implements QueueBackend<Data, Result> {
+  readonly deadLetters: DeadLetterLog<Data>
+  readonly #parts: QueueParts<Data, Result>
+  readonly #context: QueueContext
+  readonly #subscription: readonly string[]
+  readonly #jobs: JobProducer<Data>
+  readonly #canceller: JobCanceller
+  readonly #watcher: JobWatcher<Result>
+
+  constructor(parts: QueueParts<Data, Result>, opened: OpenedQueue) {
+    const { context, data, results } = parts
+    const producer = parts.producer()
+    this.deadLetters = new DeadLetterLog(context, producer, data, () => this.#jobs.stamp(false))
+    this.#parts = parts
+    this.#context = context
+    this.#subscription = opened.subscription
+    this.#jobs = new JobProducer(context, producer, data, opened)
+    this.#canceller = new JobCanceller(context, producer)
+    this.#watcher = new JobWatcher(context, results)
+  }
+
+  async add(
+    jobs: readonly BulkJob<Data>[],
+    options: AddOptions,
+  ): Promise<(JobReceipt & WatchedJob)[]> {
+    const outgoing = jobs.map(({ name, data, opts }) => this.#jobs.prepare(name, data, opts))
+    const positions = this.#watcher.positions()
+    const [only] = outgoing
+    const stored = await (outgoing.length === 1 && only !== undefined
+      ? this.#jobs.send(only.topic, [only.message], options)
+      : this.#jobs.sendAll(outgoing, options))
+    return outgoing.map(({ id, addedAt }, i) =>
+      stored[i]?.isDropped ? { id, duplicate: true } : { id, duplicate: false, addedAt, positions },
+    )
+  }
+
+  cancel(id: string): Promise<'removed' | 'requested'> {
+    return this.#canceller.cancel(id, this.#jobs.stamp(true))
+  }
+
+  wait(job: WatchedJob, options: Wait): Promise<Result> {
+    return this.#watcher.wait(job, options)
+  }
+
+  status(id: string): Promise<JobStatus<Result>> {
+    return this.#watcher.status(id)
+  }
+
+  counts(): Promise<JobCounts> {
+    return countJobs(this.#context)
+  }
+
+  waiting(limit: number): Promise<WaitingJob<Data>[]> {
+    return listDueJobs(this.#context, this.#parts.data, limit)
+  }
+
+  async delayed(limit: number): Promise<DelayedJob<Data>[]> {
+    return this.#context.isKlamm ? await listDelayed(this.#context, this.#parts.data, limit) : []
+  }
+
+  async setScheduler(id: string, repeat: RepeatOptions, job: JobTemplate<Data>): Promise<void> {
+    const { isKlamm, topics } = this.#context
+    if (!isKlamm) throw needsKlamm('a job scheduler')
+    await this.#jobs.send(topics.later, [this.#jobs.scheduler(id, repeat, job)], {})
+  }
+
+  async removeScheduler(id: string): Promise<boolean> {
+    if (!this.#context.isKlamm) return false
+    return await removeScheduled(this.#context, this.#parts.producer(), `${schedulerPrefix}${id}`)
+  }
+
+  async schedulers(limit: number): Promise<JobScheduler[]> {
+    return this.#context.isKlamm ? await listSchedulers(this.#context, limit) : []
+  }
+
+  source(worker: WorkerParts<Data, Result>): JobSource {
+    return new ShareSource(this.#parts, this.#subscription, worker)
+  }
+
+  /** The `Queue` closes the producer, which stores the last jobs. */
+  close(): Promise<void> {
+    return this.#watcher.close()
+  }
+}

@@ -1,0 +1,84 @@
+// The jobs of one worker, from a share consumer that processes each record as a job.
+
+import { once } from '@klamm/base/env'
+import type { ClientCore } from '../../core.ts'
+import { ShareConsumer } from '../../share/share-consumer.ts'
+import type { QueueParts } from '../backend.ts'
+import { shortPollMs } from '../limits.ts'
+import type { JobSource, WorkerParts } from '../worker/job-source.ts'
+import { JobProcessor } from './job-processor.ts'
+
+export class ShareSource<Data, Result> implements JobSource {
+  readonly #core: ClientCore
+  readonly #consumer: ShareConsumer
+  readonly #processor: JobProcessor<Data, Result>
+  readonly #onReady: () => void
+  #concurrency = 1
+  #isRunning = false
+  #isClosing = false
+
+  constructor(
+    queue: QueueParts<Data, Result>,
+    topics: readonly string[],
+    worker: WorkerParts<Data, Result>,
+  ) {
+    const { name: groupId, openCore } = queue.context
+    this.#core = openCore()
+    this.#onReady = worker.onReady
+    this.#processor = new JobProcessor(queue, worker)
+    const options = { groupId, topics, maxWaitMs: shortPollMs, onRecordError: 'reject' } as const
+    this.#consumer = new ShareConsumer(this.#core, options)
+      .on('lockLost', ({ message, error }) => this.#processor.lockLost(message, error))
+      .on('recordError', ({ error }) => worker.onError(error))
+  }
+
+  get running(): number {
+    return this.#processor.running
+  }
+
+  async run(): Promise<void> {
+    await this.#processor.start()
+    if (this.#isClosing) return
+    const running = this.#consumer.run({
+      eachMessage: message => this.#processor.process(message),
+      concurrency: this.#concurrency,
+      autoAccept: false,
+    })
+    this.#isRunning = true
+    // Ignore a failure to join the group here, because the same failure also rejects `running`.
+    this.#consumer.joined().then(this.#onReady, () => undefined)
+    await running
+  }
+
+  setConcurrency(concurrency: number): void {
+    if (concurrency === this.#concurrency) return
+    this.#concurrency = concurrency
+    if (this.#isRunning) this.#consumer.setConcurrency(concurrency)
+  }
+
+  setPaused(isPaused: boolean): void {
+    if (isPaused) this.#consumer.pause()
+    else this.#consumer.resume()
+  }
+
+  abortAll(): void {
+    this.#processor.abortAll()
+  }
+
+  async close(timeoutMs: number): Promise<void> {
+    this.#isClosing = true
+    const closed = this.#consumer.close({ timeoutMs })
+    this.#processor.freeBlockedSlots()
+    await closed
+    await this.#shutDown()
+  }
+
+  destroy(): Promise<void> {
+    return this.#core[Symbol.asyncDispose]()
+  }
+
+  readonly #shutDown = once(async () => {
+    this.#processor.abortAll()
+    await this.#processor.close()
+  })
+}

@@ -1,0 +1,177 @@
+// The public types for looking up and changing jobs and groups. Durations are in ms, and times in
+// ms since the epoch.
+
+import type { JobDependency, JobReference } from './flow-types.ts'
+import type { JobOptions, JobRunOptions, ListOptions, RateLimit, StoredJob } from './types.ts'
+
+/**
+ * A `delayed` job waits for its time or for a retry, a `blocked` one for its dependencies, and a
+ * `suspended` one for a step. The last three states are final, unless the job is retried.
+ */
+export type JobState =
+  | 'waiting'
+  | 'active'
+  | 'delayed'
+  | 'blocked'
+  | 'suspended'
+  | 'completed'
+  | 'dead'
+  | 'cancelled'
+
+/** A job as `Queue.getJobs` lists it. */
+export interface JobInfo<Data = unknown, Result = unknown> extends StoredJob<Data> {
+  readonly state: JobState
+  readonly addedAt: number
+  /** When the job was added or, if it was delayed, became due. */
+  readonly timestamp: number
+  /** When a delayed job is due. */
+  readonly runAt?: number | undefined
+  /** The start of the current or last attempt. */
+  readonly startedAt?: number | undefined
+  readonly finishedAt?: number | undefined
+  /** The name of the worker that runs an active job. */
+  readonly worker?: string | undefined
+  /** Of the last failed attempt, or why the job is dead. */
+  readonly error?: string | undefined
+  readonly stack?: string | undefined
+  readonly progress?: unknown
+  readonly result?: Result | undefined
+  /** Why the result of a completed job is missing. */
+  readonly resultError?: string | undefined
+  readonly flow?: { readonly id: string; readonly ref: string } | undefined
+  /** The job that added this one with `step.invoke`. */
+  readonly parent?: JobReference | undefined
+}
+
+/** An attempt that failed. */
+export interface FailedAttempt {
+  readonly startedAt: number
+  readonly endedAt: number
+  readonly worker: string
+  readonly error: string
+  readonly stack?: string | undefined
+}
+
+/** A durable step of a job. */
+export interface StepInfo {
+  readonly name: string
+  readonly kind: 'run' | 'sleep' | 'event' | 'invoke'
+  readonly startedAt: number
+  /** Missing while the job waits for the step. */
+  readonly endedAt?: number | undefined
+  /** The end of a sleep, or the timeout of a wait. */
+  readonly until?: number | undefined
+  readonly value?: unknown
+  /** Why the invoked job has no result. */
+  readonly error?: string | undefined
+  readonly child?: JobReference | undefined
+}
+
+/** A job as `Queue.getJob` returns it. */
+export interface JobDetails<Data = unknown, Result = unknown> extends JobInfo<Data, Result> {
+  /** The last 20 attempts that failed, oldest first. */
+  readonly attempts: readonly FailedAttempt[]
+  readonly log: readonly { readonly at: number; readonly text: string }[]
+  /** In the order of their start. */
+  readonly steps: readonly StepInfo[]
+  /** The jobs of its flow that this job waits for, without their results. */
+  readonly dependencies: readonly JobDependency[]
+  /** The jobs of its flow that wait for this job. */
+  readonly dependents: readonly (JobReference & { readonly ref: string })[]
+}
+
+/** Options of a listing that has pages. */
+export interface PageOptions extends ListOptions {
+  /** The cursor of the previous page, from a call with the same other options. */
+  readonly cursor?: string | undefined
+}
+
+/** Options of `Queue.getJobs`. A job is listed if it passes all filters. */
+export interface JobFilter extends PageOptions {
+  readonly state?: JobState | undefined
+  readonly name?: string | undefined
+  readonly group?: string | undefined
+  /** Text that the id, the name, the error or the data must contain. */
+  readonly search?: string | undefined
+  /**
+   * With a `state`, delayed jobs are sorted by their due time, finished jobs by their end, and
+   * waiting jobs by when they became so. Otherwise the time of adding counts. Default: `newest`.
+   */
+  readonly order?: 'newest' | 'oldest' | undefined
+}
+
+/**
+ * One page of `Queue.getJobs`. With a filter, a page that is not the last can be short or empty.
+ */
+export interface JobPage<Data = unknown, Result = unknown> {
+  readonly jobs: readonly JobInfo<Data, Result>[]
+  /** Undefined on the last page. */
+  readonly cursor: string | undefined
+}
+
+/** The changes of `Queue.update`. `delay` and `runAt` need a waiting or delayed job. */
+export interface JobChanges<Data = unknown>
+  extends JobRunOptions,
+    Pick<JobOptions, 'delay' | 'runAt'> {
+  readonly data?: Data | undefined
+}
+
+/** Options of `Queue.drain`. */
+export interface DrainOptions {
+  /** Default: `waiting` and `delayed`. */
+  readonly states?: readonly Exclude<JobState, 'active'>[] | undefined
+  /** Removes only the jobs of this group. */
+  readonly group?: string | undefined
+}
+
+/**
+ * The changes of `Queue.setGroup`. An omitted option stays as it is, false means no limit, and null
+ * returns to the queue's setting `groups`.
+ */
+export interface GroupOptions {
+  readonly concurrency?: number | false | null | undefined
+  readonly limiter?: RateLimit | false | null | undefined
+  readonly paused?: boolean | undefined
+}
+
+/** A group that has waiting or running jobs, or options of its own. */
+export interface GroupInfo {
+  readonly id: string
+  readonly waiting: number
+  readonly active: number
+  /** Missing if the queue's setting applies. */
+  readonly concurrency?: number | false | undefined
+  /** Missing if the queue's setting applies. */
+  readonly limiter?: RateLimit | false | undefined
+  readonly paused: boolean
+  /** Why its waiting jobs do not start. `order`: an earlier job with this key has not finished. */
+  readonly heldBy?: 'pause' | 'concurrency' | 'rate' | 'order' | undefined
+}
+
+/** One page of `Queue.getGroups`. */
+export interface GroupPage {
+  readonly groups: readonly GroupInfo[]
+  /** Undefined on the last page. */
+  readonly cursor: string | undefined
+}
+
+/** The state of a whole queue, as `Queue.getSummary` reports it. */
+export interface QueueSummary {
+  /** For each state, the number of jobs that `getJobs` lists. */
+  readonly counts: Readonly<Record<JobState, number>>
+  /** How many of the delayed jobs wait for a retry. */
+  readonly retrying: number
+  readonly oldestWaitingAt: number | undefined
+  /** When the next delayed job is due. */
+  readonly nextDueAt: number | undefined
+  readonly paused: boolean
+  /** Why waiting jobs do not start. `groups`: each of their groups is paused or at its limit. */
+  readonly heldBy: 'pause' | 'concurrency' | 'rate' | 'groups' | undefined
+  /** Since the queue was created or upgraded. `failed` counts attempts. */
+  readonly totals: Readonly<Record<'added' | 'completed' | 'failed' | 'dead', number>>
+  readonly lastError: { readonly at: number; readonly error: string } | undefined
+  /** The size of the stored jobs, on one replica. */
+  readonly bytes: number
+  /** The connected workers, each with the number of its running jobs. */
+  readonly workers: readonly { readonly name: string; readonly active: number }[]
+}

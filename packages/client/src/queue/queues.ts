@@ -1,0 +1,128 @@
+// The queues of one `Kafka` object: opens them, and finds them by name for flows and steps.
+
+import { type ClientOwner, ownedClient, requireOpenOwner } from '../client-owner.ts'
+import type { ClientCore } from '../core.ts'
+import { invalid } from '../errors.ts'
+import { formatValue } from './errors.ts'
+import type { QueueReference } from './flow-types.ts'
+import { minFlushMs } from './limits.ts'
+import { checkQueueOptions } from './options.ts'
+import { Queue, type QueueHost, storeFor, switchToStore } from './queue.ts'
+import { locate, setUp } from './setup.ts'
+import { Polls } from './store/polls.ts'
+import type { AnyStore } from './store/store-queue.ts'
+import { checkQueueName } from './topics.ts'
+import type { QueueOptions } from './types.ts'
+import { closeOverrunMs } from './worker/worker.ts'
+
+export class Queues implements QueueHost {
+  readonly owner: ClientOwner | undefined
+  readonly polls = new Polls()
+  readonly #openCore: () => ClientCore
+  /** The queues that the application has opened, by name. */
+  readonly #open = new Map<string, Set<Queue>>()
+  /** Those that were opened for a name. They stay open while anything else uses the connections. */
+  readonly #borrowed = new Map<string, Promise<Queue>>()
+  #borrowers = 0
+
+  constructor(openCore: () => ClientCore, owner: ClientOwner | undefined) {
+    this.#openCore = openCore
+    this.owner = owner
+  }
+
+  async open<Data, Result>(
+    name: string,
+    options: QueueOptions<Data, Result>,
+  ): Promise<Queue<Data, Result>> {
+    const { queue, closed } = await this.#create(name, options)
+    if (closed.aborted) return queue
+    const named = (this.#open.get(name) ?? new Set()).add(queue as Queue)
+    this.#open.set(name, named)
+    if (queue.isStore) for (const earlier of named) earlier[switchToStore]()
+    closed.addEventListener('abort', () => {
+      named.delete(queue as Queue)
+      if (named.size === 0) this.#open.delete(name)
+      void this.#closeBorrowed()
+    })
+    return queue
+  }
+
+  openStore(name: string): AnyStore | undefined {
+    const [queue] = this.#open.get(name) ?? []
+    return queue?.isStore ? queue[storeFor]('') : undefined
+  }
+
+  async withStores<T>(
+    references: readonly QueueReference[],
+    feature: string,
+    work: (stores: AnyStore[]) => T | Promise<T>,
+  ): Promise<T> {
+    this.#borrowers += 1
+    try {
+      const queues = await Promise.all(references.map(each => this.#find(each, feature)))
+      return await work(queues.map(queue => queue[storeFor](feature)))
+    } finally {
+      this.#borrowers -= 1
+      await this.#closeBorrowed()
+    }
+  }
+
+  async #find(reference: QueueReference, feature: string): Promise<Queue> {
+    if (reference instanceof Queue) return reference
+    const name = typeof reference === 'object' ? reference?.name : reference
+    if (typeof name !== 'string') {
+      throw invalid(`${feature} needs a Queue or the name of one, got ${formatValue(reference)}`)
+    }
+    const [open] = this.#open.get(name) ?? []
+    if (open !== undefined) return open
+    const borrowed = this.#borrowed.get(name) ?? this.#borrow(name, feature)
+    this.#borrowed.set(name, borrowed)
+    return await borrowed
+  }
+
+  async #borrow(name: string, feature: string): Promise<Queue> {
+    let queue: Queue | undefined
+    try {
+      queue = (await this.#create(name, { create: false })).queue
+      queue[storeFor](feature)
+      return queue
+    } catch (error) {
+      this.#borrowed.delete(name)
+      await queue?.close()
+      throw error
+    }
+  }
+
+  async #closeBorrowed(): Promise<void> {
+    if (this.#borrowers > 0 || this.#open.size > 0) return
+    const borrowed = [...this.#borrowed.values()]
+    this.#borrowed.clear()
+    await Promise.allSettled(borrowed.map(async queue => (await queue).close()))
+  }
+
+  async #create<Data, Result>(
+    name: string,
+    options: QueueOptions<Data, Result>,
+  ): Promise<{ readonly queue: Queue<Data, Result>; readonly closed: AbortSignal }> {
+    checkQueueName(name)
+    checkQueueOptions(options)
+    requireOpenOwner(this.owner)
+    const core = this.#openCore()
+    let queue: Queue<Data, Result> | undefined
+    const destroy = (): Promise<void> => core[Symbol.asyncDispose]()
+    this.owner?.adopt(
+      ownedClient(core, {
+        close: timeoutMs => queue?.close({ timeoutMs }) ?? destroy(),
+        closeOverrunMs: closeOverrunMs + minFlushMs,
+      }),
+    )
+    try {
+      const context = { ...(await locate(core, name, options)), openCore: this.#openCore }
+      queue = new Queue(context, this, await setUp(context, options), options)
+      return { queue, closed: core.scope.signal }
+    } catch (error) {
+      await destroy()
+      throw error
+    }
+  }
+}

@@ -1,0 +1,173 @@
+// One claimed job in a worker: builds the handler's `job`, reports how the attempt ended, and emits
+// the worker's event once the leader has answered.
+
+import { type JobOperation, type JobOutcome, jobLimits } from '@klamm/protocol/jobs'
+import { invalid, KafkaError } from '../../errors.ts'
+import { formatValue, isUnrecoverable, lockLostError } from '../errors.ts'
+import { errorFields, errorText, stackText } from '../thrown.ts'
+import type { Job } from '../types.ts'
+import { encodeResult, reportedResult } from '../worker/job-result.ts'
+import type { RunEnd } from '../worker/job-run.ts'
+import type { WorkerParts } from '../worker/job-source.ts'
+import type { Answer, HeldJob, Holder } from './claim-session.ts'
+import { dependenciesOf } from './flows.ts'
+import { base64Of, bytesOf } from './job-format.ts'
+import { JobSteps } from './job-steps.ts'
+import { isRefusal, refusalError } from './operations.ts'
+import type { Store } from './store.ts'
+import type { StoreHost } from './store-queue.ts'
+
+export interface AttemptContext<Data, Result> {
+  readonly store: Store<Data, Result>
+  readonly host: StoreHost
+  readonly worker: WorkerParts<Data, Result>
+  /** Called once for each attempt, when nothing more happens to it. */
+  onSettled(held: HeldJob): void
+}
+
+export class Attempt<Data, Result> implements Holder {
+  readonly held: HeldJob
+  /** Undefined if the job's data cannot be decoded, in which case the attempt has ended. */
+  readonly job: Job<Data> | undefined
+  onRevoked: (reason: 'cancelled' | 'lost') => void = ignore
+  readonly #context: AttemptContext<Data, Result>
+  #steps: JobSteps | undefined
+  /** Progress and log lines on their way. The outcome waits for them, because it ends the claim. */
+  #writes: Promise<unknown> | undefined
+  #end: RunEnd<Result> | undefined
+  #wasRefused = false
+
+  constructor(context: AttemptContext<Data, Result>, held: HeldJob) {
+    this.#context = context
+    this.held = held
+    held.holder = this
+    try {
+      this.job = this.#decode()
+    } catch (error) {
+      // Decoding would fail in the same way on every attempt.
+      this.#end = { type: 'threw', error: error as Error }
+      this.#fail(error, true)
+    }
+  }
+
+  get steps(): JobSteps {
+    this.#steps ??= new JobSteps(this.#context.store, this.#context.host, this.held)
+    return this.#steps
+  }
+
+  end(end: RunEnd<Result>): void {
+    this.#end = end
+    this.#steps?.close()
+    if (this.#writes === undefined) this.#report(end)
+    else void this.#writes.then(() => this.#report(end))
+  }
+
+  onAnswer(answer: Answer): void {
+    const { worker, store, onSettled } = this.#context
+    const [{ job, held }, end] = [this, this.#end as RunEnd<Result>]
+    if (isRefusal(answer) && !this.#wasRefused) {
+      const error = refusalError(store.context.name, answer)
+      this.#wasRefused = true
+      this.#end = { type: 'threw', error }
+      this.#fail(error, true)
+      return
+    }
+    onSettled(held)
+    if (job === undefined) {
+      worker.onError('error' in end ? end.error : undefined)
+      return
+    }
+    const isLost = typeof answer !== 'string' || answer === 'stale' || answer === 'unknown'
+    if (answer === 'cancelled' || (isLost && held.revoked === 'cancelled')) {
+      worker.events.emit('cancelled', [job])
+    } else if (end.type === 'returned' && !isLost) {
+      worker.events.emit('completed', [job, reportedResult(end.result)])
+    } else if (end.type === 'returned' || (end.type === 'suspended' && isLost)) {
+      const why =
+        answer === 'unknown' ? 'the broker has not confirmed its end' : 'its claim has ended'
+      worker.events.emit('failed', [job, lockLostError(job.id, why)])
+    } else if (end.type !== 'suspended' && end.type !== 'closing') {
+      worker.events.emit('failed', [job, end.error])
+    }
+  }
+
+  #decode(): Job<Data> {
+    const { store, host } = this.#context
+    const { job: claimed, session } = this.held
+    const { id, name, attemptsMade, timestamp, claim } = claimed
+    return {
+      id,
+      name,
+      data: store.format.data.decode(bytesOf(claimed.data), id),
+      ...store.format.ruleFields(claimed.rules, claimed),
+      attemptsMade,
+      timestamp,
+      updateProgress: async progress => {
+        const value = base64Of(store.format.progress.encode(progress, id))
+        await this.#write({ op: 'progress', claim, value }).catch(this.#context.worker.onError)
+      },
+      log: text => this.#log(text),
+      dependencies: async () =>
+        claimed.hasDependencies ? await dependenciesOf(store, host, session.partition, id) : {},
+    }
+  }
+
+  /** Also emits a failure, so that a handler need not await its log lines. */
+  #log(text: string): Promise<void> {
+    const write = async (): Promise<void> => {
+      const { id, claim } = this.held.job
+      if (typeof text !== 'string')
+        throw invalid(`job.log needs a string, got ${formatValue(text)}`)
+      if (text.length <= jobLimits.logLineLength)
+        return await this.#write({ op: 'log', claim, text })
+      const size = `has ${text.length} characters, but the limit is ${jobLimits.logLineLength}`
+      throw new KafkaError('MESSAGE_TOO_LARGE', `a log line of job ${id} ${size}`)
+    }
+    const written = write()
+    written.catch(this.#context.worker.onError)
+    return written
+  }
+
+  async #write(operation: JobOperation<'progress' | 'log'>): Promise<void> {
+    if (this.#end !== undefined) return
+    const written = this.#context.store.operations.run(this.held.session.partition, operation)
+    // Operations finish in order, so the last one stands for all.
+    const writes = written.catch(ignore).then(() => {
+      if (this.#writes === writes) this.#writes = undefined
+    })
+    this.#writes = writes
+    await written
+  }
+
+  #report(end: RunEnd<Result>): void {
+    const { store, worker } = this.#context
+    const { id, claim } = this.held.job
+    if (end.type === 'cancelled' || end.type === 'lockLost') this.onAnswer('stale')
+    else if (end.type === 'closing') this.#send({ claim, is: 'released' }, 0)
+    else if (end.type === 'suspended') {
+      const { waits } = this.steps
+      this.#send({ claim, is: 'suspended', waits }, JSON.stringify(waits).length)
+    } else if (end.type !== 'returned') this.#fail(end.error, false)
+    else if (end.result === undefined) this.#send({ claim, is: 'completed' }, 0)
+    else {
+      const { value, error } = encodeResult(store.format.results, id, end.result, worker.onError)
+      const result = value && base64Of(value)
+      this.#send({ claim, is: 'completed', result, error }, result?.length ?? 6_000)
+    }
+  }
+
+  #fail(thrown: unknown, isFinal: boolean): void {
+    const fields = errorFields(thrown)
+    const error = errorText(fields).slice(0, jobLimits.errorLength)
+    const stack = stackText(fields)
+    const { claim } = this.held.job
+    const outcome = { error, stack, isFinal: isFinal || isUnrecoverable(fields) || undefined }
+    this.#send({ claim, is: 'failed', ...outcome }, JSON.stringify(outcome).length)
+  }
+
+  #send(outcome: JobOutcome, length: number): void {
+    this.held.session.report(this.held, outcome, length)
+  }
+}
+
+function ignore(): void {}

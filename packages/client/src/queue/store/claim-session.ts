@@ -1,0 +1,301 @@
+// One worker's claims in one partition of a job store. A single request reports outcomes, renews
+// the claims and gets the next jobs. The worker decides how many jobs to ask for.
+
+import { Backoff } from '@klamm/base'
+import type { Clock, Timer } from '@klamm/base/env'
+import { ClaimJobs } from '@klamm/protocol'
+import {
+  type Claim,
+  type ClaimedJob,
+  type ClaimJobsBody,
+  type ClaimJobsResult,
+  type JobOutcome,
+  jobLimits,
+} from '@klamm/protocol/jobs'
+import { suspicions } from '@klamm/protocol/suspicion'
+import { KafkaError } from '../../errors.ts'
+import { renewalFraction, reservationMs } from '../../share/core/limits.ts'
+import { listenDelayMs, longPollMs, shortPollMs } from '../limits.ts'
+import { type Leaders, mayRetry } from './leaders.ts'
+import { countThatFits } from './operations.ts'
+import type { PollSlot } from './polls.ts'
+
+/** The leader's answer to an outcome; `unknown` if the worker stopped before it came. */
+export type Answer = ClaimJobsResult['outcomes'][number] | 'unknown'
+
+export interface Holder {
+  onRevoked(reason: 'cancelled' | 'lost'): void
+  onAnswer(answer: Answer): void
+}
+
+export interface HeldJob {
+  readonly job: ClaimedJob
+  readonly session: ClaimSession
+  /** Undefined until the job starts. */
+  holder: Holder | undefined
+  revoked: 'cancelled' | 'lost' | undefined
+}
+
+export interface ClaimOwner {
+  readonly id: string
+  readonly label: string
+  maxSuspicion(): number
+  onJobs(jobs: readonly HeldJob[]): void
+  /** The session may have something to send. */
+  onChange(): void
+  onFatal(error: unknown): void
+}
+
+interface Reported {
+  readonly held: HeldJob
+  readonly outcome: JobOutcome
+  readonly length: number
+}
+
+interface Request {
+  readonly ask: number
+  readonly isWaiting: boolean
+  /** Whether it ends in time to renew claims. */
+  readonly renews: boolean
+  readonly reported: readonly Reported[]
+}
+
+/**
+ * How often waiting requests list the claims, so that the leader can name those that it has lost.
+ */
+const listClaimsMs = 1_000
+
+export class ClaimSession implements Disposable {
+  readonly partition: number
+  /** The number of jobs that the request in flight is about to bring. */
+  reserved = 0
+  readonly #leaders: Leaders
+  readonly #clock: Clock
+  readonly #owner: ClaimOwner
+  readonly #slot: PollSlot
+  readonly #backoff: Backoff
+  /** By job number, until the leader has answered the outcome. */
+  readonly #held = new Map<number, HeldJob>()
+  #reported: Reported[] = []
+  #sequence = 0
+  /** The latest request, until its response. A new one may replace it if it is waiting. */
+  #current: Request | undefined
+  #outstanding = 0
+  /** Whether the last request got fewer jobs than it asked for. */
+  #isDry = false
+  #listedAtMs = Number.NEGATIVE_INFINITY
+  #lockMs = 0
+  #answeredAtMs = Number.NEGATIVE_INFINITY
+  #failingSinceMs: number | undefined
+  #isListenDue = true
+  readonly #timers: Partial<Record<'retry' | 'listen' | 'lock' | 'reserve', Timer | undefined>> = {}
+  #isClosed = false
+
+  constructor(leaders: Leaders, partition: number, owner: ClaimOwner) {
+    const { env, options } = leaders.core
+    this.partition = partition
+    this.#leaders = leaders
+    this.#clock = env.clock
+    this.#owner = owner
+    this.#slot = leaders.polls.take()
+    this.#backoff = new Backoff(options.retry, env.random)
+  }
+
+  /** Whether the next request would be answered at once, and so needs free slots for its jobs. */
+  get isEager(): boolean {
+    return this.#canSend && (!this.#isDry || this.#reported.length > 0)
+  }
+
+  get hasOutcomes(): boolean {
+    return this.#reported.length > 0 || (this.#current?.reported.length ?? 0) > 0
+  }
+
+  get #canSend(): boolean {
+    return !this.#isClosed && this.#timers.retry === undefined && this.#current?.isWaiting !== false
+  }
+
+  /** `length` is about that of the outcome's JSON. */
+  report(held: HeldJob, outcome: JobOutcome, length = 0): void {
+    if (this.#isClosed) held.holder?.onAnswer('unknown')
+    else this.#reported.push({ held, outcome, length: length + 64 })
+    this.#owner.onChange()
+  }
+
+  /** Sends a request if one is needed for the worker to get `ask` more jobs. */
+  update(ask: number): void {
+    if (!this.#canSend) return
+    const current = this.#current
+    if (this.#reported.length > 0 || (ask > 0 && !this.#isDry)) this.#send(ask, false)
+    else if (current !== undefined) {
+      const isSame = this.#leaders.count === 1 ? ask === current.ask : ask > 0 === current.ask > 0
+      if (!isSame || (this.#held.size > 0 && !current.renews)) this.#send(ask, true)
+    } else if (ask > 0 || this.#isListenDue) this.#send(ask, Number.isFinite(this.#answeredAtMs))
+    else {
+      this.#timers.listen ??= this.#clock.setTimer(listenDelayMs, () => {
+        this.#timers.listen = undefined
+        this.#isListenDue = true
+        this.#owner.onChange()
+      })
+    }
+  }
+
+  /** Tries once to release the remaining claims. Call after disposing of the session. */
+  async leave(): Promise<void> {
+    if (this.#sequence === 0) return
+    const body = { worker: this.#owner.id, sequence: ++this.#sequence, capacity: 0, leaves: true }
+    const options = { lane: this.#slot.lane }
+    await this.#leaders.send(ClaimJobs, this.partition, () => JSON.stringify(body), options)
+  }
+
+  [Symbol.dispose](): void {
+    this.#isClosed = true
+    for (const timer of Object.values(this.#timers)) timer?.cancel()
+    this.#slot[Symbol.dispose]()
+    const unanswered = [...(this.#current?.reported ?? []), ...this.#reported]
+    this.#current = undefined
+    this.#reported = []
+    for (const { held } of unanswered) held.holder?.onAnswer('unknown')
+  }
+
+  #send(ask: number, isWaiting: boolean): void {
+    const reported = this.#takeReported()
+    const maxSuspicion = this.#owner.maxSuspicion()
+    const renews = this.#held.size > 0
+    let kept = this.#held.size
+    for (const { held } of reported) if (this.#holds(held)) kept -= 1
+    const body: ClaimJobsBody = {
+      worker: this.#owner.id,
+      sequence: ++this.#sequence,
+      label: this.#owner.label,
+      outcomes: reported.length === 0 ? undefined : reported.map(({ outcome }) => outcome),
+      capacity: ask === 0 ? 0 : Math.min(kept + ask, jobLimits.capacity),
+      held: this.#claimsToList(reported, isWaiting),
+      maxSuspicion: maxSuspicion < suspicions.alone ? maxSuspicion : undefined,
+    }
+    const idleMs = body.maxSuspicion === undefined ? longPollMs : shortPollMs
+    const maxWaitMs = renews ? Math.min(idleMs, Math.ceil(this.#lockMs * renewalFraction)) : idleMs
+    const request = { ask, isWaiting, renews, reported }
+    this.#current = request
+    this.#outstanding += 1
+    this.#isListenDue = false
+    this.#cancel('listen')
+    this.#reserve(isWaiting ? 0 : ask)
+    const text = (waitMs: number): string => JSON.stringify(isWaiting ? { ...body, waitMs } : body)
+    const options = { lane: this.#slot.lane, waitMs: isWaiting ? maxWaitMs : 0 }
+    this.#leaders.send<ClaimJobsResult>(ClaimJobs, this.partition, text, options).then(
+      result => this.#ended(request) && this.#onResult(request, result),
+      (error: unknown) => this.#ended(request) && this.#onFailure(request, error),
+    )
+  }
+
+  #takeReported(): Reported[] {
+    const all = this.#reported
+    this.#reported = all.splice(countThatFits(all, ({ length }) => length))
+    return all
+  }
+
+  #claimsToList(reported: readonly Reported[], isWaiting: boolean): Claim[] | undefined {
+    const nowMs = this.#clock.monotonicMs()
+    const isDue = nowMs - this.#listedAtMs >= (isWaiting ? listClaimsMs : 10 * listClaimsMs)
+    if (!isDue || this.#outstanding > 0) return undefined
+    this.#listedAtMs = nowMs
+    const ending = new Set(reported.map(({ held }) => held))
+    return [...this.#held.values()].filter(held => !ending.has(held)).map(({ job }) => job.claim)
+  }
+
+  /** A leader that hangs must not keep the worker's slots from the other partitions. */
+  #reserve(count: number): void {
+    this.reserved = count
+    this.#cancel('reserve')
+    if (count === 0 || this.#leaders.count === 1) return
+    this.#timers.reserve = this.#clock.setTimer(reservationMs, () => {
+      this.#reserve(0)
+      this.#owner.onChange()
+    })
+  }
+
+  /** Returns false if the session is closed. */
+  #ended(request: Request): boolean {
+    if (this.#isClosed) return false
+    this.#outstanding -= 1
+    if (this.#current === request) {
+      this.#current = undefined
+      this.#reserve(0)
+    }
+    this.#owner.onChange()
+    return true
+  }
+
+  #onResult({ ask, reported, isWaiting }: Request, result: ClaimJobsResult): void {
+    this.#backoff.succeeded()
+    this.#failingSinceMs = undefined
+    this.#answeredAtMs = this.#clock.monotonicMs()
+    this.#lockMs = result.lockMs
+    if (ask > 0 && this.#current === undefined) this.#isDry = result.jobs.length < ask
+    if (isWaiting && result.jobs.length === 0) this.#isListenDue = true
+    for (const [job, start, reason] of result.revoked) {
+      const held = this.#held.get(job)
+      if (held?.job.claim[1] === start) this.#revoke(held, reason)
+    }
+    reported.forEach(({ held }, i) => {
+      const answer = result.outcomes[i] ?? 'stale'
+      // The claim of a refused outcome is still valid.
+      if (typeof answer === 'string' && this.#holds(held)) this.#held.delete(held.job.claim[0])
+      held.holder?.onAnswer(answer)
+    })
+    this.#owner.onJobs(result.jobs.map(job => this.#hold(job)))
+    if (this.#held.size > 0 && !this.#isClosed) this.#watchLock()
+  }
+
+  #onFailure({ reported }: Request, error: unknown): void {
+    const nowMs = this.#clock.monotonicMs()
+    this.#reported = [...reported, ...this.#reported]
+    this.#listedAtMs = Number.NEGATIVE_INFINITY
+    this.#isListenDue = true
+    this.#failingSinceMs ??= nowMs
+    // A queue that is deleted may be created again.
+    const isUnknown = KafkaError.is(error) && error.code === 'UNKNOWN_TOPIC_OR_PARTITION'
+    if (!isUnknown && !mayRetry(error, nowMs - this.#failingSinceMs)) this.#owner.onFatal(error)
+    if (this.#isClosed) return
+    this.#timers.retry ??= this.#clock.setTimer(this.#backoff.failed(), () => {
+      this.#timers.retry = undefined
+      this.#owner.onChange()
+    })
+  }
+
+  #hold(job: ClaimedJob): HeldJob {
+    const earlier = this.#held.get(job.claim[0])
+    if (earlier !== undefined) this.#revoke(earlier, 'lost')
+    const held = { job, session: this, holder: undefined, revoked: undefined }
+    this.#held.set(job.claim[0], held)
+    return held
+  }
+
+  #holds(held: HeldJob): boolean {
+    return this.#held.get(held.job.claim[0]) === held
+  }
+
+  #revoke(held: HeldJob, reason: 'cancelled' | 'lost'): void {
+    this.#held.delete(held.job.claim[0])
+    held.revoked = reason
+    held.holder?.onRevoked(reason)
+  }
+
+  /** After `lockMs` without a response, the leader may have given the jobs to another worker. */
+  #watchLock(): void {
+    const leftMs = this.#answeredAtMs + this.#lockMs - this.#clock.monotonicMs()
+    if (leftMs <= 0) {
+      for (const held of [...this.#held.values()]) this.#revoke(held, 'lost')
+      return
+    }
+    this.#timers.lock ??= this.#clock.setTimer(leftMs, () => {
+      this.#timers.lock = undefined
+      if (this.#held.size > 0) this.#watchLock()
+    })
+  }
+
+  #cancel(name: 'listen' | 'reserve'): void {
+    this.#timers[name]?.cancel()
+    this.#timers[name] = undefined
+  }
+}

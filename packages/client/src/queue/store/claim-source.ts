@@ -1,0 +1,158 @@
+// The jobs of one worker, from a job store: shares the worker's free slots among the partitions.
+
+import { once, type Timer } from '@klamm/base/env'
+import { within } from '../../network/with-timeout.ts'
+import { minBrokerCloseMs } from '../../share/core/limits.ts'
+import { randomId } from '../records.ts'
+import { groupSettings } from '../settings.ts'
+import { readableConfigs } from '../stored-queue.ts'
+import type { JobSource, WorkerParts } from '../worker/job-source.ts'
+import { type ClaimOwner, ClaimSession } from './claim-session.ts'
+import { Slots } from './slots.ts'
+import type { Store } from './store.ts'
+import type { StoreHost } from './store-queue.ts'
+
+export class ClaimSource<Data, Result> implements JobSource {
+  readonly #store: Store<Data, Result>
+  readonly #worker: WorkerParts<Data, Result>
+  readonly #slots: Slots<Data, Result>
+  readonly #owner: ClaimOwner
+  readonly #sessions: ClaimSession[] = []
+  readonly #stopped = Promise.withResolvers<void>()
+  /** The partition that is next to get a free slot. */
+  #turn = 0
+  #pump: Timer | undefined
+  #state: 'new' | 'running' | 'stopped' = 'new'
+  #subscription: Disposable | undefined
+  #closing: { readonly atMs: number; readonly timer: Timer } | undefined
+  #failure: unknown
+
+  constructor(store: Store<Data, Result>, host: StoreHost, worker: WorkerParts<Data, Result>) {
+    const { env, clientId } = store.context.core
+    const id = randomId(env.random, 16)
+    this.#store = store
+    this.#worker = worker
+    this.#slots = new Slots(store, host, worker, this.#pumpSoon)
+    this.#owner = {
+      id,
+      label: `${(worker.name ?? clientId).slice(0, 240)}-${id.slice(0, 6)}`,
+      maxSuspicion: () => this.#slots.suspects.maxSuspicion,
+      onJobs: jobs => {
+        worker.onReady()
+        this.#slots.add(jobs)
+      },
+      onChange: this.#pumpSoon,
+      onFatal: error => {
+        this.#failure ??= error
+        void this.#stop()
+      },
+    }
+  }
+
+  get running(): number {
+    return this.#slots.running
+  }
+
+  async run(): Promise<void> {
+    const { leaders, context } = this.#store
+    if (this.#state !== 'new') return
+    if (context.core.scope.signal.aborted) return await this.#stop()
+    this.#state = 'running'
+    context.core.scope.signal.addEventListener('abort', this.#stop)
+    this.#subscription = leaders.onChange(this.#pumpSoon)
+    if (this.#worker.batching !== undefined) this.#readAttempts().catch(() => {})
+    this.#pumpSoon()
+    await this.#stopped.promise
+    if (this.#failure !== undefined) throw this.#failure
+  }
+
+  setConcurrency(concurrency: number): void {
+    if (concurrency === this.#slots.concurrency) return
+    this.#slots.concurrency = concurrency
+    this.#pumpSoon()
+  }
+
+  setPaused(isPaused: boolean): void {
+    this.#slots.isPaused = isPaused
+    this.#pumpSoon()
+  }
+
+  abortAll(): void {
+    this.#slots.abortAll()
+  }
+
+  close(timeoutMs: number): Promise<void> {
+    if (this.#state !== 'running') return this.#stop()
+    const { clock } = this.#store.context.core.env
+    const atMs = clock.monotonicMs() + timeoutMs
+    if (atMs < (this.#closing?.atMs ?? Number.POSITIVE_INFINITY)) {
+      this.#closing?.timer.cancel()
+      this.#closing = { atMs, timer: clock.setTimer(timeoutMs, this.#stop) }
+    }
+    this.setPaused(true)
+    return this.#stopped.promise
+  }
+
+  async destroy(): Promise<void> {
+    void this.#stop()
+  }
+
+  readonly #pumpSoon = (): void => {
+    if (this.#state !== 'running') return
+    this.#pump ??= this.#store.context.core.env.clock.setTimer(0, () => {
+      this.#pump = undefined
+      this.#slots.start()
+      const isDone = this.#slots.unsettled === 0 && !this.#sessions.some(each => each.hasOutcomes)
+      if (this.#closing !== undefined && isDone) void this.#stop()
+      else this.#ask()
+    })
+  }
+
+  /**
+   * Partitions that had jobs share the free slots, and take turns if there are too few. The others
+   * each wait for a job even if no slot is free, because the busy ones may never leave one.
+   */
+  #ask(): void {
+    const { leaders } = this.#store
+    const sessions = this.#sessions
+    while (sessions.length < leaders.count) {
+      sessions.push(new ClaimSession(leaders, sessions.length, this.#owner))
+    }
+    const { free, isHeld } = this.#slots
+    if (sessions.length === 1) {
+      sessions[0]?.update(free)
+      return
+    }
+    const inTurn = [...sessions.slice(this.#turn), ...sessions.slice(0, this.#turn)]
+    const eager = inTurn.filter(session => session.isEager)
+    const others = inTurn.filter(session => !session.isEager)
+    let left = Math.max(0, free - sessions.reduce((sum, { reserved }) => sum + reserved, 0))
+    eager.forEach((session, i) => {
+      const ask = Math.ceil(left / (eager.length - i))
+      left -= ask
+      if (ask > 0) this.#turn = (session.partition + 1) % sessions.length
+      session.update(ask)
+    })
+    for (const session of others) session.update(isHeld ? 0 : Math.max(1, free))
+  }
+
+  async #readAttempts(): Promise<void> {
+    const { core, topics } = this.#store.context
+    const [group] = await readableConfigs(core, [{ type: 'group', name: topics.normal }])
+    if (group !== undefined) this.#slots.queueAttempts = groupSettings(group).attempts
+  }
+
+  readonly #stop = once(async () => {
+    const { env, scope } = this.#store.context.core
+    this.#state = 'stopped'
+    scope.signal.removeEventListener('abort', this.#stop)
+    this.#subscription?.[Symbol.dispose]()
+    this.#pump?.cancel()
+    this.#closing?.timer.cancel()
+    this.#slots.close()
+    for (const session of this.#sessions) session[Symbol.dispose]()
+    const left = Promise.allSettled(this.#sessions.map(session => session.leave()))
+    await within(left, env.clock, minBrokerCloseMs, 'leaving', {}).catch(() => {})
+    this.#stopped.resolve()
+  })
+}

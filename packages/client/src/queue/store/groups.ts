@@ -1,0 +1,107 @@
+// The groups of a job store. Every partition has the rules of all groups, because a group's jobs
+// move to another partition when partitions are added.
+
+import { Buffer } from 'node:buffer'
+import { type DescribedGroup, type GroupRules, jobLimits } from '@klamm/protocol/jobs'
+import type { GroupInfo, GroupOptions, GroupPage, PageOptions } from '../lookup-types.ts'
+import { checkLabel, checkLimits, checkNames, checkOneOf, limitOf } from '../options.ts'
+import type { RateLimit } from '../types.ts'
+import type { Leaders } from './leaders.ts'
+import { mergedPage } from './merged-pages.ts'
+import type { Operations } from './operations.ts'
+
+export class Groups {
+  readonly #leaders: Leaders
+  readonly #operations: Operations
+  /** Each change reads the rules first, so changes take turns. */
+  #changed: Promise<unknown> = Promise.resolve()
+
+  constructor(leaders: Leaders, operations: Operations) {
+    this.#leaders = leaders
+    this.#operations = operations
+  }
+
+  async set(group: string, options: GroupOptions): Promise<void> {
+    checkNames('a group', options, ['concurrency', 'limiter', 'paused'])
+    const { concurrency, limiter, paused } = options
+    checkLimits('', { concurrency: concurrency ?? undefined, limiter: limiter ?? undefined })
+    checkOneOf('paused', paused, [true, false])
+    const changed = this.#changed.then(async () => {
+      const { items } = await this.#leaders.query(0, { op: 'groups', group, limit: 1 })
+      const old = items[0]?.rules ?? {}
+      const rules: GroupRules = {
+        concurrency: merged(old.concurrency, concurrency, Number),
+        rate: merged(old.rate, limiter, rateOf),
+        isPaused: (paused ?? old.isPaused) || undefined,
+      }
+      await this.#operations.everywhere({ op: 'setGroup', group, rules })
+    })
+    this.#changed = changed.catch(() => {})
+    await changed
+  }
+
+  async page(options: PageOptions & { readonly id?: string }): Promise<GroupPage> {
+    const limit = limitOf('getGroups', options, ['cursor', 'id'])
+    const group = options.id
+    if (group !== undefined) checkLabel('the id of a group', group)
+    const query = { op: 'groups', group, limit: Math.min(limit, jobLimits.items) } as const
+    const sources = Array.from({ length: this.#leaders.count }, (_, partition) => {
+      return (cursor: string | undefined) => this.#leaders.query(partition, { ...query, cursor })
+    })
+    const { items, cursor } = await mergedPage(sources, {
+      limit,
+      cursor: options.cursor,
+      compare: (a, b) => Buffer.compare(Buffer.from(a.group), Buffer.from(b.group)),
+      combine: (a, b) => ({
+        ...a,
+        waiting: a.waiting + b.waiting,
+        active: a.active + b.active,
+        heldBy: a.waiting > 0 ? a.heldBy : b.heldBy,
+      }),
+    })
+    return { groups: items.map(infoOf), cursor }
+  }
+
+  /** Gives the partitions from `first` on the pause and the group rules of partition 0. */
+  async copyRules(first: number): Promise<void> {
+    const toNew = (work: (partition: number) => Promise<unknown>): Promise<unknown> =>
+      this.#leaders.each(async partition => partition >= first && work(partition))
+    const { isPaused } = await this.#leaders.query(0, { op: 'summary' })
+    if (isPaused) await toNew(at => this.#operations.run(at, { op: 'pause', isPaused }))
+    let cursor: string | undefined
+    do {
+      const page = await this.#leaders.query(0, { op: 'groups', limit: jobLimits.items, cursor })
+      const copies = page.items.map(({ group, rules }) => {
+        return rules && toNew(at => this.#operations.run(at, { op: 'setGroup', group, rules }))
+      })
+      await Promise.all(copies)
+      cursor = page.cursor
+    } while (cursor !== undefined)
+  }
+}
+
+function merged<Given, Rule>(
+  old: Rule | undefined,
+  given: Given | null | undefined,
+  convert: (given: Given) => Rule,
+): Rule | undefined {
+  if (given === undefined) return old
+  return given === null ? undefined : convert(given)
+}
+
+function rateOf(limiter: RateLimit | false): GroupRules['rate'] {
+  return limiter ? { max: limiter.max, windowMs: limiter.duration } : { max: 0, windowMs: 1 }
+}
+
+function infoOf({ group: id, waiting, active, rules = {}, heldBy }: DescribedGroup): GroupInfo {
+  const { concurrency, rate, isPaused = false } = rules
+  return {
+    id,
+    waiting,
+    active,
+    concurrency: concurrency === 0 ? false : concurrency,
+    limiter: rate && rate.max > 0 && { max: rate.max, duration: rate.windowMs },
+    paused: isPaused,
+    heldBy,
+  }
+}

@@ -1,0 +1,225 @@
+// Adds jobs to a job store: with AlterJobs, or as records of a transaction.
+
+import { Buffer } from 'node:buffer'
+import { jobHeaders } from '@klamm/protocol'
+import { type JobHeader, jobLimits, type NewJob } from '@klamm/protocol/jobs'
+import type { SendEvent } from '../../diagnostics.ts'
+import { abortedError, invalid, KafkaError } from '../../errors.ts'
+import { Batcher } from '../../metadata/batcher.ts'
+import { isSerialized, type ProducerMessage } from '../../producer/messages.ts'
+import type { JobReceipt } from '../backend.ts'
+import { isDenied } from '../errors.ts'
+import { defaultDedupMs } from '../limits.ts'
+import { JobIds } from '../records.ts'
+import type { AddOptions, BulkJob, JobOptions } from '../types.ts'
+import { base64Of, bytesOf, rulesOf, runAtOf } from './job-format.ts'
+import type { Outcomes } from './operations.ts'
+import type { Store } from './store.ts'
+
+export interface StoreReceipt extends JobReceipt {
+  /** Where the job is, if it is in the store already. */
+  readonly partition?: number
+  /** For a job of a transaction whose id an earlier job may have: when it was added. */
+  readonly addedAt?: number
+}
+
+const noOptions: JobOptions = {}
+
+export class JobAdder<Data> {
+  readonly #store: Store<Data, unknown>
+  /** Undefined if the user may not read the queue's settings. */
+  readonly #isOrdered: boolean | undefined
+  readonly #ids: JobIds
+  readonly #reservations = new Batcher(ids => this.#reservedIn(ids))
+  /** Resolves when the last call that had to wait has sent its jobs, which keeps calls in order. */
+  #gate: Promise<void> | undefined
+
+  constructor(store: Store<Data, unknown>, isOrdered: boolean | undefined) {
+    this.#store = store
+    this.#isOrdered = isOrdered
+    this.#ids = new JobIds(store.context.core.env.random)
+  }
+
+  /** Resolves when no call is waiting to send its jobs. */
+  get sent(): Promise<void> | undefined {
+    return this.#gate
+  }
+
+  /** Builds a job from validated options. Throws if the queue cannot take it. */
+  prepare({ name, data, opts = noOptions }: BulkJob<Data>): NewJob {
+    const nowMs = this.#store.context.core.env.clock.wallMs()
+    const { jobId, key, dedupFor = defaultDedupMs } = opts
+    const id = jobId ?? this.#ids.next(nowMs)
+    const bytes = base64Of(this.#store.format.data.encode(data, jobId ?? name))
+    if (opts === noOptions) return { id, name, data: bytes }
+    this.checkAllowed(opts)
+    return {
+      id,
+      name,
+      data: bytes,
+      key: key === undefined ? undefined : base64Of(Buffer.from(key)),
+      rules: rulesOf(opts),
+      runAt: runAtOf(opts, nowMs),
+      dedup: jobId === undefined ? undefined : dedupFor,
+    }
+  }
+
+  checkAllowed({ key, group, priority = 0 }: JobOptions): void {
+    const { name } = this.#store.context
+    if (key !== undefined && this.#isOrdered === false) {
+      throw invalid(`the job option key requires kafka.queue('${name}', { ordered: true })`)
+    }
+    if (key === undefined && this.#isOrdered !== true) return
+    if (group !== undefined) {
+      throw invalid(`queue ${name} is ordered, so its jobs have no group; each key takes its turn`)
+    }
+    if (priority === 0 || priority === 'normal') return
+    throw invalid(`queue ${name} is ordered, so its jobs have no priority: they must not overtake`)
+  }
+
+  partitionOf({ id, rules }: Pick<NewJob, 'id' | 'rules'>): number {
+    return this.#store.leaders.partitionOf(rules?.group ?? id)
+  }
+
+  add(jobs: readonly NewJob[], { transaction, signal }: AddOptions): Promise<StoreReceipt[]> {
+    if (transaction !== undefined) return this.#produce(jobs, transaction)
+    if (signal?.aborted) return Promise.reject(abortedError(signal))
+    if (jobs.length === 0) return Promise.resolve([])
+    const added = this.traced(jobs.length, headers =>
+      this.#send(headers === undefined ? jobs : jobs.map(job => ({ ...job, headers }))),
+    )
+    return signal === undefined ? added : untilAborted(added, signal)
+  }
+
+  /** Traces the adding of jobs as a producer's `send`. `work` gets the headers for the jobs. */
+  traced<T>(
+    messages: number,
+    work: (headers: readonly JobHeader[] | undefined) => Promise<T>,
+  ): Promise<T> {
+    const { clientId, diagnostics } = this.#store.context.core
+    if (!diagnostics.producerSend.hasSubscribers) return work(undefined)
+    const event: SendEvent = { clientId, topic: this.#store.leaders.topic, messages, headers: {} }
+    const encoded = ([key, value]: [string, string]): JobHeader => [
+      key,
+      base64Of(Buffer.from(value)),
+    ]
+    const run = (): Promise<T> => work(Object.entries(event.headers).map(encoded))
+    return diagnostics.producerSend.tracePromise(run, event)
+  }
+
+  #send(jobs: readonly NewJob[]): Promise<StoreReceipt[]> {
+    const ids = this.#store.leaders.count === 1 ? [] : jobs.filter(job => job.dedup).map(j => j.id)
+    if (ids.length === 0 && this.#gate === undefined) return this.#enqueue(jobs, undefined)
+    const reserved = ids.length === 0 ? undefined : this.#reservations.ask(ids)
+    const turn = Promise.allSettled([this.#gate, reserved]).then(async () => ({
+      added: this.#enqueue(jobs, await reserved),
+    }))
+    const open = (): void => {
+      if (this.#gate === gate) this.#gate = undefined
+    }
+    const gate = turn.then(open, open)
+    this.#gate = gate
+    return turn.then(({ added }) => added)
+  }
+
+  /** A job whose id is reserved in another partition is dropped here. */
+  #enqueue(
+    jobs: readonly NewJob[],
+    reserved: Map<string, number> | undefined,
+  ): Promise<StoreReceipt[]> {
+    return new Promise((resolve, reject) => {
+      const receipts: { id: string; duplicate: boolean; partition: number }[] = []
+      let left = jobs.length
+      let failure: unknown
+      const outcomes: Outcomes = {
+        settle(index, isAdded, error) {
+          const receipt = receipts[index]
+          if (receipt !== undefined) receipt.duplicate = isAdded === false
+          failure ??= error
+          if (--left > 0) return
+          if (failure === undefined) resolve(receipts)
+          else reject(failure)
+        },
+      }
+      jobs.forEach((job, index) => {
+        const own = this.partitionOf(job)
+        const partition = job.dedup ? (reserved?.get(job.id) ?? own) : own
+        if (job.dedup) reserved?.set(job.id, partition)
+        receipts.push({ id: job.id, duplicate: partition !== own, partition })
+        if (partition !== own) outcomes.settle(index, false, undefined)
+        else this.#store.operations.enqueue(partition, { op: 'add', job }, outcomes, index)
+      })
+    })
+  }
+
+  /** Finds the partitions in which ids are reserved. A user who may not ask finds none. */
+  async #reservedIn(all: readonly string[]): Promise<Map<string, number>> {
+    const { leaders } = this.#store
+    const found = new Map<string, number>()
+    await leaders
+      .each(async partition => {
+        for (let start = 0; start < all.length; start += jobLimits.items) {
+          const ids = all.slice(start, start + jobLimits.items)
+          const reserved = await leaders.query(partition, { op: 'reserved', ids })
+          for (const [i, id] of ids.entries()) if (reserved[i]) found.set(id, partition)
+        }
+      })
+      .catch((error: unknown) => {
+        if (!isDenied(error)) throw error
+      })
+    return found
+  }
+
+  /** A job that is not due waits in the schedule topic, so that consumers do not see it yet. */
+  async #produce(
+    jobs: readonly NewJob[],
+    transaction: NonNullable<AddOptions['transaction']>,
+  ): Promise<StoreReceipt[]> {
+    const { topics, core } = this.#store.context
+    const addedAt = core.env.clock.wallMs()
+    const due = jobs.filter(job => job.runAt === undefined)
+    const delayed = jobs.filter(job => job.runAt !== undefined)
+    const records = [
+      { topic: topics.normal, messages: due.map(job => dueMessage(job, this.partitionOf(job))) },
+      { topic: topics.later, messages: delayed.map(delayedMessage) },
+    ]
+    const sends = records
+      .filter(({ messages }) => messages.length > 0)
+      .map(({ topic, messages }) => {
+        const record = { topic, messages: messages as ProducerMessage<never, never>[] }
+        return transaction.send({ ...record, ...{ [isSerialized]: true } })
+      })
+    await Promise.allSettled(sends)
+    await Promise.all(sends)
+    return jobs.map(({ id, dedup }) => ({ id, duplicate: false, ...(dedup === 0 && { addedAt }) }))
+  }
+}
+
+function headersOf({ id, name, rules }: NewJob): [string, string | undefined][] {
+  return [
+    [jobHeaders.id, id],
+    [jobHeaders.name, name],
+    [jobHeaders.rules, rules && JSON.stringify(rules)],
+  ]
+}
+
+function dueMessage(job: NewJob, partition: number): ProducerMessage {
+  return { key: bytesOf(job.key), value: bytesOf(job.data), headers: headersOf(job), partition }
+}
+
+function delayedMessage(job: NewJob): ProducerMessage {
+  const headers = headersOf(job)
+  headers.push([jobHeaders.at, `${job.runAt}`], [jobHeaders.key, job.rules?.group])
+  return { key: job.id, value: bytesOf(job.data), headers, partition: 0 }
+}
+
+export function untilAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => {
+      const options = { cause: signal.reason, mayBeStored: true }
+      reject(new KafkaError('ERR_ABORTED', 'aborted by the caller', options))
+    }
+    signal.addEventListener('abort', onAbort)
+    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort))
+  })
+}

@@ -1,0 +1,155 @@
+// Changes the jobs of a job store: by id, by state, or the whole queue.
+
+import { maxScheduleTimeMs } from '@klamm/protocol'
+import { type JobOperation, jobLimits, jobStates } from '@klamm/protocol/jobs'
+import { invalid } from '../../errors.ts'
+import type { SelectedIds } from '../dead-letters.ts'
+import { formatValue } from '../errors.ts'
+import type { DrainOptions, JobChanges } from '../lookup-types.ts'
+import { checkJobOptions, checkLabel, checkNames, checkOneOf, runOptionNames } from '../options.ts'
+import { removeScheduled } from '../schedule.ts'
+import type { JobAdder } from './job-adder.ts'
+import { base64Of, rulesOf, runAtOf } from './job-format.ts'
+import { isFinished, type JobReader } from './job-reader.ts'
+import { adoptScheduled, findScheduled, listScheduled, newJobOf } from './scheduled-jobs.ts'
+import type { Store } from './store.ts'
+
+type Bulk = Pick<JobOperation<'bulk'>, 'action' | 'state' | 'group'>
+
+export class JobControl<Data> {
+  readonly #store: Store<Data, unknown>
+  readonly #reader: JobReader<Data, unknown>
+  readonly #adder: JobAdder<Data>
+
+  constructor(
+    store: Store<Data, unknown>,
+    reader: JobReader<Data, unknown>,
+    adder: JobAdder<Data>,
+  ) {
+    this.#store = store
+    this.#reader = reader
+    this.#adder = adder
+  }
+
+  async cancel(id: string): Promise<'removed' | 'requested'> {
+    const { operations, context } = this.#store
+    await this.#adder.sent
+    const states = await operations.everywhere({ op: 'cancel', id })
+    if (states.includes('delayed') || states.includes('blocked')) return 'removed'
+    if (states.some(state => state !== null && !isFinished(state))) return 'requested'
+    const scheduled = await findScheduled(context, id)
+    if (!(await this.#unschedule(id))) {
+      // The job may have moved from the schedule topic to the store in between.
+      if (scheduled !== undefined) await operations.everywhere({ op: 'cancel', id })
+      return 'requested'
+    }
+    // Record the cancellation in the store, for `getJob` and for those who wait for the job.
+    const known = scheduled === undefined ? { id, name: '', data: null } : newJobOf(scheduled)
+    const job = { ...known, runAt: maxScheduleTimeMs, dedup: 0 }
+    const partition = this.#adder.partitionOf(job)
+    await Promise.all([
+      operations.run(partition, { op: 'add', job }),
+      operations.run(partition, { op: 'cancel', id }),
+    ])
+    return 'removed'
+  }
+
+  async retry(id: string): Promise<boolean> {
+    const { leaders, operations } = this.#store
+    const partition = leaders.count === 1 ? 0 : (await this.#reader.find(id))?.partition
+    return partition !== undefined && (await operations.run(partition, { op: 'retry', id }))
+  }
+
+  promote(id: string): Promise<boolean> {
+    return this.#change({ op: 'promote', id })
+  }
+
+  update(id: string, changes: JobChanges<Data>): Promise<boolean> {
+    checkNames('update', changes, ['data', ...runOptionNames, 'delay', 'runAt'])
+    checkJobOptions(changes)
+    this.#adder.checkAllowed(changes)
+    const { format, context } = this.#store
+    const nowMs = context.core.env.clock.wallMs()
+    const data = changes.data === undefined ? undefined : format.data.encode(changes.data, id)
+    const runAt = changes.delay === 0 ? nowMs : runAtOf(changes, nowMs)
+    const rules = rulesOf(changes)
+    return this.#change({ op: 'update', id, data: data && base64Of(data), rules, runAt })
+  }
+
+  signal(id: string, name: string, value: unknown): Promise<boolean> {
+    const bytes = this.#store.format.values.encode(value, id)
+    return this.#change({ op: 'signal', id, name, value: base64Of(bytes) })
+  }
+
+  async remove(id: string): Promise<boolean> {
+    await this.#adder.sent
+    const removed = await this.#store.operations.everywhere({ op: 'remove', id })
+    const isScheduled = (await findScheduled(this.#store.context, id)) !== undefined
+    return (isScheduled && (await this.#unschedule(id))) || removed.includes(true)
+  }
+
+  async drain(options: DrainOptions): Promise<number> {
+    checkNames('drain', options, ['states', 'group'])
+    const { states = ['waiting', 'delayed'], group } = options
+    if (!Array.isArray(states)) throw invalid(`states must be an array, got ${formatValue(states)}`)
+    // In the order in which jobs move, so that none escapes.
+    const order = ['blocked', 'suspended', 'delayed', 'waiting', ...jobStates.filter(isFinished)]
+    for (const state of states) checkOneOf('a state to drain', state ?? null, order)
+    if (group !== undefined) checkLabel('group', group)
+    await this.#adder.sent
+    let count = states.includes('delayed') ? await this.#drainScheduled(group) : 0
+    for (const state of order.filter(each => states.includes(each)) as Bulk['state'][]) {
+      count += await this.#bulk({ action: 'remove', state, group })
+    }
+    return count
+  }
+
+  async setPaused(isPaused: boolean): Promise<void> {
+    await this.#store.operations.everywhere({ op: 'pause', isPaused })
+  }
+
+  /** Redrives or removes dead letters, and resolves with their number. */
+  async handleDead(op: 'retry' | 'remove', ids: SelectedIds): Promise<number> {
+    if (ids === undefined) return await this.#bulk({ action: op, state: 'dead' })
+    const possible = [...ids].filter(id => id !== '' && id.length <= 4 * jobLimits.labelLength)
+    const handled = possible.map(id => this.#store.operations.everywhere({ op, id, only: 'dead' }))
+    return (await Promise.all(handled)).flat().filter(Boolean).length
+  }
+
+  async #change(operation: JobOperation<'promote' | 'update' | 'signal'>): Promise<boolean> {
+    const apply = async (): Promise<boolean> =>
+      (await this.#store.operations.everywhere(operation)).includes(true)
+    await this.#adder.sent
+    return (await apply()) || ((await adoptScheduled(this.#store, operation.id)) && (await apply()))
+  }
+
+  async #bulk(bulk: Bulk): Promise<number> {
+    const { leaders, operations } = this.#store
+    let total = 0
+    await leaders.each(async partition => {
+      let next: { until?: number; cursor?: string | undefined } = {}
+      do {
+        const { count, ...rest } = await operations.run(partition, { op: 'bulk', ...bulk, ...next })
+        total += count
+        next = rest
+      } while (next.cursor !== undefined)
+    })
+    return total
+  }
+
+  async #drainScheduled(group: string | undefined): Promise<number> {
+    let count = 0
+    let cursor: string | undefined
+    do {
+      const page = await listScheduled(this.#store.context, { group }, cursor, jobLimits.items)
+      const removed = await Promise.all(page.items.map(({ id }) => this.#unschedule(id)))
+      count += removed.filter(Boolean).length
+      cursor = page.cursor
+    } while (cursor !== undefined)
+    return count
+  }
+
+  #unschedule(id: string): Promise<boolean> {
+    return removeScheduled(this.#store.context, this.#store.producer(), id)
+  }
+}

@@ -1,0 +1,136 @@
+// Translates between the public form of jobs and their form in the job store's requests.
+
+import { Buffer } from 'node:buffer'
+import {
+  type Base64,
+  type DescribedJob,
+  type JobAddress,
+  type JobBackoff,
+  type JobPayload,
+  type JobRules,
+  namedPriorities,
+} from '@klamm/protocol/jobs'
+import type { JobReference } from '../flow-types.ts'
+import type { JobInfo } from '../lookup-types.ts'
+import { Payloads } from '../records.ts'
+import { backoffRules } from '../settings.ts'
+import { asError } from '../thrown.ts'
+import { queueNameOf } from '../topics.ts'
+import type { BackoffOptions, Job, JobOptions, StoredJob } from '../types.ts'
+
+export function base64Of(bytes: Uint8Array): Base64 {
+  const buffer = Buffer.isBuffer(bytes)
+    ? bytes
+    : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+  return buffer.toString('base64')
+}
+
+export function bytesOf(text: Base64 | null | undefined): Buffer | null {
+  return text === null || text === undefined ? null : Buffer.from(text, 'base64')
+}
+
+/** Undefined if the options have none of the rules. */
+export function rulesOf(options: JobOptions): JobRules | undefined {
+  const { priority, key, group = key, attempts, backoff, timeout } = options
+  if ((priority ?? group ?? attempts ?? backoff ?? timeout) === undefined) return undefined
+  return {
+    priority: typeof priority === 'string' ? namedPriorities[priority] : priority,
+    group,
+    attempts,
+    backoff: backoff === undefined ? undefined : backoffRules(backoff),
+    timeoutMs: timeout,
+  }
+}
+
+export function runAtOf({ delay, runAt }: JobOptions, nowMs: number): number | undefined {
+  if (delay) return Math.ceil(nowMs + delay)
+  return runAt === undefined ? undefined : Math.ceil(Number(runAt))
+}
+
+export function referenceTo({ topic, id }: JobAddress): JobReference {
+  return { queue: queueNameOf(topic), id }
+}
+
+function optionsIn({ priority, attempts, backoff, timeoutMs }: JobRules): Job['opts'] {
+  if ((priority ?? attempts ?? backoff ?? timeoutMs) === undefined) return undefined
+  return { priority, attempts, backoff: backoff && backoffIn(backoff), timeout: timeoutMs }
+}
+
+function backoffIn({ delayMs: delay, maxDelayMs, jitter }: JobBackoff): BackoffOptions | false {
+  if (delay === 0) return false
+  if (delay === maxDelayMs) return { type: 'fixed', delay, jitter }
+  return { type: 'exponential', delay, maxDelay: maxDelayMs, jitter }
+}
+
+type RuleFields = Pick<Job, 'key' | 'group' | 'priority' | 'opts'>
+
+const withoutRules: RuleFields = { key: undefined, priority: 'normal' }
+
+export class JobFormat<Data, Result> {
+  readonly data: Payloads<Data>
+  readonly results: Payloads<Result>
+  readonly progress: Payloads<unknown>
+  /** The values of steps and signals. */
+  readonly values: Payloads<unknown>
+  /** Undefined if the user may not read the queue's settings. */
+  readonly #isOrdered: boolean | undefined
+
+  constructor(
+    { data, results }: { readonly data: Payloads<Data>; readonly results: Payloads<Result> },
+    topic: string,
+    isOrdered: boolean | undefined,
+  ) {
+    this.data = data
+    this.results = results
+    this.progress = new Payloads('progress', topic, undefined)
+    this.values = new Payloads('step value', topic, undefined)
+    this.#isOrdered = isOrdered
+  }
+
+  ruleFields(rules: JobRules | undefined, payload: JobPayload | undefined): RuleFields {
+    if (rules === undefined && payload?.key === undefined) return withoutRules
+    const { group, priority = 0 } = rules ?? {}
+    const recordKey = bytesOf(payload?.key)?.toString()
+    const isKey = this.#isOrdered ?? recordKey === group
+    return {
+      key: recordKey ?? (isKey ? group : undefined),
+      group: isKey ? undefined : group,
+      priority: priority < 0 ? 'high' : priority > 0 ? 'low' : 'normal',
+      opts: rules && optionsIn(rules),
+    }
+  }
+
+  /** A malformed payload must not fail the whole listing. */
+  stored({ id, name, rules, payload, attemptsMade }: DescribedJob): StoredJob<Data> {
+    const { value: data, error: dataError } = tryDecode(this.data, payload?.data ?? null, id)
+    return { id, name, ...this.ruleFields(rules, payload), attemptsMade, data, dataError }
+  }
+
+  info(job: DescribedJob): JobInfo<Data, Result> {
+    const { id, state, addedAt, timestamp, runAt, startedAt, finishedAt, worker, stack, flow } = job
+    const result = tryDecode(this.results, job.result, id)
+    const isCompleted = state === 'completed'
+    return {
+      ...this.stored(job),
+      ...{ state, addedAt, timestamp, runAt, startedAt, finishedAt, worker, stack, flow },
+      error: isCompleted ? undefined : job.error,
+      progress: tryDecode(this.progress, job.progress, id).value,
+      result: result.value,
+      resultError: result.error ?? (isCompleted ? job.error : undefined),
+      parent: job.parent && referenceTo(job.parent),
+    }
+  }
+}
+
+/** Has neither a value nor an error if `text` is undefined. */
+export function tryDecode<T>(
+  payloads: Payloads<T>,
+  text: Base64 | null | undefined,
+  id: string,
+): { readonly value?: T; readonly error?: string } {
+  try {
+    return text === undefined ? {} : { value: payloads.decode(bytesOf(text), id) }
+  } catch (error) {
+    return { error: asError(error).message }
+  }
+}

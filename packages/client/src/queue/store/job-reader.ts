@@ -1,0 +1,234 @@
+// Looks up, lists and counts the jobs of a job store, across its partitions and its schedule topic.
+
+import {
+  type DescribedJob,
+  type JobPart,
+  type JobQuery,
+  jobLimits,
+  jobParts,
+  jobStates,
+  type Page,
+  type StoreSummary,
+} from '@klamm/protocol/jobs'
+import { invalid } from '../../errors.ts'
+import { endError, formatValue } from '../errors.ts'
+import type { JobDetails, JobFilter, JobPage, JobState, QueueSummary } from '../lookup-types.ts'
+import { checkLabel, checkOneOf, limitOf } from '../options.ts'
+import { describeSchedule } from '../schedule.ts'
+import type { DeadLetter, DelayedJob, JobCounts, JobStatus, WaitingJob } from '../types.ts'
+import { bytesOf, referenceTo, tryDecode } from './job-format.ts'
+import { mergedPage, type PageSource } from './merged-pages.ts'
+import { findScheduled, listScheduled } from './scheduled-jobs.ts'
+import type { Store } from './store.ts'
+
+type ListQuery = Omit<JobQuery<'list'>, 'op'>
+type ListedJob = DescribedJob & { readonly cursor: string }
+
+export interface FoundJob {
+  readonly job: DescribedJob
+  /** Undefined for a job in the schedule topic. */
+  readonly partition: number | undefined
+}
+
+export function isFinished(state: JobState | null): boolean {
+  return state === 'completed' || state === 'dead' || state === 'cancelled'
+}
+
+export class JobReader<Data, Result> {
+  readonly #store: Store<Data, Result>
+
+  constructor(store: Store<Data, Result>) {
+    this.#store = store
+  }
+
+  /** Finds the latest job with an id; one that is not finished comes first. */
+  async find(id: string, parts: readonly JobPart[] = []): Promise<FoundJob | undefined> {
+    const { leaders, context } = this.#store
+    const stored = async (): Promise<FoundJob | undefined> => {
+      const found = await leaders.each(async partition => {
+        const [job] = await leaders.query(partition, { op: 'find', ids: [id], parts })
+        return job ? [{ job, partition }] : []
+      })
+      const rank = ({ job }: FoundJob): number => Number(isFinished(job.state))
+      return found.flat().sort((a, b) => rank(a) - rank(b) || b.job.addedAt - a.job.addedAt)[0]
+    }
+    const found = await stored()
+    if (found !== undefined && !isFinished(found.job.state)) return found
+    const job = await findScheduled(context, id)
+    if (job !== undefined) return { job, partition: undefined }
+    // The job may have moved from the schedule topic to the store in between.
+    return found ?? (await stored())
+  }
+
+  async job(id: string): Promise<JobDetails<Data, Result> | undefined> {
+    const { job } = (await this.find(id, jobParts)) ?? {}
+    if (job === undefined) return undefined
+    const { format } = this.#store
+    const { attempts = [], log = [], steps = [], dependencies = [], dependents = [] } = job
+    return {
+      ...format.info(job),
+      attempts,
+      log: log.map(([at, text]) => ({ at, text })),
+      steps: steps.map(({ value, child, ...step }) => ({
+        ...step,
+        value: tryDecode(format.values, value, id).value,
+        child: child && referenceTo(child),
+      })),
+      dependencies: dependencies.map(each => {
+        return { ...referenceTo(each), ref: each.ref, state: each.state, error: each.error }
+      }),
+      dependents: dependents.map(each => ({ ...referenceTo(each), ref: each.ref })),
+    }
+  }
+
+  async status(id: string): Promise<JobStatus<Result>> {
+    const { format, context } = this.#store
+    const { job } = (await this.find(id, ['progress', 'result'])) ?? {}
+    if (job === undefined) return { state: 'pending' }
+    const { state, runAt, error, attemptsMade, result } = job
+    const progress = job.progress && { progress: format.progress.decode(bytesOf(job.progress), id) }
+    if (state === 'delayed') return { state, ...progress, ...(runAt !== undefined && { runAt }) }
+    if (state === 'cancelled') return { state, ...progress }
+    if (state === 'dead') return { state, ...progress, error: `${error}`, attemptsMade }
+    if (state !== 'completed') return { state: 'pending', ...progress }
+    const failure = endError(`job ${id} in queue ${context.name}`, state, error)
+    if (failure !== undefined) throw failure
+    if (result === undefined) return { state, ...progress }
+    return { state, ...progress, result: format.results.decode(bytesOf(result), id) }
+  }
+
+  async page(filter: JobFilter): Promise<JobPage<Data, Result>> {
+    const names = ['state', 'name', 'group', 'search', 'order', 'cursor']
+    const limit = limitOf('getJobs', filter, names)
+    const { state, name, group, search, order = 'newest', cursor } = filter
+    checkOneOf('state', state, jobStates)
+    checkOneOf('order', order, ['newest', 'oldest'])
+    if (group !== undefined) checkLabel('group', group)
+    if (search !== undefined && search !== '') checkLabel('search', search)
+    if (name !== undefined && name !== '') checkLabel('name', name)
+    if (cursor !== undefined && typeof cursor !== 'string') {
+      throw invalid(`cursor must be that of an earlier page, got ${formatValue(cursor)}`)
+    }
+    const parts = ['data', 'result', 'progress'] as const
+    const query = { state, name, group, search: search || undefined, order, parts, limit, cursor }
+    const page = await this.#list(query)
+    return { jobs: page.items.map(job => this.#store.format.info(job)), cursor: page.cursor }
+  }
+
+  async waiting(limit: number): Promise<WaitingJob<Data>[]> {
+    const waiting = await this.#all({ state: 'waiting', order: 'run', limit })
+    const active = await this.#all({ state: 'active', order: 'oldest', limit })
+    const running = new Set(active.map(({ id, addedAt }) => `${addedAt} ${id}`))
+    const jobs = [
+      ...active,
+      ...waiting.filter(({ id, addedAt }) => !running.has(`${addedAt} ${id}`)),
+    ]
+    const { format } = this.#store
+    return jobs.slice(0, limit).map(job => ({ ...format.stored(job), timestamp: job.timestamp }))
+  }
+
+  async delayed(limit: number): Promise<DelayedJob<Data>[]> {
+    const jobs = await this.#all({ state: 'delayed', order: 'oldest', limit })
+    return jobs.map(job => {
+      const { runAt = job.timestamp, error } = job
+      return { ...this.#store.format.stored(job), runAt, error: error?.slice(0, 500) }
+    })
+  }
+
+  async dead(limit: number): Promise<DeadLetter<Data>[]> {
+    const jobs = await this.#all({ state: 'dead', order: 'oldest', limit })
+    return jobs.map(job => {
+      const { error = 'unknown error', stack, finishedAt: failedAt = job.timestamp } = job
+      return { ...this.#store.format.stored(job), error, ...(stack && { stack }), failedAt }
+    })
+  }
+
+  async counts(): Promise<JobCounts> {
+    const { counts, oldestWaitingAt } = await this.summary()
+    const { waiting, active, delayed, dead } = counts
+    return { waiting, active, delayed, dead, oldestWaitingAt }
+  }
+
+  async summary(): Promise<QueueSummary> {
+    const { leaders, context } = this.#store
+    // Ask in the order in which jobs move, so that one is counted twice rather than missed.
+    const { count, cronCount, nextDueMs } = await describeSchedule(context, 'waiting', {})
+    const all = await leaders.each(partition => leaders.query(partition, { op: 'summary' }))
+    const counts = sums(all.map(each => each.counts))
+    const dueTimes = [...all.map(each => each.nextDueAt), cronCount < count ? nextDueMs : undefined]
+    const errors = all.flatMap(({ lastError }) => lastError ?? [])
+    const withWaiting = all.filter(each => each.counts.waiting > 0)
+    return {
+      counts: { ...counts, delayed: counts.delayed + count - cronCount },
+      ...sums(all.map(({ retrying, bytes }) => ({ retrying, bytes }))),
+      oldestWaitingAt: earliest(all.map(each => each.oldestWaitingAt)),
+      nextDueAt: earliest(dueTimes),
+      paused: all.some(({ isPaused }) => isPaused),
+      heldBy: withWaiting.find(({ heldBy }) => heldBy !== undefined)?.heldBy,
+      totals: sums(all.map(({ totals }) => totals)),
+      lastError: errors.sort((a, b) => b.at - a.at)[0],
+      workers: workersIn(all),
+    }
+  }
+
+  async #all(query: ListQuery): Promise<ListedJob[]> {
+    const jobs: ListedJob[] = []
+    let cursor: string | undefined
+    do {
+      const limit = query.limit - jobs.length
+      const page = await this.#list({ ...query, parts: ['data'], limit, cursor })
+      jobs.push(...page.items)
+      cursor = page.cursor
+    } while (cursor !== undefined && jobs.length < query.limit)
+    return jobs
+  }
+
+  #list(query: ListQuery): Promise<Page<ListedJob>> {
+    const { leaders, context } = this.#store
+    const { state, order } = query
+    const limit = Math.min(query.limit, jobLimits.items)
+    const scheduled: PageSource<ListedJob> = async cursor =>
+      (state ?? 'delayed') === 'delayed'
+        ? listScheduled(context, query, cursor, limit)
+        : { items: [] }
+    const partitions = Array.from({ length: leaders.count }, (_, partition) => {
+      return (cursor: string | undefined) =>
+        leaders.query(partition, { ...query, op: 'list', limit, cursor })
+    })
+    const timeOf = (job: DescribedJob): number => {
+      if (state === undefined) return job.addedAt
+      return job.finishedAt ?? job.runAt ?? (state === 'waiting' ? job.timestamp : job.addedAt)
+    }
+    const compare = (a: DescribedJob, b: DescribedJob): number => {
+      const byPriority = order === 'run' ? (a.rules?.priority ?? 0) - (b.rules?.priority ?? 0) : 0
+      return byPriority || (order === 'newest' ? timeOf(b) - timeOf(a) : timeOf(a) - timeOf(b))
+    }
+    return mergedPage([scheduled, ...partitions], {
+      limit: query.limit,
+      cursor: query.cursor,
+      compare,
+    })
+  }
+}
+
+function sums<Name extends string>(all: readonly Record<Name, number>[]): Record<Name, number> {
+  const total: Record<string, number> = {}
+  for (const each of all) {
+    for (const [name, count] of Object.entries<number>(each))
+      total[name] = (total[name] ?? 0) + count
+  }
+  return total
+}
+
+function earliest(times: readonly (number | undefined)[]): number | undefined {
+  const known = times.filter(time => time !== undefined)
+  return known.length === 0 ? undefined : Math.min(...known)
+}
+
+function workersIn(all: readonly StoreSummary[]): QueueSummary['workers'] {
+  const active = new Map<string, number>()
+  for (const worker of all.flatMap(({ workers }) => workers)) {
+    active.set(worker.label, (active.get(worker.label) ?? 0) + worker.active)
+  }
+  return [...active].map(([name, count]) => ({ name, active: count }))
+}

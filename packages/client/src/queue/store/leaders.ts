@@ -1,0 +1,166 @@
+// Sends requests to the leaders of a job store's partitions.
+
+import { Buffer } from 'node:buffer'
+import { murmur2, partitionOfHash } from '@klamm/base'
+import { type AlterJobs, type ClaimJobs, DescribeJobs } from '@klamm/protocol'
+import type { JobQueries, JobQuery } from '@klamm/protocol/jobs'
+import { errorOf } from '../../admin/results.ts'
+import { shouldRetry } from '../../admin/retry-loop.ts'
+import type { ClientCore } from '../../core.ts'
+import { KafkaError } from '../../errors.ts'
+import type { Watch } from '../../metadata/metadata.ts'
+import type { Lane } from '../../network/brokers.ts'
+import { retrying } from '../../network/retry.ts'
+import { closedError } from '../errors.ts'
+import { shortPollMs, upgradeLagMs } from '../limits.ts'
+import { textOf } from '../records.ts'
+import type { QueueContext } from '../stored-queue.ts'
+import type { Polls } from './polls.ts'
+
+type JobsApi = typeof AlterJobs | typeof ClaimJobs | typeof DescribeJobs
+
+export interface SendOptions {
+  readonly lane?: Lane | undefined
+  /** The longest that the broker may hold the request. */
+  readonly waitMs?: number | undefined
+}
+
+interface Pending {
+  readonly partition: number
+  readonly leaderId: number
+  readonly reject: (error: unknown) => void
+}
+
+export class Leaders implements Disposable {
+  readonly core: ClientCore
+  readonly polls: Polls
+  readonly name: string
+  readonly topic: string
+  readonly #watch: Watch
+  readonly #pending = new Set<Pending>()
+  readonly #listeners = new Set<() => void>()
+  #count: number
+
+  constructor({ core, name, topics }: QueueContext, polls: Polls) {
+    this.core = core
+    this.polls = polls
+    this.name = name
+    this.topic = topics.normal
+    this.#count = core.metadata.cached(this.topic)?.partitions.length ?? 1
+    this.#watch = core.metadata.watch([this.topic], { looksForMissing: false })
+    this.#watch.onChange(() => this.#onMetadata())
+  }
+
+  /** The number of partitions. */
+  get count(): number {
+    return this.#count
+  }
+
+  /** Calls the listener when the partitions or their leaders have changed. */
+  onChange(listener: () => void): Disposable {
+    this.#listeners.add(listener)
+    return { [Symbol.dispose]: () => void this.#listeners.delete(listener) }
+  }
+
+  /** The partition that Kafka's producers choose for this key. */
+  partitionOf(key: string): number {
+    return this.#count === 1 ? 0 : partitionOfHash(murmur2(Buffer.from(key)), this.#count)
+  }
+
+  /** Calls `work` for all partitions at once. */
+  each<T>(work: (partition: number) => Promise<T>): Promise<T[]> {
+    return Promise.all(Array.from({ length: this.#count }, (_, partition) => work(partition)))
+  }
+
+  /**
+   * Sends one request, without retries. `body` gets the time that the request may wait. Rejects as
+   * soon as the partition has another leader.
+   */
+  async send<T>(
+    api: JobsApi,
+    partition: number,
+    body: (waitMs: number) => string,
+    { lane, waitMs = 0 }: SendOptions = {},
+  ): Promise<T> {
+    const { core, topic } = this
+    const leaderId = this.#leaderOf(partition) ?? (await this.#findLeader(partition))
+    const { probed } = this.polls
+    const isProbe = waitMs > 0 && !probed.has(leaderId)
+    const askedMs = isProbe ? Math.min(waitMs, shortPollMs) : waitMs
+    const request = { topic, partitionIndex: partition, body: Buffer.from(body(askedMs)) }
+    const options = { lane, timeoutMs: core.options.requestTimeoutMs + askedMs }
+    const sent = core.brokers.request(leaderId, api, request, options)
+    const { promise, resolve, reject } = Promise.withResolvers<Awaited<typeof sent>>()
+    const pending = { partition, leaderId, reject }
+    sent.then(resolve, reject)
+    this.#pending.add(pending)
+    if (isProbe) probed.add(leaderId)
+    try {
+      const response = await promise
+      if (response.errorCode === 0) return JSON.parse(textOf(response.body)) as T
+      const where = { topic, partition, brokerId: leaderId }
+      throw errorOf(response.errorCode, response.errorMessage, `queue ${this.name}`, where)
+    } catch (error) {
+      if (KafkaError.is(error) && error.retriable) core.metadata.invalidate(topic)
+      throw error
+    } finally {
+      this.#pending.delete(pending)
+      if (isProbe) probed.delete(leaderId)
+    }
+  }
+
+  /** Retries until the client's request timeout. */
+  async query<N extends keyof JobQueries>(
+    partition: number,
+    query: JobQuery<N> & { readonly op: N },
+  ): Promise<JobQueries[N][1]> {
+    const { env, options, scope } = this.core
+    if (scope.signal.aborted) throw closedError(this.name)
+    const startMs = env.clock.monotonicMs()
+    const text = JSON.stringify(query)
+    const retries = {
+      retry: options.retry,
+      deadlineMs: startMs + options.requestTimeoutMs,
+      closed: scope.signal,
+      isRetriable: (error: unknown) => mayRetry(error, env.clock.monotonicMs() - startMs),
+    }
+    return await retrying(env, retries, () => this.send(DescribeJobs, partition, () => text))
+  }
+
+  [Symbol.dispose](): void {
+    this.#watch[Symbol.dispose]()
+  }
+
+  #leaderOf(partition: number): number | undefined {
+    const leaderId = this.core.metadata.cached(this.topic)?.partitions[partition]?.leaderId
+    return leaderId === -1 ? undefined : leaderId
+  }
+
+  async #findLeader(partition: number): Promise<number> {
+    const { topic } = this
+    this.core.metadata.invalidate(topic)
+    await this.core.metadata.topic(topic)
+    const leaderId = this.#leaderOf(partition)
+    if (leaderId !== undefined) return leaderId
+    const message = `${topic}-${partition} has no leader`
+    throw new KafkaError('LEADER_NOT_AVAILABLE', message, { topic, partition })
+  }
+
+  #onMetadata(): void {
+    const { topic } = this
+    this.#count = this.core.metadata.cached(topic)?.partitions.length ?? this.#count
+    for (const { partition, leaderId, reject } of this.#pending) {
+      if ((this.#leaderOf(partition) ?? leaderId) === leaderId) continue
+      const message = `${topic}-${partition} has a new leader`
+      reject(new KafkaError('NOT_LEADER_OR_FOLLOWER', message, { topic, partition }))
+    }
+    for (const listener of this.#listeners) listener()
+  }
+}
+
+/** Whether to repeat a request that has been failing for `elapsedMs`. */
+export function mayRetry(error: unknown, elapsedMs: number): boolean {
+  if (!KafkaError.is(error)) return false
+  if (error.code === 'INVALID_TOPIC_EXCEPTION') return elapsedMs < upgradeLagMs
+  return shouldRetry(error, elapsedMs)
+}

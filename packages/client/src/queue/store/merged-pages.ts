@@ -1,0 +1,90 @@
+// Merges the sorted listings of several partitions into pages with one cursor.
+
+import { Buffer } from 'node:buffer'
+import type { Page } from '@klamm/protocol/jobs'
+import { invalid } from '../../errors.ts'
+import { formatValue } from '../errors.ts'
+import { maxPageRounds } from '../limits.ts'
+
+/** Fetches a page. An item's cursor continues after the item. */
+export type PageSource<Item> = (cursor: string | undefined) => Promise<Page<Item>>
+
+export interface MergeOptions<Item> {
+  readonly limit: number
+  readonly cursor: string | undefined
+  readonly compare: (a: Item, b: Item) => number
+  /** If given, items of several sources that compare as equal become one. */
+  readonly combine?: (a: Item, b: Item) => Item
+}
+
+/** The start, the end, or a cursor of the source. */
+type Position = 0 | 1 | string
+
+interface Reading<Item> {
+  readonly fetch: PageSource<Item>
+  /** In reverse order. */
+  items: Item[]
+  position: Position
+  afterItems: Position
+}
+
+export async function mergedPage<Item extends { readonly cursor: string }>(
+  sources: readonly PageSource<Item>[],
+  { limit, cursor, compare, combine }: MergeOptions<Item>,
+): Promise<Page<Item>> {
+  const positions = positionsIn(cursor)
+  const readings = sources.map((fetch, i): Reading<Item> => {
+    return { fetch, items: [], position: positions[i] ?? 0, afterItems: 1 }
+  })
+  const items: Item[] = []
+  for (let rounds = 0; items.length < limit; ) {
+    const empty = readings.filter(({ items, position }) => items.length === 0 && position !== 1)
+    if (empty.length > 0) {
+      if (++rounds > maxPageRounds) break
+      await Promise.all(empty.map(refill))
+      continue
+    }
+    const open = readings.filter(({ items }) => items.length > 0)
+    if (open.length === 0) break
+    const order = (a: Reading<Item>, b: Reading<Item>): number =>
+      compare(a.items.at(-1) as Item, b.items.at(-1) as Item)
+    const first = open.reduce((a, b) => (order(b, a) < 0 ? b : a))
+    if (combine === undefined) items.push(take(first))
+    else
+      items.push(
+        open
+          .filter(each => order(each, first) === 0)
+          .map(take)
+          .reduce(combine),
+      )
+  }
+  if (readings.every(({ position }) => position === 1)) return { items }
+  const text = JSON.stringify(readings.map(({ position }) => position))
+  return { items, cursor: Buffer.from(text).toString('base64url') }
+}
+
+async function refill<Item>(reading: Reading<Item>): Promise<void> {
+  const page = await reading.fetch(reading.position === 0 ? undefined : `${reading.position}`)
+  reading.items = page.items.toReversed()
+  reading.afterItems = page.cursor ?? 1
+  if (page.items.length === 0) reading.position = reading.afterItems
+}
+
+function take<Item extends { readonly cursor: string }>(reading: Reading<Item>): Item {
+  const item = reading.items.pop() as Item
+  reading.position = reading.items.length === 0 ? reading.afterItems : item.cursor
+  return item
+}
+
+function positionsIn(cursor: string | undefined): Position[] {
+  if (cursor === undefined) return []
+  const isPosition = (each: unknown): boolean =>
+    each === 0 || each === 1 || typeof each === 'string'
+  try {
+    const positions: unknown = JSON.parse(Buffer.from(cursor, 'base64url').toString())
+    if (Array.isArray(positions) && positions.every(isPosition)) return positions
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error
+  }
+  throw invalid(`cursor must be that of an earlier page, got ${formatValue(cursor)}`)
+}

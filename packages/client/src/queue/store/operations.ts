@@ -1,0 +1,220 @@
+// Sends changes to a job store. Each partition has one request in flight, with all the operations
+// that were waiting. The leader recognizes a repeated request, so each operation takes effect once.
+
+import { Backoff } from '@klamm/base'
+import { AlterJobs } from '@klamm/protocol'
+import {
+  type AlterJobsResult,
+  type JobOperation,
+  type JobOperations,
+  type JobRefusal,
+  jobLimits,
+} from '@klamm/protocol/jobs'
+import { KafkaError } from '../../errors.ts'
+import { pause } from '../../network/retry.ts'
+import { within } from '../../network/with-timeout.ts'
+import { closedError } from '../errors.ts'
+import { deliveryMs } from '../limits.ts'
+import { randomId } from '../records.ts'
+import { type Leaders, mayRetry } from './leaders.ts'
+
+/** The length of all operations in a request, which leaves room for the rest of the body. */
+export const maxOperationsLength = jobLimits.requestLength - 4_096
+
+/** A request takes no further operation beyond this length, so that others need not wait long. */
+const fullLength = 1024 * 1024
+
+/** How many of the first items go into one request; at least one, if there is any. */
+export function countThatFits<T>(items: readonly T[], lengthOf: (item: T) => number): number {
+  let [count, length] = [0, 0]
+  for (const item of items) {
+    length += lengthOf(item)
+    if (count === jobLimits.items || (count > 0 && length > fullLength)) break
+    count += 1
+  }
+  return count
+}
+
+/** Receives the results of operations, which it tells apart by their index. */
+export interface Outcomes {
+  settle(index: number, result: unknown, error: unknown): void
+}
+
+interface Waiting {
+  readonly text: string
+  readonly outcomes: Outcomes
+  readonly index: number
+}
+
+export function isRefusal(result: unknown): result is JobRefusal {
+  return typeof result === 'object' && result !== null && 'refused' in result
+}
+
+export function refusalError(queue: string, { refused, message }: JobRefusal): KafkaError {
+  const code = refused === 'INVALID_REQUEST' ? 'ERR_INVALID_ARGUMENT' : refused
+  return new KafkaError(code, `queue ${queue}: ${message}`)
+}
+
+export class Operations {
+  readonly #leaders: Leaders
+  readonly #sessions = new Map<number, AlterSession>()
+  #isClosed = false
+
+  constructor(leaders: Leaders) {
+    this.#leaders = leaders
+  }
+
+  run<N extends keyof JobOperations>(
+    partition: number,
+    operation: JobOperation<N> & { readonly op: N },
+  ): Promise<JobOperations[N][1]> {
+    return new Promise((resolve, reject) => {
+      const settle: Outcomes['settle'] = (_, result, error) =>
+        error === undefined ? resolve(result as JobOperations[N][1]) : reject(error)
+      this.enqueue(partition, operation, { settle }, 0)
+    })
+  }
+
+  /** Runs the operation in all partitions. */
+  everywhere<N extends keyof JobOperations>(
+    operation: JobOperation<N> & { readonly op: N },
+  ): Promise<JobOperations[N][1][]> {
+    return this.#leaders.each(partition => this.run<N>(partition, operation))
+  }
+
+  enqueue<N extends keyof JobOperations>(
+    partition: number,
+    operation: JobOperation<N> & { readonly op: N },
+    outcomes: Outcomes,
+    index: number,
+  ): void {
+    const { name } = this.#leaders
+    const text = JSON.stringify(operation)
+    if (this.#isClosed) outcomes.settle(index, undefined, closedError(name))
+    else if (text.length > maxOperationsLength) {
+      const size = `takes ${text.length} bytes with its data in base64`
+      const message = `the ${operation.op} ${size}, but the limit is ${maxOperationsLength}`
+      outcomes.settle(
+        index,
+        undefined,
+        refusalError(name, { refused: 'MESSAGE_TOO_LARGE', message }),
+      )
+    } else {
+      const session = this.#sessions.get(partition) ?? new AlterSession(this.#leaders, partition)
+      this.#sessions.set(partition, session)
+      session.add({ text, outcomes, index })
+    }
+  }
+
+  /**
+   * Waits this long for the pending operations, and for those that come until `last` resolves. The
+   * rest reject once the client's core is closed.
+   */
+  async close(timeoutMs: number, last: Promise<void> | undefined): Promise<void> {
+    const flush = async (): Promise<void> => {
+      if (last !== undefined) await last
+      this.#isClosed = true
+      await Promise.all([...this.#sessions.values()].map(session => session.sending))
+    }
+    const { clock } = this.#leaders.core.env
+    await within(flush(), clock, timeoutMs, 'storing jobs', {}).catch(() => {})
+  }
+}
+
+class AlterSession {
+  /** Resolves when no operation is left. */
+  sending: Promise<void> | undefined
+  readonly #leaders: Leaders
+  readonly #partition: number
+  readonly #id: string
+  #sequence = 0
+  #waiting: Waiting[] = []
+  #next = 0
+
+  constructor(leaders: Leaders, partition: number) {
+    this.#leaders = leaders
+    this.#partition = partition
+    this.#id = randomId(leaders.core.env.random, 16)
+  }
+
+  add(operation: Waiting): void {
+    this.#waiting.push(operation)
+    this.sending ??= this.#sendAll()
+  }
+
+  async #sendAll(): Promise<void> {
+    const { clock } = this.#leaders.core.env
+    do {
+      // Callers whose operations have just finished often add the next ones.
+      await new Promise<void>(resolve => clock.setTimer(0, resolve))
+      const batch = this.#batch()
+      try {
+        this.#settle(batch, await this.#send(batch))
+      } catch (error) {
+        this.#fail(batch, error)
+      }
+      if (2 * this.#next >= this.#waiting.length) {
+        this.#waiting = this.#waiting.slice(this.#next)
+        this.#next = 0
+      }
+    } while (this.#waiting.length > 0)
+    this.sending = undefined
+  }
+
+  #batch(): Waiting[] {
+    const batch = this.#waiting.slice(this.#next, this.#next + jobLimits.items)
+    return batch.slice(
+      0,
+      countThatFits(batch, ({ text }) => text.length + 1),
+    )
+  }
+
+  async #send(batch: readonly Waiting[]): Promise<AlterJobsResult> {
+    const { env, options, scope } = this.#leaders.core
+    const operations = batch.map(({ text }) => text).join(',')
+    const body = `{"session":"${this.#id}","sequence":${++this.#sequence},"operations":[${operations}]}`
+    const startMs = env.clock.monotonicMs()
+    let backoff: Backoff | undefined
+    for (;;) {
+      try {
+        return await this.#leaders.send(AlterJobs, this.#partition, () => body)
+      } catch (cause) {
+        const elapsedMs = env.clock.monotonicMs() - startMs
+        if (!mayRetry(cause, elapsedMs)) throw cause
+        if (elapsedMs >= deliveryMs) {
+          const problem = `no broker has confirmed the change within ${deliveryMs} ms`
+          const message = `queue ${this.#leaders.name}: ${problem}: ${(cause as Error).message}`
+          throw new KafkaError('ERR_DELIVERY_TIMEOUT', message, { cause, mayBeStored: true })
+        }
+      }
+      backoff ??= new Backoff(options.retry, env.random)
+      await pause(env.clock, backoff.failed(), { closed: scope.signal })
+    }
+  }
+
+  #settle(batch: readonly Waiting[], results: AlterJobsResult): void {
+    const { name } = this.#leaders
+    if (!(results.length > 0 && results.length <= batch.length)) {
+      const message = `queue ${name}: got ${results.length} results for ${batch.length} operations`
+      throw new KafkaError('ERR_PROTOCOL', message)
+    }
+    this.#next += results.length
+    results.forEach((result, i) => {
+      const { outcomes, index } = batch[i] as Waiting
+      outcomes.settle(index, result, isRefusal(result) ? refusalError(name, result) : undefined)
+    })
+  }
+
+  /** The operations behind a request that timed out have waited too, and must not overtake it. */
+  #fail(batch: readonly Waiting[], error: unknown): void {
+    const isClosed = KafkaError.is(error) && error.code === 'ERR_CLOSED'
+    const isFinal = isClosed || (KafkaError.is(error) && error.code === 'ERR_DELIVERY_TIMEOUT')
+    const failed = isFinal ? this.#waiting.slice(this.#next) : batch
+    const message = `queue ${this.#leaders.name} was closed before the change was confirmed`
+    const reported = isClosed
+      ? new KafkaError('ERR_CLOSED', message, { fatal: true, mayBeStored: true })
+      : error
+    this.#next += failed.length
+    for (const { outcomes, index } of failed) outcomes.settle(index, undefined, reported)
+  }
+}

@@ -1,0 +1,117 @@
+// The delayed jobs of a job store that wait in its schedule topic: those that were added in a
+// transaction, or by a client before 0.3.0. They reach the store when they are due.
+
+import { Buffer } from 'node:buffer'
+import { headerBytes, headerText, jobHeaders } from '@klamm/protocol'
+import {
+  type DescribedJob,
+  type JobRules,
+  type NewJob,
+  namedPriorities,
+  type Page,
+} from '@klamm/protocol/jobs'
+import { isDenied } from '../errors.ts'
+import { addedHeader, numberHeader, textOf, timeOfId } from '../records.ts'
+import { describeSchedule, removeScheduled, type ScheduleEntry } from '../schedule.ts'
+import type { QueueContext } from '../stored-queue.ts'
+import { base64Of, bytesOf } from './job-format.ts'
+import type { Store } from './store.ts'
+
+export interface ListFilter {
+  readonly name?: string | undefined
+  readonly group?: string | undefined
+  readonly search?: string | undefined
+}
+
+/** Finds nothing for a user who may not read the schedule topic. */
+export async function findScheduled(
+  context: QueueContext,
+  id: string,
+): Promise<DescribedJob | undefined> {
+  try {
+    const { entries } = await describeSchedule(context, 'waiting', { ids: [Buffer.from(id)] })
+    return entries.filter(isJob).map(described)[0]
+  } catch (error) {
+    if (isDenied(error)) return undefined
+    throw error
+  }
+}
+
+/** Lists by due time. A cursor starts with the list that it points into. */
+export async function listScheduled(
+  context: QueueContext,
+  { name, group, search }: ListFilter,
+  cursor: string | undefined,
+  limit: number,
+): Promise<Page<DescribedJob & { readonly cursor: string }>> {
+  const [kind, dueMs = -1, offset = -1] = cursor?.split(' ') ?? ['blocked']
+  const list = kind === 'blocked' ? 'blocked' : 'waiting'
+  const from = { dueMs: Math.trunc(Number(dueMs)) || 0, offset: Math.trunc(Number(offset)) || 0 }
+  const { entries, next } = await describeSchedule(context, list, { from, maxEntries: limit })
+  const contains = ({ id, name, error, payload }: DescribedJob): boolean =>
+    [id, name, error, textOf(bytesOf(payload?.data))].some(text => text?.includes(search ?? ''))
+  const items = entries
+    .filter(isJob)
+    .map(entry => ({ ...described(entry), cursor: `${list} ${entry.dueMs} ${entry.offset + 1}` }))
+    .filter(
+      job => (name ?? job.name) === job.name && (group ?? job.rules?.group) === job.rules?.group,
+    )
+    .filter(job => search === undefined || contains(job))
+  if (next.offset >= 0) return { items, cursor: `${list} ${next.dueMs} ${next.offset}` }
+  return { items, cursor: list === 'blocked' ? 'waiting' : undefined }
+}
+
+/**
+ * Moves a job into the store, where it can be changed. Resolves with false if it is not in the
+ * schedule topic. It is added before it is deleted, so a crash can repeat it but not lose it.
+ */
+export async function adoptScheduled(store: Store, id: string): Promise<boolean> {
+  const job = await findScheduled(store.context, id)
+  if (job === undefined) return false
+  const partition = store.leaders.partitionOf(job.rules?.group ?? id)
+  await store.operations.run(partition, { op: 'add', job: newJobOf(job) })
+  await removeScheduled(store.context, store.producer(), id)
+  return true
+}
+
+export function newJobOf({ id, name, rules, runAt, payload }: DescribedJob): NewJob {
+  return { data: null, ...payload, id, name, rules, runAt, dedup: 0 }
+}
+
+function isJob({ headers }: ScheduleEntry): boolean {
+  return headerText(headers, jobHeaders.cron) === undefined
+}
+
+function described({ id: entryId, dueMs, value, headers }: ScheduleEntry): DescribedJob {
+  const id = headerText(headers, jobHeaders.id) ?? textOf(entryId)
+  const key = headerBytes(headers, jobHeaders.key)
+  const addedAt = numberHeader(headers, addedHeader) ?? timeOfId(id) ?? dueMs
+  const others = headers.filter(header => !header.key.startsWith('klamm.'))
+  return {
+    id,
+    name: headerText(headers, jobHeaders.name) ?? '',
+    state: 'delayed',
+    rules: rulesIn(headers),
+    addedAt,
+    timestamp: addedAt,
+    attemptsMade: numberHeader(headers, jobHeaders.attempts) ?? 0,
+    runAt: dueMs,
+    error: headerText(headers, jobHeaders.error),
+    payload: {
+      data: base64Of(value),
+      key: key && base64Of(key),
+      headers: others.map(header => [header.key, header.value && base64Of(header.value)]),
+    },
+  }
+}
+
+function rulesIn(headers: ScheduleEntry['headers']): JobRules {
+  const named = headerText(headers, jobHeaders.priority)
+  const priority = named === 'high' || named === 'low' ? namedPriorities[named] : undefined
+  const rules = { priority, group: headerText(headers, jobHeaders.key) }
+  try {
+    return { ...rules, ...JSON.parse(headerText(headers, jobHeaders.rules) ?? '{}') }
+  } catch {
+    return rules
+  }
+}

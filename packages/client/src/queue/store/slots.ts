@@ -1,0 +1,185 @@
+// Starts a worker's claimed jobs, singly or in batches, while it has free slots. A job that finds
+// no slot soon is released to other workers.
+
+import type { Clock, Timer } from '@klamm/base/env'
+import { suspicions } from '@klamm/protocol/suspicion'
+import { aloneDelayMs, maxSurplusWaitMs } from '../../share/core/limits.ts'
+import { workerClosedError } from '../errors.ts'
+import type { JobRun } from '../worker/job-run.ts'
+import type { WorkerParts } from '../worker/job-source.ts'
+import { Attempt, type AttemptContext } from './attempt.ts'
+import type { HeldJob } from './claim-session.ts'
+import { batchRun, singleRun } from './runs.ts'
+import type { Store } from './store.ts'
+import type { StoreHost } from './store-queue.ts'
+import { Suspects } from './suspects.ts'
+
+export class Slots<Data, Result> {
+  concurrency = 0
+  /** No job starts while this is set. */
+  isPaused = false
+  /** The queue's setting; 0 while it is unknown, and every retry may be a job's last. */
+  queueAttempts = 0
+  /** The number of jobs that have started, and whose end the leader has not answered yet. */
+  unsettled = 0
+  readonly suspects: Suspects
+  readonly #context: AttemptContext<Data, Result>
+  readonly #clock: Clock
+  readonly #onChange: () => void
+  readonly #runs = new Set<JobRun<Data, Result>>()
+  /** The slots that only a terminated thread still occupies. */
+  #blocked = 0
+  #waiting: HeldJob[] = []
+  #isBatchDue = false
+  #batchTimer: Timer | undefined
+  #surplusTimer: Timer | undefined
+  #aloneTimer: Timer | undefined
+
+  constructor(
+    store: Store<Data, Result>,
+    host: StoreHost,
+    worker: WorkerParts<Data, Result>,
+    onChange: () => void,
+  ) {
+    const onSettled = (held: HeldJob): void => {
+      this.unsettled -= 1
+      this.suspects.clear(held)
+      onChange()
+    }
+    this.#context = { store, host, worker, onSettled }
+    this.#clock = store.context.core.env.clock
+    this.#onChange = onChange
+    this.suspects = new Suspects(this.#clock, onChange)
+  }
+
+  get running(): number {
+    return this.#runs.size
+  }
+
+  get isHeld(): boolean {
+    return this.isPaused || this.concurrency === 0 || this.suspects.hasAlone
+  }
+
+  /** The number of further jobs that could start now. */
+  get free(): number {
+    const size = this.#context.worker.batching?.size ?? 1
+    return this.isHeld ? 0 : Math.max(0, this.#freeSlots * size - this.#waiting.length)
+  }
+
+  get #freeSlots(): number {
+    return this.concurrency - this.#runs.size - this.#blocked
+  }
+
+  add(jobs: readonly HeldJob[]): void {
+    for (const held of jobs) {
+      if (held.job.suspicion === suspicions.alone) this.#waiting.unshift(held)
+      else this.#waiting.push(held)
+    }
+    this.start()
+  }
+
+  start(): void {
+    while (this.#waiting.length > 0 && this.#freeSlots > 0 && !this.isHeld) {
+      const jobs = this.#take()
+      if (jobs === undefined) break
+      this.#run(jobs)
+    }
+    if (this.isHeld) this.#releaseWaiting()
+    if (this.#waiting.length > 0 && this.#freeSlots <= 0) {
+      this.#surplusTimer ??= this.#clock.setTimer(maxSurplusWaitMs, () => {
+        this.#surplusTimer = undefined
+        if (this.#freeSlots <= 0) this.#releaseWaiting()
+      })
+    } else if (this.#waiting.length === 0) this.#stopTimers()
+  }
+
+  abortAll(): void {
+    for (const run of [...this.#runs]) run.abort('closing', workerClosedError())
+  }
+
+  /** Ends all runs now. */
+  close(): void {
+    this.isPaused = true
+    this.abortAll()
+    for (const run of [...this.#runs]) run.skipGracePeriod()
+    this.#aloneTimer?.cancel()
+    this.#stopTimers()
+    this.suspects.clearAll()
+  }
+
+  /** Undefined while a batch should wait for more jobs. */
+  #take(): HeldJob[] | undefined {
+    const { batching } = this.#context.worker
+    if (batching === undefined) return this.#waiting.splice(0, 1)
+    const single = this.#waiting.findIndex(held => this.#mustRunSingly(held))
+    if (single !== -1) return this.#waiting.splice(single, 1)
+    if (this.#waiting.length < batching.size && batching.maxWaitMs > 0 && !this.#isBatchDue) {
+      this.#batchTimer ??= this.#clock.setTimer(batching.maxWaitMs, () => {
+        this.#isBatchDue = true
+        this.start()
+        this.#onChange()
+      })
+      return undefined
+    }
+    this.#stopTimers()
+    return this.#waiting.splice(0, batching.size)
+  }
+
+  #mustRunSingly({ job: { suspicion, attemptsMade, rules } }: HeldJob): boolean {
+    if (suspicion === suspicions.alone) return true
+    return attemptsMade > 0 && attemptsMade + 1 >= (rules?.attempts ?? this.queueAttempts)
+  }
+
+  #run(jobs: readonly HeldJob[]): void {
+    const context = this.#context
+    const attempts: Attempt<Data, Result>[] = []
+    for (const held of jobs) {
+      if (held.revoked !== undefined) continue
+      if (!this.suspects.admit(held)) release(held)
+      else {
+        this.unsettled += 1
+        const attempt = new Attempt(context, held)
+        if (attempt.job !== undefined) attempts.push(attempt)
+      }
+    }
+    const [first] = attempts
+    if (first === undefined) return
+    const { batching } = context.worker
+    const { run, start } = batching
+      ? batchRun(context, batching, attempts, this.#onEnd)
+      : singleRun(context, first, this.#onEnd)
+    this.#runs.add(run)
+    if (first.held.job.suspicion !== suspicions.alone) start()
+    else this.#aloneTimer = this.#clock.setTimer(aloneDelayMs, start)
+  }
+
+  readonly #onEnd = (run: JobRun<Data, Result>): void => {
+    this.#runs.delete(run)
+    this.#context.worker.onJobEnded()
+    this.#onChange()
+    if (run.leftovers.length === 0) return
+    this.#blocked += 1
+    void Promise.all(run.leftovers).then(() => {
+      this.#blocked -= 1
+      this.#onChange()
+    })
+  }
+
+  #releaseWaiting(): void {
+    for (const held of this.#waiting) if (held.revoked === undefined) release(held)
+    this.#waiting = []
+    this.#stopTimers()
+  }
+
+  #stopTimers(): void {
+    this.#batchTimer?.cancel()
+    this.#surplusTimer?.cancel()
+    this.#batchTimer = undefined
+    this.#surplusTimer = undefined
+    this.#isBatchDue = false
+  }
+}
+
+function release(held: HeldJob): void {
+  held.session.report(held, { claim: held.job.claim, is: 'released' })
+}

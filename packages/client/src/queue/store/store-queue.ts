@@ -1,0 +1,136 @@
+// The backend of a queue that is a job store. It puts together the other parts of this directory.
+
+import type { JobReceipt, QueueBackend, QueueParts, Wait } from '../backend.ts'
+import type { DeadLetterSource } from '../dead-letters.ts'
+import type { QueueReference } from '../flow-types.ts'
+import type { Payloads } from '../records.ts'
+import type { OpenedQueue } from '../setup.ts'
+import type {
+  AddOptions,
+  BulkJob,
+  DelayedJob,
+  JobCounts,
+  JobScheduler,
+  JobStatus,
+  JobTemplate,
+  RepeatOptions,
+  WaitingJob,
+} from '../types.ts'
+import type { JobSource, WorkerParts } from '../worker/job-source.ts'
+import { ClaimSource } from './claim-source.ts'
+import { Groups } from './groups.ts'
+import { JobAdder, type StoreReceipt } from './job-adder.ts'
+import { JobControl } from './job-control.ts'
+import { JobFormat } from './job-format.ts'
+import { JobReader } from './job-reader.ts'
+import { JobWaiter } from './job-waiter.ts'
+import { Leaders } from './leaders.ts'
+import { Operations } from './operations.ts'
+import type { Polls } from './polls.ts'
+import { removeScheduler, schedulersOf, setScheduler } from './schedulers.ts'
+import type { Store } from './store.ts'
+
+export type AnyStore = StoreQueue<unknown, unknown>
+
+/** What a job store needs of the `Kafka` object that opened it. */
+export interface StoreHost {
+  readonly polls: Polls
+  /** The store of the `Queue` with this name that the application has open, if any. */
+  openStore(name: string): AnyStore | undefined
+  /** Calls `work` with the store of each queue. Rejects that `feature` needs one if it is none. */
+  withStores<T>(
+    queues: readonly QueueReference[],
+    feature: string,
+    work: (stores: AnyStore[]) => T | Promise<T>,
+  ): Promise<T>
+}
+
+export class StoreQueue<Data, Result> implements QueueBackend<Data, Result> {
+  readonly topic: string
+  readonly results: Payloads<Result>
+  readonly operations: Operations
+  readonly adder: JobAdder<Data>
+  readonly reader: JobReader<Data, Result>
+  readonly control: JobControl<Data>
+  readonly groups: Groups
+  readonly deadLetters: DeadLetterSource<Data>
+  readonly #store: Store<Data, Result>
+  readonly #host: StoreHost
+  readonly #waiter: JobWaiter<Result>
+
+  constructor(parts: QueueParts<Data, Result>, opened: OpenedQueue, host: StoreHost) {
+    const { context, producer } = parts
+    const leaders = new Leaders(context, host.polls)
+    const operations = new Operations(leaders)
+    const isOrdered = opened.isOrderKnown ? opened.ordered : undefined
+    const format = new JobFormat(parts, leaders.topic, isOrdered)
+    const store = { context, leaders, operations, format, producer }
+    this.topic = leaders.topic
+    this.results = parts.results
+    this.operations = operations
+    this.adder = new JobAdder(store, isOrdered)
+    this.reader = new JobReader(store)
+    this.control = new JobControl(store, this.reader, this.adder)
+    this.groups = new Groups(leaders, operations)
+    this.deadLetters = {
+      list: limit => this.reader.dead(limit),
+      redrive: ids => this.control.handleDead('retry', ids),
+      remove: ids => this.control.handleDead('remove', ids),
+    }
+    this.#store = store
+    this.#host = host
+    this.#waiter = new JobWaiter(store, this.reader)
+  }
+
+  add(jobs: readonly BulkJob<Data>[], options: AddOptions): Promise<JobReceipt[]> {
+    const prepared = jobs.map(job => this.adder.prepare(job))
+    return this.adder.add(prepared, options)
+  }
+
+  cancel(id: string): Promise<'removed' | 'requested'> {
+    return this.control.cancel(id)
+  }
+
+  wait(job: Omit<StoreReceipt, 'duplicate'>, options: Wait): Promise<Result> {
+    return this.#waiter.wait(job, options)
+  }
+
+  status(id: string): Promise<JobStatus<Result>> {
+    return this.reader.status(id)
+  }
+
+  counts(): Promise<JobCounts> {
+    return this.reader.counts()
+  }
+
+  waiting(limit: number): Promise<WaitingJob<Data>[]> {
+    return this.reader.waiting(limit)
+  }
+
+  delayed(limit: number): Promise<DelayedJob<Data>[]> {
+    return this.reader.delayed(limit)
+  }
+
+  setScheduler(id: string, repeat: RepeatOptions, template: JobTemplate<Data>): Promise<void> {
+    this.adder.checkAllowed(template.opts ?? {})
+    return setScheduler(this.#store, id, repeat, template)
+  }
+
+  removeScheduler(id: string): Promise<boolean> {
+    return removeScheduler(this.#store, id)
+  }
+
+  schedulers(limit: number): Promise<JobScheduler[]> {
+    return schedulersOf(this.#store, limit)
+  }
+
+  source(worker: WorkerParts<Data, Result>): JobSource {
+    return new ClaimSource(this.#store, this.#host, worker)
+  }
+
+  async close(timeoutMs: number): Promise<void> {
+    this.#waiter.close()
+    await this.operations.close(timeoutMs, this.adder.sent)
+    this.#store.leaders[Symbol.dispose]()
+  }
+}
